@@ -80,6 +80,11 @@ impl Code {
         all.find(|code| code.name() == name || code.info().old_name == Some(name))
     }
 
+    /// Returns a finding at `path` that has no values to report: its problem is this code's summary.
+    pub fn summary_at(self, path: impl Into<String>) -> Finding {
+        self.at(path, self.info().summary)
+    }
+
     /// Returns a finding at `path`, with this code's severity, impact and fix.
     pub fn at(self, path: impl Into<String>, problem: impl Into<String>) -> Finding {
         let info = self.info();

@@ -22,10 +22,8 @@ pub(super) fn resource_type(segment: &str, sink: &mut FindingSink<'_>) -> Option
         .copied()
         .find(|kind| kind.name() == segment);
     if found.is_none() {
-        sink.add(
-            Code::UnknownAclResourceType,
-            format!("unknown ACL resource type {segment:?}"),
-        );
+        let problem = format!("unknown ACL resource type {segment:?}");
+        sink.add(Code::UnknownAclResourceType, problem);
     }
     found
 }
@@ -64,10 +62,8 @@ pub(super) fn decode(data: &[u8], sink: &mut FindingSink<'_>) -> BTreeSet<Acl> {
 /// but do not load them at startup.
 pub(super) fn check_nested(data: &[u8], sink: &mut FindingSink<'_>) {
     if !decode(data, sink).is_empty() {
-        sink.add(
-            Code::AclOnNameWithSlash,
-            "ACLs are set on a resource name that contains a slash",
-        );
+        let problem = "ACLs are set on a resource name that contains a slash";
+        sink.add(Code::AclOnNameWithSlash, problem);
     }
 }
 

@@ -71,10 +71,8 @@ fn string_value(key: &str, value: Value, sink: &mut FindingSink<'_>) -> Option<S
             return None;
         }
     };
-    sink.add(
-        Code::ConfigValueNotText,
-        format!("{key} is stored as the unquoted value {text}, which Kafka cannot read"),
-    );
+    let problem = format!("{key} is stored as the unquoted value {text}, which Kafka cannot read");
+    sink.add(Code::ConfigValueNotText, problem);
     Some(text)
 }
 
@@ -88,10 +86,8 @@ pub(super) fn parse_broker(segment: &str, sink: &mut FindingSink<'_>) -> Option<
         .ok()
         .filter(|id: &NodeId| id.0 >= 0 && id.to_string() == segment);
     if id.is_none() {
-        sink.add(
-            Code::InvalidBrokerId,
-            format!("{segment:?} is neither a broker id nor <default>"),
-        );
+        let problem = format!("{segment:?} is neither a broker id nor <default>");
+        sink.add(Code::InvalidBrokerId, problem);
     }
     id.map(Some)
 }

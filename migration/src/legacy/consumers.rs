@@ -60,10 +60,8 @@ pub(super) fn decode(
 ) -> Option<ConsumerOffset> {
     let decoded = topics::partition_id(partition).zip(json::number_text(data));
     let Some((partition, offset)) = decoded else {
-        sink.add(
-            Code::MalformedConsumerOffset,
-            "the partition or the offset is not a number",
-        );
+        let problem = "the partition or the offset is not a number";
+        sink.add(Code::MalformedConsumerOffset, problem);
         return None;
     };
     Some(ConsumerOffset {

@@ -1,8 +1,7 @@
 //! The znodes of users, clients and IP addresses. Several of them can decode to one entity.
 //!
 //! The *canonical* path of an entity is the one that brokers expect. Any other spelling (`CN=a` for `CN%3Da`,
-//! lower-case
-//! escapes, `+` for `%20`) is an *alias*. ZooKeeper-mode brokers treat an alias as follows:
+//! lower-case escapes, `+` for `%20`) is an *alias*. ZooKeeper-mode brokers treat an alias as follows:
 //!
 //! | alias in | holds | effect |
 //! |---|---|---|
@@ -48,22 +47,19 @@ impl EntityZnodes {
         let mut znode = EntityZnode::decode(entity.clone(), data, sink);
         let has_user_alias = has_user_alias(&entity, &path);
         if has_user_alias && !std::mem::take(&mut znode.quotas).is_empty() {
-            sink.add(
-                Code::IgnoredQuota,
-                format!(
-                    "brokers ignore the quotas of {entity} here because they look them up at {canonical}"
-                ),
+            let problem = format!(
+                "brokers ignore the quotas of {entity} here because they look them up at {canonical}"
             );
+            sink.add(Code::IgnoredQuota, problem);
         }
         if has_user_alias && matches!(entity, QuotaEntity::UserClient(..)) {
             return;
         }
         if path != canonical {
             if znode.has_content() && !matches!(entity, QuotaEntity::Ip(_)) {
-                sink.add(
-                    Code::NoncanonicalName,
-                    format!("brokers apply this znode to {entity}, but Kafka's tools use {canonical}"),
-                );
+                let problem =
+                    format!("brokers apply this znode to {entity}, but Kafka's tools use {canonical}");
+                sink.add(Code::NoncanonicalName, problem);
             }
             cluster
                 .aliases
@@ -169,10 +165,8 @@ impl EntityZnode {
             _ => BTreeMap::new(),
         };
         if entity == QuotaEntity::User(QuotaName::Default) && !std::mem::take(&mut credentials).is_empty() {
-            sink.add(
-                Code::DefaultUserScramCredential,
-                "a SCRAM credential is set for the default user",
-            );
+            let problem = "a SCRAM credential is set for the default user";
+            sink.add(Code::DefaultUserScramCredential, problem);
         }
         EntityZnode {
             quotas: quotas::decode(&entity, &configs, sink),
@@ -201,18 +195,14 @@ fn conflicts<T: PartialEq>(entity: &QuotaEntity, noun: &str, values: &[(&str, T)
         return Vec::new();
     };
     let conflict = |path: &str| {
-        Code::ConflictingZnodes
-            .at(
-                path.to_owned(),
-                format!("this znode and {first_path} both decode to {entity}, but contain different {noun}"),
-            )
-            .with_advice(
-                "with --accept, the values of the other znode are migrated",
-                format!(
-                    "set the correct values at {}, then delete the other spelling with zookeeper-shell.sh",
-                    quota_path(entity)
-                ),
-            )
+        let problem =
+            format!("this znode and {first_path} both decode to {entity}, but contain different {noun}");
+        let impact = "with --accept, the values of the other znode are migrated";
+        let fix = format!(
+            "set the correct values at {}, then delete the other spelling with zookeeper-shell.sh",
+            quota_path(entity)
+        );
+        Code::ConflictingZnodes.at(path, problem).with_advice(impact, fix)
     };
     let different = others.iter().filter(|(_, other)| other != first);
     different.map(|(path, _)| conflict(path)).collect()

@@ -50,13 +50,8 @@ impl ForeignZnodes {
             if children > 0 && is_vendor_subtree(&path) {
                 return vendor_finding(path, children);
             }
-            Code::ForeignZnodes.at(
-                path,
-                format!(
-                    "{} in this subtree",
-                    counted(count, "non-Kafka znode", "non-Kafka znodes")
-                ),
-            )
+            let znodes = counted(count, "non-Kafka znode", "non-Kafka znodes");
+            Code::ForeignZnodes.at(path, format!("{znodes} in this subtree"))
         })
     }
 }

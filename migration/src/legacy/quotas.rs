@@ -109,19 +109,16 @@ pub(super) fn decode(
         let is_ip_key = key == "connection_creation_rate";
         let known = INTEGER_KEYS.contains(&key.as_str()) || FLOAT_KEYS.contains(&key.as_str());
         if !known || is_ip_key != matches!(entity, QuotaEntity::Ip(_)) {
-            sink.add(
-                Code::UnknownQuota,
-                format!("{key} is not a valid quota for this entity type"),
-            );
+            let problem = format!("{key} is not a valid quota for this entity type");
+            sink.add(Code::UnknownQuota, problem);
             continue;
         }
         match text.trim().parse::<f64>() {
             Ok(value) if value.is_finite() && value >= 0.0 => {
                 if INTEGER_KEYS.contains(&key.as_str()) && value.fract() != 0.0 {
-                    sink.add(
-                        Code::FractionalQuota,
-                        format!("{key}={text} is not an integer, so ZooKeeper-mode brokers cannot apply it"),
-                    );
+                    let problem =
+                        format!("{key}={text} is not an integer, so ZooKeeper-mode brokers cannot apply it");
+                    sink.add(Code::FractionalQuota, problem);
                 }
                 quotas.insert(key.clone(), value);
             }

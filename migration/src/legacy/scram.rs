@@ -56,19 +56,15 @@ pub(super) fn decode(
             continue;
         };
         if text.contains(REDACTED_SECRET) {
-            sink.add(
-                Code::SecretRedacted,
-                format!("{key} was redacted from the capture"),
-            );
+            let problem = format!("{key} was redacted from the capture");
+            sink.add(Code::SecretRedacted, problem);
         } else if let Some(credential) = decode_credential(text) {
             if credential.iterations < ITERATIONS_MIN {
-                sink.add(
-                    Code::LowScramIterations,
-                    format!(
-                        "{key} has {}, below the minimum of {ITERATIONS_MIN}",
-                        counted(credential.iterations, "iteration", "iterations")
-                    ),
+                let problem = format!(
+                    "{key} has {}, below the minimum of {ITERATIONS_MIN}",
+                    counted(credential.iterations, "iteration", "iterations")
                 );
+                sink.add(Code::LowScramIterations, problem);
             }
             credentials.insert(mechanism, credential);
         } else {

@@ -156,10 +156,8 @@ pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, sink: &m
         .flatten()
         .any(|(_, brokers)| !brokers.is_empty())
     {
-        sink.add(
-            Code::VendorObservers,
-            "the topic has observers, which Apache Kafka does not support",
-        );
+        let problem = "the topic has observers, which Apache Kafka does not support";
+        sink.add(Code::VendorObservers, problem);
     }
     for (partition, replicas) in payload.partitions {
         if let Some(entry) = partition_entry(topic, &partition, sink) {

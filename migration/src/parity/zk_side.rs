@@ -46,10 +46,7 @@ impl ZkMetadata {
         // The comparison is with the state that was read, so a possibly stale source does not make it
         // inconclusive.
         let staleness = summary.staleness(Timestamp(decoder.last_modified()), now);
-        findings.extend(staleness.map(|finding| Finding {
-            severity: Severity::Warning,
-            ..finding
-        }));
+        findings.extend(staleness.map(|finding| finding.with_severity(Severity::Warning)));
         Ok(ZkMetadata {
             findings,
             decoder,
@@ -60,8 +57,14 @@ impl ZkMetadata {
 
     /// Marks the ACLs as not compared, because they are in `store`, which was not read.
     pub fn without_acls(mut self, store: &str) -> ZkMetadata {
-        self.findings.extend(ACL_ROOTS.map(|path| Code::AclStoreNotRead.at(path.to_owned(), format!("the authorizer stores its ACLs in {store}, which was not read")).with_advice("ACLs were not compared", "pass the broker's server.properties, or a capture created from it, as --from, or use --only to \
-             compare the rest")));
+        let problem = format!("the authorizer stores its ACLs in {store}, which was not read");
+        let fix = "pass the broker's server.properties, or a capture created from it, as --from, or use \
+                   --only to compare the rest";
+        for path in ACL_ROOTS {
+            let finding = Code::AclStoreNotRead.at(path, &problem);
+            self.findings
+                .push(finding.with_advice("ACLs were not compared", fix));
+        }
         self
     }
 

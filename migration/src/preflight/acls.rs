@@ -6,9 +6,9 @@ use kraft_bridge_protocol::text::short_list;
 use super::Preflight;
 use super::findings::Findings;
 use crate::finding::Code;
+use crate::legacy::paths::acl_path;
 use crate::legacy::{PatternType, ResourcePattern, ResourceType};
 
-const ROOT: &str = "/kafka-acl";
 /// The authorizers that store their ACLs in ZooKeeper.
 pub const ZOOKEEPER_AUTHORIZERS: [&str; 2] = [
     "kafka.security.authorizer.AclAuthorizer",
@@ -22,7 +22,6 @@ const WILDCARD: &str = "*";
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     check_authorizer(preflight, findings);
-    super_users(preflight, findings);
     entries(preflight, findings);
     check_wildcards(preflight, findings);
 }
@@ -31,86 +30,62 @@ fn check_authorizer(preflight: &Preflight<'_>, findings: &mut Findings) {
     let empty = preflight.cluster.acls.is_empty();
     let Some(broker) = preflight.broker else {
         if !empty {
-            findings.add(Code::AuthorizerRequired, ROOT, "the cluster has ACLs");
+            findings.push(Code::AuthorizerRequired.summary_at("/kafka-acl"));
         }
         return;
     };
+    let is_apache = |class: &str| ZOOKEEPER_AUTHORIZERS.contains(&class) || class == STANDARD_AUTHORIZER;
+    let mut report = |code: Code, problem: &str| findings.add(code, &broker.file, problem);
     match (&broker.authorizer, &broker.unread_acl_store) {
-        (Some(_), Some(store)) => findings.add(
+        (Some(_), Some(store)) => report(
             Code::AclStoreNotRead,
-            &broker.file,
-            format!("the authorizer stores its ACLs in {store}, which was not read"),
+            &format!("the authorizer stores its ACLs in {store}, which was not read"),
         ),
-        (None, _) if !empty => findings.add(
+        (None, _) if !empty => report(
             Code::AclsWithoutAuthorizer,
-            &broker.file,
             "the cluster has ACLs, but this file does not set authorizer.class.name, so they are not \
              enforced",
         ),
-        (Some(class), None)
-            if !ZOOKEEPER_AUTHORIZERS.contains(&class.as_str()) && class != STANDARD_AUTHORIZER =>
-        {
-            findings.add(
-                Code::CustomAuthorizer,
-                &broker.file,
-                format!("{class} is not an Apache Kafka authorizer"),
-            )
-        }
-        (Some(_), None) if empty => findings.add(
+        (Some(class), None) if !is_apache(class) => report(
+            Code::CustomAuthorizer,
+            &format!("{class} is not an Apache Kafka authorizer"),
+        ),
+        (Some(_), None) if empty => report(
             Code::AuthorizerWithoutAcls,
-            &broker.file,
             "this file sets an authorizer, but no ACLs were found",
         ),
         _ => {}
     }
-}
-
-/// Controllers must be able to connect to each other before they can load ACLs from the log (KIP-801).
-fn super_users(preflight: &Preflight<'_>, findings: &mut Findings) {
-    if let Some(broker) = preflight.broker
-        && broker.authorizer.is_some()
-        && !broker.super_users
-    {
-        findings.add(
-            Code::NoSuperUsers,
-            &broker.file,
-            "this file sets an authorizer, but not super.users",
-        );
+    // Controllers must be able to connect to each other before they can load ACLs from the log (KIP-801).
+    if broker.authorizer.is_some() && !broker.super_users {
+        let problem = "this file sets an authorizer, but not super.users";
+        report(Code::NoSuperUsers, problem);
     }
 }
 
 fn entries(preflight: &Preflight<'_>, findings: &mut Findings) {
     for (pattern, acls) in &preflight.cluster.acls {
         if pattern.resource_type == ResourceType::Cluster && pattern.name != CLUSTER_NAME {
-            findings.add(
-                Code::InvalidClusterResourceName,
-                path(pattern),
-                format!(
-                    "these ACLs never match, because the cluster resource is always named {CLUSTER_NAME}"
-                ),
+            let problem = format!(
+                "these ACLs never match, because the cluster resource is always named {CLUSTER_NAME}"
             );
+            findings.add(Code::InvalidClusterResourceName, acl_path(pattern), problem);
         }
         if pattern.name.as_str() < WILDCARD {
-            findings.add(
-                Code::UnsupportedAclName,
-                path(pattern),
-                format!(
-                    "KRaft's authorizer does not support the resource name {:?}",
-                    pattern.name
-                ),
+            let problem = format!(
+                "KRaft's authorizer does not support the resource name {:?}",
+                pattern.name
             );
+            findings.add(Code::UnsupportedAclName, acl_path(pattern), problem);
         }
         let others = acls.iter().filter(|acl| !acl.principal.starts_with("User:"));
         let others: Vec<&str> = others.map(|acl| acl.principal.as_str()).collect();
         if !others.is_empty() {
-            findings.add(
-                Code::NonUserPrincipalAcl,
-                path(pattern),
-                format!(
-                    "ACLs for principals that are not of type User: {}",
-                    short_list(&others)
-                ),
+            let problem = format!(
+                "ACLs for principals that are not of type User: {}",
+                short_list(&others)
             );
+            findings.add(Code::NonUserPrincipalAcl, acl_path(pattern), problem);
         }
     }
 }
@@ -138,23 +113,12 @@ fn check_wildcards(preflight: &Preflight<'_>, findings: &mut Findings) {
         });
         let names: Vec<&str> = others.map(|pattern| pattern.name.as_str()).collect();
         if !names.is_empty() {
-            findings.add(
-                Code::WildcardAclNotEnforced,
-                path(wildcard),
-                format!(
-                    "KRaft's authorizer does not apply the wildcard ACLs on * to these resources, which \
+            let problem = format!(
+                "KRaft's authorizer does not apply the wildcard ACLs on * to these resources, which \
                      have their own ACLs: {}",
-                    short_list(&names)
-                ),
+                short_list(&names)
             );
+            findings.add(Code::WildcardAclNotEnforced, acl_path(wildcard), problem);
         }
     }
-}
-
-fn path(pattern: &ResourcePattern) -> String {
-    let root = match pattern.pattern_type {
-        PatternType::Literal => ROOT,
-        PatternType::Prefixed => "/kafka-acl-extended/prefixed",
-    };
-    format!("{root}/{}/{}", pattern.resource_type.name(), pattern.name)
 }

@@ -19,55 +19,41 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
 fn cluster_id(preflight: &Preflight<'_>, findings: &mut Findings) {
     let path = "/cluster/id";
     if preflight.cluster.cluster_id.is_none() && !findings.is_unknown(path) {
-        findings.add(Code::NoClusterId, path, "the cluster has no id");
+        findings.push(Code::NoClusterId.summary_at(path));
     }
 }
 
 fn running(preflight: &Preflight<'_>, findings: &mut Findings) {
     let brokers = preflight.cluster.running_brokers();
     if !brokers.is_empty() {
-        findings.add(
-            Code::BrokersRunning,
-            "/brokers/ids",
-            format!(
-                "{} running: {}",
-                counted(brokers.len(), "broker is", "brokers are"),
-                short_list(&brokers)
-            ),
+        let problem = format!(
+            "{} running: {}",
+            counted(brokers.len(), "broker is", "brokers are"),
+            short_list(&brokers)
         );
+        findings.add(Code::BrokersRunning, "/brokers/ids", problem);
     } else if let Some(controller) = preflight.cluster.controller
         && controller.kraft_epoch.is_none()
         && !preflight.cluster.persistent_znodes.contains("/controller")
     {
-        findings.add(
-            Code::ControllerElected,
-            "/controller",
-            format!(
-                "broker {} is still registered as the controller, although no broker is running",
-                controller.node
-            ),
+        let problem = format!(
+            "broker {} is still registered as the controller, although no broker is running",
+            controller.node
         );
+        findings.add(Code::ControllerElected, "/controller", problem);
     }
 }
 
 /// Reports znodes that should be ephemeral. Backup tools restore them as persistent, so they never expire.
 pub(super) fn persistent(cluster: &LegacyCluster, findings: &mut Findings) {
+    let kraft_epoch = cluster.controller.and_then(|controller| controller.kraft_epoch);
     for path in &cluster.persistent_znodes {
         if path != "/controller" {
-            findings.add(
-                Code::PersistentRegistration,
-                path,
-                "this broker registration is a persistent znode, not an ephemeral one",
-            );
-        } else if cluster
-            .controller
-            .is_none_or(|controller| controller.kraft_epoch.is_none())
-        {
-            findings.add(
-                Code::PersistentController,
-                path,
-                "this is a persistent znode, not an ephemeral one",
-            );
+            let problem = "this broker registration is a persistent znode, not an ephemeral one";
+            findings.add(Code::PersistentRegistration, path, problem);
+        } else if kraft_epoch.is_none() {
+            let problem = "this is a persistent znode, not an ephemeral one";
+            findings.add(Code::PersistentController, path, problem);
         }
     }
 }
@@ -87,43 +73,27 @@ fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
         true => Severity::Blocker,
         false => Severity::Warning,
     };
-    findings.push(
-        Code::CaptureNotConsistent
-            .at(&summary.chroot, problem)
-            .with_severity(severity),
-    );
+    let finding = Code::CaptureNotConsistent.at(&summary.chroot, problem);
+    findings.push(finding.with_severity(severity));
 }
 
 /// Prevents a second migration from stale ZooKeeper data when a quorum already has the metadata.
 fn existing_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
-    if let Some(epoch) = preflight
-        .cluster
-        .controller
-        .and_then(|controller| controller.kraft_epoch)
-    {
-        findings.add(
-            Code::MigrationInProgress,
-            "/controller",
-            format!("a KRaft controller (epoch {epoch}) is the active controller"),
-        );
+    let controller = preflight.cluster.controller;
+    if let Some(epoch) = controller.and_then(|controller| controller.kraft_epoch) {
+        let problem = format!("a KRaft controller (epoch {epoch}) is the active controller");
+        findings.add(Code::MigrationInProgress, "/controller", problem);
     }
     let Some(migration) = preflight.cluster.migration else {
         return;
     };
     if migration.kraft_metadata_offset > 0 || migration.kraft_controller.is_some() {
-        findings.add(
-            Code::MigrationInProgress,
-            "/migration",
-            format!(
-                "a KRaft quorum has taken over the metadata (written to ZooKeeper up to offset {})",
-                migration.kraft_metadata_offset
-            ),
+        let problem = format!(
+            "a KRaft quorum has taken over the metadata (written to ZooKeeper up to offset {})",
+            migration.kraft_metadata_offset
         );
+        findings.add(Code::MigrationInProgress, "/migration", problem);
     } else {
-        findings.add(
-            Code::MigrationEnabled,
-            "/migration",
-            "an online migration was enabled, but has not started",
-        );
+        findings.push(Code::MigrationEnabled.summary_at("/migration"));
     }
 }

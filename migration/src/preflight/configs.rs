@@ -7,6 +7,7 @@ use super::findings::Findings;
 use crate::finding::Code;
 use crate::legacy::LegacyCluster;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
+use crate::legacy::paths::{broker_config_path, topic_config_path};
 use crate::translate::target::Target;
 
 /// Listener configs that can be set dynamically in ZooKeeper mode.
@@ -27,19 +28,16 @@ pub(super) fn check(cluster: &LegacyCluster, target: &Target, findings: &mut Fin
 
 fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     for (name, configs) in &cluster.topic_configs {
-        let path = format!("/config/topics/{name}");
+        let path = topic_config_path(name);
         if configs.is_empty() || cluster.pending_deletions.contains(name) {
             continue;
         }
         if !cluster.topics.contains_key(name) {
-            findings.add(
-                Code::OrphanedTopicConfig,
-                path,
-                format!(
-                    "{} to a topic that does not exist",
-                    counted(configs.len(), "config belongs", "configs belong")
-                ),
+            let problem = format!(
+                "{} to a topic that does not exist",
+                counted(configs.len(), "config belongs", "configs belong")
             );
+            findings.add(Code::OrphanedTopicConfig, path, problem);
             continue;
         }
         let dropped: Vec<&String> = configs
@@ -53,22 +51,16 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
             .map(|(key, value)| format!("{key}={value}"))
             .collect();
         if !rejected.is_empty() {
-            findings.add(
-                Code::TopicConfigRejected,
-                &path,
-                format!("Kafka {} rejects {}", target.release, short_list(&rejected)),
-            );
+            let problem = format!("Kafka {} rejects {}", target.release, short_list(&rejected));
+            findings.add(Code::TopicConfigRejected, &path, problem);
         }
         if !dropped.is_empty() {
-            findings.add(
-                Code::TopicConfigDropped,
-                path,
-                format!(
-                    "Kafka {} no longer supports {}",
-                    target.release,
-                    short_list(&dropped)
-                ),
+            let problem = format!(
+                "Kafka {} no longer supports {}",
+                target.release,
+                short_list(&dropped)
             );
+            findings.add(Code::TopicConfigDropped, path, problem);
         }
     }
 }
@@ -90,12 +82,8 @@ fn ignored_by_brokers(cluster: &LegacyCluster, target: &Target, findings: &mut F
             .filter(|(name, value)| is_ignored_by_brokers(name, value, target));
         let ignored: Vec<String> = ignored.map(|(name, value)| format!("{name}={value}")).collect();
         if !ignored.is_empty() {
-            let broker = broker.map_or_else(|| "<default>".to_owned(), |id| id.to_string());
-            findings.add(
-                Code::BrokerConfigIgnored,
-                format!("/config/brokers/{broker}"),
-                format!("Kafka {} brokers ignore {}", target.release, short_list(&ignored)),
-            );
+            let problem = format!("Kafka {} brokers ignore {}", target.release, short_list(&ignored));
+            findings.add(Code::BrokerConfigIgnored, broker_config_path(*broker), problem);
         }
     }
 }
@@ -106,17 +94,11 @@ fn listeners(cluster: &LegacyCluster, findings: &mut Findings) {
     for (broker, configs) in &cluster.broker_configs {
         let found = LISTENERS.iter().filter(|key| configs.contains_key(**key));
         let found: Vec<&&str> = found.collect();
-        if let Some(broker) = broker
+        if let Some(id) = broker
             && !found.is_empty()
         {
-            findings.add(
-                Code::DynamicListeners,
-                format!("/config/brokers/{broker}"),
-                format!(
-                    "the dynamic configs of broker {broker} set {}",
-                    short_list(&found)
-                ),
-            );
+            let problem = format!("the dynamic configs of broker {id} set {}", short_list(&found));
+            findings.add(Code::DynamicListeners, broker_config_path(*broker), problem);
         }
     }
 }
@@ -126,14 +108,15 @@ fn listeners(cluster: &LegacyCluster, findings: &mut Findings) {
 fn min_insync_replicas(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     let configs = &cluster.broker_configs;
     for (broker, configs) in configs {
-        if let (Some(broker), Some(value)) = (broker, configs.get(MIN_INSYNC_REPLICAS)) {
+        if let (Some(_), Some(value)) = (broker, configs.get(MIN_INSYNC_REPLICAS)) {
+            let problem = format!(
+                "{MIN_INSYNC_REPLICAS}={value} is set for a single broker, which Kafka does not allow \
+                     with eligible leader replicas"
+            );
             findings.add(
                 Code::BrokerMinInsyncReplicas,
-                format!("/config/brokers/{broker}"),
-                format!(
-                    "{MIN_INSYNC_REPLICAS}={value} is set for a single broker, which Kafka does not allow \
-                     with eligible leader replicas"
-                ),
+                broker_config_path(*broker),
+                problem,
             );
         }
     }

@@ -46,11 +46,8 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
         set.origin
     );
     if !release.is_at_least_4() {
-        findings.add(
-            Code::ConfigBlocksUpgrade,
-            set.path(),
-            format!("{problem}, although Kafka {release} accepts it"),
-        );
+        let problem = format!("{problem}, although Kafka {release} accepts it");
+        findings.add(Code::ConfigBlocksUpgrade, set.path(), problem);
     } else if matches!(set.origin, Origin::File(_)) {
         findings.add(Code::FileConfigRejected, set.path(), problem);
     }
@@ -58,21 +55,14 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
 
 /// Reports SCRAM users, whose clients may stop working. Source: pull request 4895 of librdkafka.
 fn scram_clients(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let users: BTreeSet<&str> = preflight
-        .cluster
-        .scram
-        .keys()
-        .map(|(user, _)| user.as_str())
-        .collect();
+    let credentials = preflight.cluster.scram.keys();
+    let users: BTreeSet<&str> = credentials.map(|(user, _)| user.as_str()).collect();
     if !users.is_empty() {
-        findings.add(
-            Code::ScramWithOldLibrdkafka,
-            "/config/users",
-            format!(
-                "the clients of {} may fail to authenticate with Kafka 4: {}",
-                counted(users.len(), "SCRAM user", "SCRAM users"),
-                short_list(&users)
-            ),
+        let problem = format!(
+            "the clients of {} may fail to authenticate with Kafka 4: {}",
+            counted(users.len(), "SCRAM user", "SCRAM users"),
+            short_list(&users)
         );
+        findings.add(Code::ScramWithOldLibrdkafka, "/config/users", problem);
     }
 }

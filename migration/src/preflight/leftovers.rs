@@ -28,22 +28,16 @@ fn reassignments(preflight: &Preflight<'_>, findings: &mut Findings) {
         short_list(names)
     };
     if !incomplete.is_empty() {
-        findings.add(
-            Code::ReassignmentIncomplete,
-            path,
-            format!(
-                "a reassignment is incomplete; these partitions still have the replicas that it should \
+        let problem = format!(
+            "a reassignment is incomplete; these partitions still have the replicas that it should \
                  remove: {}",
-                names(incomplete)
-            ),
+            names(incomplete)
         );
+        findings.add(Code::ReassignmentIncomplete, path, problem);
     }
     if !requested.is_empty() {
-        findings.add(
-            Code::PendingReassignment,
-            path,
-            format!("a reassignment request is pending for {}", names(requested)),
-        );
+        let problem = format!("a reassignment request is pending for {}", names(requested));
+        findings.add(Code::PendingReassignment, path, problem);
     }
 }
 
@@ -61,19 +55,12 @@ fn is_partially_applied(preflight: &Preflight<'_>, request: &PendingReassignment
 }
 
 fn elections(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let elections = preflight.cluster.pending_elections.iter();
-    let names: Vec<String> = elections
-        .map(|(topic, partition)| format!("{topic}-{partition}"))
-        .collect();
-    if !names.is_empty() {
-        findings.add(
-            Code::PendingElection,
-            "/admin/preferred_replica_election",
-            format!(
-                "a preferred leader election is pending for {}",
-                short_list(&names)
-            ),
-        );
+    let elections = &preflight.cluster.pending_elections;
+    if !elections.is_empty() {
+        let names = elections.iter().map(|(topic, id)| format!("{topic}-{id}"));
+        let path = "/admin/preferred_replica_election";
+        let problem = format!("a preferred leader election is pending for {}", short_list(names));
+        findings.add(Code::PendingElection, path, problem);
     }
 }
 
@@ -83,30 +70,24 @@ fn consumer_offsets(preflight: &Preflight<'_>, findings: &mut Findings) {
         return;
     }
     let groups: BTreeSet<&str> = offsets.iter().map(|offset| offset.group.as_str()).collect();
-    findings.add(
-        Code::ConsumerOffsets,
-        "/consumers",
-        format!(
-            "{} in {} ({}) will not be migrated",
-            counted(
-                offsets.len(),
-                "ZooKeeper-based consumer offset",
-                "ZooKeeper-based consumer offsets"
-            ),
-            counted(groups.len(), "group", "groups"),
-            short_list(&groups)
+    let problem = format!(
+        "{} in {} ({}) will not be migrated",
+        counted(
+            offsets.len(),
+            "ZooKeeper-based consumer offset",
+            "ZooKeeper-based consumer offsets"
         ),
+        counted(groups.len(), "group", "groups"),
+        short_list(&groups)
     );
+    findings.add(Code::ConsumerOffsets, "/consumers", problem);
 }
 
 fn features(preflight: &Preflight<'_>, findings: &mut Findings) {
     let features: Vec<&String> = preflight.cluster.features.keys().collect();
     if !features.is_empty() {
-        findings.add(
-            Code::FinalizedFeatures,
-            "/feature",
-            format!("features finalized in ZooKeeper mode: {}", short_list(&features)),
-        );
+        let problem = format!("features finalized in ZooKeeper mode: {}", short_list(&features));
+        findings.add(Code::FinalizedFeatures, "/feature", problem);
     }
 }
 
@@ -115,10 +96,6 @@ fn producer_ids(preflight: &Preflight<'_>, findings: &mut Findings) {
     let (path, cluster) = ("/latest_producer_id_block", preflight.cluster);
     let used = cluster.topics.contains_key("__transaction_state");
     if used && cluster.producer_ids.is_none() && !findings.is_unknown(path) {
-        findings.add(
-            Code::NoProducerIds,
-            path,
-            "transactions have been used, but no producer id block is recorded",
-        );
+        findings.push(Code::NoProducerIds.summary_at(path));
     }
 }

@@ -15,10 +15,11 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
         if let QuotaEntity::Ip(QuotaName::Named(address)) = entity
             && address.parse::<IpAddr>().is_err()
         {
+            let problem = format!("{address:?} is not an IP address");
             findings.add(
                 Code::InvalidIpQuota,
                 format!("/config/ips/{}", sanitizer::encode(address)),
-                format!("{address:?} is not an IP address"),
+                problem,
             );
         }
     }
@@ -38,14 +39,11 @@ fn same_address(cluster: &LegacyCluster, findings: &mut Findings) {
             .entry(address.to_canonical())
             .or_insert((entity, quotas));
         if first_quotas != quotas {
-            findings.add(
-                Code::ConflictingZnodes,
-                quota_path(entity),
-                format!(
-                    "this znode and {} refer to the same address, but contain different quotas",
-                    quota_path(first)
-                ),
+            let problem = format!(
+                "this znode and {} refer to the same address, but contain different quotas",
+                quota_path(first)
             );
+            findings.add(Code::ConflictingZnodes, quota_path(entity), problem);
         }
     }
 }

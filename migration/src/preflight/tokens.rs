@@ -12,11 +12,8 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let mut valid = 0;
     for (id, token) in &preflight.cluster.tokens {
         if token.has_expired(preflight.last_modified) {
-            findings.add(
-                Code::TokenExpired,
-                format!("{ROOT}/{id}"),
-                format!("a token owned by {} has expired", token.owner),
-            );
+            let problem = format!("a token owned by {} has expired", token.owner);
+            findings.add(Code::TokenExpired, format!("{ROOT}/{id}"), problem);
         } else {
             valid += 1;
         }
@@ -30,17 +27,16 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// fails to load the tokens on every metadata change and never removes them.
 fn secret_key(preflight: &Preflight<'_>, count: usize, findings: &mut Findings) {
     let tokens = counted(count, "delegation token", "delegation tokens");
-    findings.push(match preflight.broker {
-        Some(broker) if !broker.delegation_tokens => Code::TokenSecretRequired.at(
-            ROOT,
-            format!(
-                "the cluster has {tokens}, but {} sets neither delegation.token.secret.key nor \
-                 delegation.token.master.key",
-                broker.file
-            ),
-        ),
-        _ => Code::TokenSecretRequired
-            .at(ROOT, format!("the cluster has {tokens}"))
-            .with_severity(Severity::Info),
-    });
+    let code = Code::TokenSecretRequired;
+    if let Some(broker) = preflight.broker.filter(|broker| !broker.delegation_tokens) {
+        let problem = format!(
+            "the cluster has {tokens}, but {} sets neither delegation.token.secret.key nor \
+             delegation.token.master.key",
+            broker.file
+        );
+        findings.add(code, ROOT, problem);
+    } else {
+        let finding = code.at(ROOT, format!("the cluster has {tokens}"));
+        findings.push(finding.with_severity(Severity::Info));
+    }
 }

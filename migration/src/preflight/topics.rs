@@ -38,25 +38,17 @@ fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
         .filter(|name| configs.get(*name).is_some_and(is_enabled))
         .collect();
     let brokers = &preflight.cluster.broker_configs;
-    let by_default = brokers.get(&None).is_some_and(is_enabled);
-    let first = match topics.first() {
-        _ if by_default => broker_config_path(None),
-        Some(first) => topic_config_path(first),
-        None => return,
+    let (path, affected) = if brokers.get(&None).is_some_and(is_enabled) {
+        (broker_config_path(None), "all topics".to_owned())
+    } else if let Some(first) = topics.first() {
+        let count = counted(topics.len(), "topic", "topics");
+        let affected = format!("{count} ({})", short_list(&topics));
+        (topic_config_path(first), affected)
+    } else {
+        return;
     };
-    let affected = match by_default {
-        true => "all topics".to_owned(),
-        false => format!(
-            "{} ({})",
-            counted(topics.len(), "topic", "topics"),
-            short_list(&topics)
-        ),
-    };
-    findings.add(
-        Code::UncleanLeaderElection,
-        first,
-        format!("{KEY} is true for {affected}"),
-    );
+    let problem = format!("{KEY} is true for {affected}");
+    findings.add(Code::UncleanLeaderElection, path, problem);
 }
 
 /// Clusters that never ran with inter-broker protocol 2.8 have no topic ids. A duplicate id would be fatal to
@@ -68,22 +60,26 @@ fn ids(preflight: &Preflight<'_>, findings: &mut Findings) {
         match topic.id {
             Some(id) => by_id.entry(id).or_default().push(name),
             None if findings.is_unknown(&topic_path(name)) => {}
-            None if lost.contains(name) => findings.add(Code::TopicWithoutId, topic_path(name), "the topic has no id, although other topics do"),
-            None => findings.push(Code::TopicWithoutId.at(topic_path(name), "the topic has no id").with_severity(Severity::Info).with_advice("an id is derived from the topic's name and creation zxid; prepare-broker writes it to the \
-                 brokers' log directories", "")),
+            None if lost.contains(name) => {
+                let problem = "the topic has no id, although other topics do";
+                findings.add(Code::TopicWithoutId, topic_path(name), problem);
+            }
+            None => {
+                let impact = "an id is derived from the topic's name and creation zxid; prepare-broker \
+                              writes it to the brokers' log directories";
+                let finding = Code::TopicWithoutId.at(topic_path(name), "the topic has no id");
+                findings.push(finding.with_severity(Severity::Info).with_advice(impact, ""));
+            }
         }
     }
     for (id, names) in by_id {
         if let [first, _, ..] = names[..] {
-            findings.add(
-                Code::DuplicateTopicId,
-                topic_path(first),
-                format!(
-                    "{} topics have the same id {id}: {}",
-                    names.len(),
-                    short_list(&names)
-                ),
+            let problem = format!(
+                "{} topics have the same id {id}: {}",
+                names.len(),
+                short_list(&names)
             );
+            findings.add(Code::DuplicateTopicId, topic_path(first), problem);
         }
     }
 }
@@ -96,26 +92,20 @@ fn names(preflight: &Preflight<'_>, findings: &mut Findings) {
         }
         let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
         if name.len() > NAME_LENGTH_MAX || matches!(name, "." | "..") || !name.chars().all(legal) {
-            findings.add(
-                Code::IllegalTopicName,
-                topic_path(name),
-                format!(
-                    "invalid topic name; Kafka allows at most {NAME_LENGTH_MAX} letters, digits, dots, \
+            let problem = format!(
+                "invalid topic name; Kafka allows at most {NAME_LENGTH_MAX} letters, digits, dots, \
                      dashes and underscores"
-                ),
             );
+            findings.add(Code::IllegalTopicName, topic_path(name), problem);
         }
     }
     for names in colliding.values() {
         if let [first, _, ..] = names[..] {
-            findings.add(
-                Code::TopicNamesCollide,
-                topic_path(first),
-                format!(
-                    "these topics differ only in dots and underscores: {}",
-                    short_list(names)
-                ),
+            let problem = format!(
+                "these topics differ only in dots and underscores: {}",
+                short_list(names)
             );
+            findings.add(Code::TopicNamesCollide, topic_path(first), problem);
         }
     }
 }
@@ -129,21 +119,14 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
         };
         if topic.partitions.is_empty() {
             if !findings.is_unknown(&path) {
-                findings.add(
-                    Code::TopicWithoutPartitions,
-                    path,
-                    "the topic's znode assigns no partitions",
-                );
+                findings.push(Code::TopicWithoutPartitions.summary_at(path));
             }
         } else if !numbers().eq(0..i32::try_from(numbers().count()).unwrap_or(i32::MAX)) {
-            findings.add(
-                Code::PartitionNumbersWithGaps,
-                path,
-                format!(
-                    "the partition ids are not consecutive from 0: {}",
-                    short_list(numbers())
-                ),
+            let problem = format!(
+                "the partition ids are not consecutive from 0: {}",
+                short_list(numbers())
             );
+            findings.add(Code::PartitionNumbersWithGaps, path, problem);
         }
     }
 }
@@ -152,11 +135,8 @@ fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// are still there.
 pub(super) fn reserved_name(cluster: &LegacyCluster, findings: &mut Findings) {
     if cluster.topics.contains_key(METADATA_TOPIC) {
-        findings.add(
-            Code::ReservedTopicName,
-            topic_path(METADATA_TOPIC),
-            format!("topic {METADATA_TOPIC} has the name of the KRaft metadata log"),
-        );
+        let problem = format!("topic {METADATA_TOPIC} has the name of the KRaft metadata log");
+        findings.add(Code::ReservedTopicName, topic_path(METADATA_TOPIC), problem);
     }
 }
 
@@ -164,8 +144,7 @@ pub(super) fn reserved_name(cluster: &LegacyCluster, findings: &mut Findings) {
 /// deletion is disabled.
 ///
 /// With `delete.topic.enable=false`, the default before 1.0, releases before 0.10.2 keep both the marker and
-/// the topic
-/// permanently. Later controllers remove the marker at once.
+/// the topic permanently. Later controllers remove the marker at once.
 fn ignored_marker_reason(preflight: &Preflight<'_>) -> Option<String> {
     let cluster = preflight.cluster;
     let has_run_0_11 =
@@ -190,23 +169,15 @@ fn deletions(preflight: &Preflight<'_>, findings: &mut Findings) {
         let path = format!("/admin/delete_topics/{name}");
         let exists = preflight.cluster.topics.contains_key(name);
         if let Some(reason) = ignored.as_ref().filter(|_| exists) {
-            findings.add(
-                Code::DeletionMarkerIgnored,
-                path,
-                format!("topic {name} is marked for deletion but may still be in use: {reason}"),
-            );
+            let problem = format!("topic {name} is marked for deletion but may still be in use: {reason}");
+            findings.add(Code::DeletionMarkerIgnored, path, problem);
         } else if exists {
             findings.add(Code::TopicPendingDeletion, path, "the topic is pending deletion");
         } else {
-            findings.push(
-                Code::TopicPendingDeletion
-                    .at(
-                        path,
-                        "the topic is already deleted, but its deletion marker remains",
-                    )
-                    .with_severity(Severity::Info)
-                    .with_advice("not migrated", ""),
-            );
+            let problem = "the topic is already deleted, but its deletion marker remains";
+            let finding = Code::TopicPendingDeletion.at(path, problem);
+            let finding = finding.with_severity(Severity::Info);
+            findings.push(finding.with_advice("not migrated", ""));
         }
     }
 }

@@ -53,11 +53,8 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
         for (key, value) in unknown_configs(&set, preflight.target) {
             match feature(key) {
                 Some(code) if is_enabled(value) => {
-                    findings.add(
-                        code,
-                        set.path(),
-                        format!("{key} for {}: {}", set.origin, code.info().summary),
-                    );
+                    let problem = format!("{key} for {}: {}", set.origin, code.info().summary);
+                    findings.add(code, set.path(), problem);
                 }
                 Some(_) => disabled.push(key),
                 None => others.push(key),
@@ -71,20 +68,14 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
                     keys.join(", "),
                     set.origin
                 );
-                findings.push(
-                    Code::UnknownConfig
-                        .at(set.path(), problem)
-                        .with_severity(severity),
-                );
+                let finding = Code::UnknownConfig.at(set.path(), problem);
+                findings.push(finding.with_severity(severity));
             }
         }
     }
     if preflight.cluster.live_topic(TIER_STATE_TOPIC).is_some() {
-        findings.add(
-            Code::VendorTierStateTopic,
-            topic_path(TIER_STATE_TOPIC),
-            "this topic shows that Confluent tiered storage is or was enabled",
-        );
+        let problem = "this topic shows that Confluent tiered storage is or was enabled";
+        findings.add(Code::VendorTierStateTopic, topic_path(TIER_STATE_TOPIC), problem);
     }
 }
 

@@ -114,10 +114,8 @@ impl Decoder {
                 true
             }
             ["kafka-acl-extended", pattern, ..] => {
-                sink.add(
-                    Code::UnknownAclPatternType,
-                    format!("unknown ACL pattern type {pattern:?}"),
-                );
+                let problem = format!("unknown ACL pattern type {pattern:?}");
+                sink.add(Code::UnknownAclPatternType, problem);
                 true
             }
             ["delegation_token", rest @ ..] => self.decode_tokens(rest, znode.data, sink),

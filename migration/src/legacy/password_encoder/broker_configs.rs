@@ -8,6 +8,7 @@ use kraft_bridge_protocol::{NodeId, Secret};
 use super::{PasswordEncoder, PasswordError, is_encoded};
 use crate::finding::{Code, Finding};
 use crate::legacy::ConfigMap;
+use crate::legacy::paths::broker_config_path;
 use crate::znode::redacted::REDACTED_SECRET;
 
 /// Suffixes of Kafka's password-typed dynamic configs. A listener prefix can precede them.
@@ -39,99 +40,62 @@ pub fn decrypt_passwords(
     undecrypted: &mut BTreeMap<(Option<NodeId>, String), Secret<String>>,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let mut decrypted_count = 0;
+    let mut decrypted_count = 0_usize;
     configs.retain(|key, value| match decrypt(key, value, encoder) {
-        Decryption::NotPassword => true,
-        Decryption::Plaintext(plaintext) => {
+        Ok(None) => true,
+        Ok(Some(plaintext)) => {
             *value = plaintext;
             decrypted_count += 1;
             true
         }
-        Decryption::Failed(problem) => {
-            let keep = matches!(problem, Problem::NotEncoded);
+        Err((code, problem)) => {
+            let keep = code == Code::PasswordNotEncoded;
             if !keep {
                 undecrypted.insert((broker, key.clone()), Secret(value.clone()));
             }
-            findings.push(problem.finding(broker, key));
+            findings.push(code.at(broker_config_path(broker), problem));
             keep
         }
     });
     if decrypted_count > 0 {
-        findings.push(plaintext_notice(broker, decrypted_count));
+        let passwords = counted(decrypted_count, "encrypted password", "encrypted passwords");
+        let problem = format!("{passwords} will be stored in plaintext");
+        findings.push(Code::PasswordInPlaintext.at(broker_config_path(broker), problem));
     }
     findings
 }
 
-enum Decryption {
-    NotPassword,
-    Plaintext(String),
-    Failed(Problem),
-}
-
-enum Problem {
-    Redacted,
-    NoSecret,
-    Password(PasswordError),
-    NotEncoded,
-}
-
-fn decrypt(key: &str, value: &str, encoder: Option<&PasswordEncoder>) -> Decryption {
+/// Returns the plaintext, or `None` if the config is not a password. The error is a finding's code and
+/// problem.
+fn decrypt(
+    key: &str,
+    value: &str,
+    encoder: Option<&PasswordEncoder>,
+) -> Result<Option<String>, (Code, String)> {
     if value.contains(REDACTED_SECRET) {
-        return Decryption::Failed(Problem::Redacted);
+        let problem = format!("{key} was redacted from the capture");
+        return Err((Code::SecretRedacted, problem));
     }
     if !is_encoded(value) {
-        return if is_password(key) && !value.is_empty() {
-            Decryption::Failed(Problem::NotEncoded)
-        } else {
-            Decryption::NotPassword
-        };
+        if is_password(key) && !value.is_empty() {
+            let problem = format!("{key} is stored in plaintext, so ZooKeeper-mode brokers ignore it");
+            return Err((Code::PasswordNotEncoded, problem));
+        }
+        return Ok(None);
     }
     match encoder.map(|encoder| encoder.decode(value)) {
-        None => Decryption::Failed(Problem::NoSecret),
-        Some(Ok(plaintext)) => Decryption::Plaintext(plaintext.0),
-        Some(Err(error)) => Decryption::Failed(Problem::Password(error)),
+        Some(Ok(plaintext)) => Ok(Some(plaintext.0)),
+        None => Err((
+            Code::PasswordEncoderSecretMissing,
+            format!("{key} is encrypted, but password.encoder.secret is unknown"),
+        )),
+        Some(Err(PasswordError::WrongSecret)) => Err((
+            Code::PasswordEncoderSecretWrong,
+            format!("{key} was encrypted with a different password.encoder.secret than the one provided"),
+        )),
+        Some(Err(error)) => Err((
+            Code::PasswordNotDecodable,
+            format!("cannot decrypt {key}: {error}"),
+        )),
     }
-}
-
-impl Problem {
-    fn finding(self, broker: Option<NodeId>, key: &str) -> Finding {
-        let (code, problem) = match self {
-            Problem::Redacted => (
-                Code::SecretRedacted,
-                format!("{key} was redacted from the capture"),
-            ),
-            Problem::NoSecret => (
-                Code::PasswordEncoderSecretMissing,
-                format!("{key} is encrypted, but password.encoder.secret is unknown"),
-            ),
-            Problem::Password(PasswordError::WrongSecret) => (
-                Code::PasswordEncoderSecretWrong,
-                format!("{key} was encrypted with a different password.encoder.secret than the one provided"),
-            ),
-            Problem::Password(error) => (
-                Code::PasswordNotDecodable,
-                format!("cannot decrypt {key}: {error}"),
-            ),
-            Problem::NotEncoded => (
-                Code::PasswordNotEncoded,
-                format!("{key} is stored in plaintext, so ZooKeeper-mode brokers ignore it"),
-            ),
-        };
-        code.at(path(broker), problem)
-    }
-}
-
-fn plaintext_notice(broker: Option<NodeId>, decrypted_count: usize) -> Finding {
-    Code::PasswordInPlaintext.at(
-        path(broker),
-        format!(
-            "{} will be stored in plaintext",
-            counted(decrypted_count, "encrypted password", "encrypted passwords")
-        ),
-    )
-}
-
-fn path(broker: Option<NodeId>) -> String {
-    let name = broker.map_or_else(|| "<default>".to_owned(), |id| id.to_string());
-    format!("/config/brokers/{name}")
 }
