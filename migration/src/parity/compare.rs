@@ -9,7 +9,6 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
-use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{OffsetAndEpoch, Timestamp};
 
 use super::settle::ConfirmedDifferences;
@@ -20,7 +19,7 @@ use super::{
 };
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{Diff, DiffItem, Difference, Kind, Relation, Rule, Scope, relation};
+use crate::diff::{Diff, DiffItem, Difference, Kind, Rule, Scope, relation};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
 use crate::translate::project::Projection;
@@ -103,12 +102,8 @@ pub fn compare(
 ) -> ParityReport {
     let projection = Projection::new(wanted.replay.image());
     let diff = diff(&observed, &wanted, &projection, options);
-    let relation = diff.relation;
     let pending = confirmed.map_or(&[][..], |confirmed| &confirmed.pending);
-    let conditions = Conditions {
-        not_compared: conditions::not_compared(&observed, &wanted, &options.kinds, pending),
-        notices: conditions::notices(&observed, &wanted, &projection, relation),
-    };
+    let not_compared = conditions::not_compared(&observed, &wanted, &options.kinds, pending);
     let mut tally = Tally::new(
         &options.kinds,
         &options.ignore,
@@ -119,10 +114,39 @@ pub fn compare(
     diff.for_kinds(&options.kinds, &mut tally);
     let mut settling = confirmed.map_or_else(Settling::default, |confirmed| confirmed.settling);
     settling.settled += tally.transient;
-    let sides = (zookeeper_side(&observed), kraft_side(&wanted, &projection));
+    let unexplained = tally.totals.values().map(Totals::unexplained).sum();
+    let mut differences: Vec<Difference> = tally.differences.iter().map(Difference::from).collect();
+    differences.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
+    let rules = tally.explained.iter().map(|(rule, explained)| {
+        let (text, differences) = (rule.text().to_owned(), explained.differences);
+        (rule.name().to_owned(), RuleUse { text, differences })
+    });
+    let listed = tally.explained.values().flat_map(|explained| &explained.listed);
+    let mut explained: Vec<Difference> = listed.map(Difference::from).collect();
+    explained.sort_by(|a, b| (&a.rule, sort_key(a)).cmp(&(&b.rule, sort_key(b))));
+    let ignored = tally.ignored.iter().map(|(item, line)| Difference {
+        rule: Some(line.clone()),
+        ..Difference::from(item)
+    });
+    let excluded = Kind::ALL.iter().filter(|kind| !options.kinds.contains(*kind));
     ParityReport {
+        schema_version: SCHEMA_VERSION,
+        tool_version: env!("CARGO_PKG_VERSION").to_owned(),
+        time: rfc3339(options.now),
+        verdict: Verdict::new(unexplained, &not_compared),
+        relation: diff.relation,
+        zookeeper: zookeeper_side(&observed),
+        kraft: kraft_side(&wanted, &projection),
+        excluded: excluded.copied().collect(),
+        differences,
+        explained,
+        ignored: ignored.collect(),
+        rules: rules.collect(),
+        totals: tally.totals,
+        data: None,
+        not_compared,
+        notices: conditions::notices(&observed, &wanted, &projection, diff.relation),
         settling,
-        ..report(tally, conditions, relation, sides, options)
     }
 }
 
@@ -156,19 +180,11 @@ pub fn unexplained(
     if scopes.contains(&Scope::All) {
         diff.for_kinds(&options.kinds, &mut tally);
     } else {
-        scopes
-            .iter()
-            .for_each(|scope| diff.for_scope(scope, &options.kinds, &mut tally));
+        for scope in scopes {
+            diff.for_scope(scope, &options.kinds, &mut tally);
+        }
     }
     tally.differences
-}
-
-/// Caveats that qualify a report.
-struct Conditions {
-    /// What could not be compared, and why.
-    not_compared: Vec<Notice>,
-    /// Anomalies that are not differences.
-    notices: Vec<Notice>,
 }
 
 /// Returns the rule to suspend while ZooKeeper-mode brokers exist: they do not enforce what ZooKeeper cannot
@@ -198,93 +214,23 @@ fn diff<'a>(
     }
 }
 
-fn report(
-    tally: Tally<'_>,
-    conditions: Conditions,
-    relation: Relation,
-    (zookeeper, kraft): (ZookeeperSide, KraftSide),
-    options: &CompareOptions,
-) -> ParityReport {
-    let Conditions {
-        not_compared,
-        notices,
-    } = conditions;
-    let unexplained = tally.totals.values().map(Totals::unexplained).sum();
-    let mut differences: Vec<Difference> = tally.differences.iter().map(Difference::from).collect();
-    differences.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
-    let used = tally.explained.iter();
-    let rules = used.map(|(rule, explained)| {
-        let text = rule.text().to_owned();
-        (
-            rule.name().to_owned(),
-            RuleUse {
-                text,
-                differences: explained.differences,
-            },
-        )
-    });
-    let rules = rules.collect();
-    let listed = tally.explained.values().flat_map(|explained| &explained.listed);
-    let mut explained: Vec<Difference> = listed.map(Difference::from).collect();
-    explained.sort_by(|a, b| (&a.rule, sort_key(a)).cmp(&(&b.rule, sort_key(b))));
-    let ignored = tally.ignored.iter();
-    let ignored = ignored.map(|(item, line)| Difference {
-        rule: Some(line.clone()),
-        ..Difference::from(item)
-    });
-    ParityReport {
-        schema_version: SCHEMA_VERSION,
-        tool_version: env!("CARGO_PKG_VERSION").to_owned(),
-        time: rfc3339(options.now),
-        verdict: Verdict::new(unexplained, &not_compared),
-        relation,
-        zookeeper,
-        kraft,
-        excluded: Kind::ALL
-            .iter()
-            .copied()
-            .filter(|kind| !options.kinds.contains(kind))
-            .collect(),
-        differences,
-        explained,
-        ignored: ignored.collect(),
-        totals: tally.totals,
-        rules,
-        data: None,
-        not_compared,
-        notices,
-        settling: Settling::default(),
-    }
-}
-
 /// Returns a sort key: most severe first, then by kind, entity and field.
 fn sort_key(difference: &Difference) -> impl Ord + '_ {
-    let Difference {
-        kind,
-        entity,
-        change,
-        field,
-        ..
-    } = difference;
+    let Difference { kind, change, .. } = *difference;
     // A cluster id mismatch comes first, because it makes all other differences meaningless.
-    let same_cluster = *kind != Kind::ClusterId;
-    (same_cluster, *change, *kind, entity.as_str(), field.as_deref())
+    let same_cluster = kind != Kind::ClusterId;
+    (same_cluster, change, kind, &difference.entity, &difference.field)
 }
 
 fn zookeeper_side(observed: &ZookeeperInput<'_>) -> ZookeeperSide {
-    let ZookeeperInput {
-        cluster,
-        summary,
-        last_modified,
-        ..
-    } = observed;
+    let (cluster, summary) = (observed.cluster, observed.summary);
     ZookeeperSide {
         source: summary.source.clone(),
         cluster_id: cluster.cluster_id.clone(),
         first_zxid: summary.first_zxid,
         last_zxid: summary.last_zxid,
         znodes: summary.znodes,
-        last_modified: (last_modified.0 > 0).then(|| rfc3339(*last_modified)),
+        last_modified: (observed.last_modified.0 > 0).then(|| rfc3339(observed.last_modified)),
         migration: cluster.migration,
         digest: digest::for_zookeeper(cluster),
     }
@@ -299,9 +245,7 @@ fn kraft_side(wanted: &KraftInput<'_>, projection: &Projection<'_>) -> KraftSide
         epoch: wanted.end.epoch,
         records: wanted.replay.records(),
         metadata_version: features.metadata_version().map(|level| level.name().to_owned()),
-        migration_state: features
-            .migration_state
-            .map(|state| ZkMigrationState::name(state).to_owned()),
+        migration_state: features.migration_state.map(|state| state.name().to_owned()),
         progress: progress(projection.image, wanted.is_live),
         digest: digest::for_kraft(projection, wanted.cluster_id),
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 use kraft_bridge_protocol::text::counted;
 
@@ -47,14 +48,12 @@ pub(super) fn not_compared(
     pending: &[DiffItem],
 ) -> Vec<Notice> {
     // A znode that could not be decoded could not be compared either.
-    let undecoded = blockers(observed).map(|finding| Notice::from(finding.clone()));
-    let mut notices: Vec<Notice> = undecoded
+    let findings = blockers(observed)
+        .cloned()
         .chain(unfinished_log(wanted))
         .chain(pending.iter().map(not_settled))
-        .chain(nothing_compared(observed, wanted, kinds))
-        .collect();
-    notices.sort();
-    notices
+        .chain(nothing_compared(observed, wanted, kinds));
+    findings.map(Notice::from).sorted().collect()
 }
 
 /// Returns the anomalies that are not differences.
@@ -64,20 +63,16 @@ pub(super) fn notices(
     projection: &Projection<'_>,
     relation: Relation,
 ) -> Vec<Notice> {
-    let harmless = observed
-        .findings
-        .iter()
-        .filter(|finding| finding.severity < Severity::Blocker);
-    let mut notices: Vec<Notice> = harmless
-        .map(|finding| Notice::from(finding.clone()))
+    let findings = observed.findings.iter();
+    let findings = findings
+        .filter(|finding| finding.severity < Severity::Blocker)
+        .cloned()
         .chain(kraft_not_authoritative(wanted, relation))
         .chain(rolled_back(wanted, relation))
         .chain(lag(observed, wanted, relation))
         .chain(cluster_id_unknown(observed, wanted))
-        .chain(configs_without_topic(projection))
-        .collect();
-    notices.sort();
-    notices
+        .chain(configs_without_topic(projection));
+    findings.map(Notice::from).sorted().collect()
 }
 
 fn blockers<'a>(observed: &ZookeeperInput<'a>) -> impl Iterator<Item = &'a Finding> {
@@ -86,69 +81,62 @@ fn blockers<'a>(observed: &ZookeeperInput<'a>) -> impl Iterator<Item = &'a Findi
 }
 
 /// Reports a log that ends in an open transaction or before the migration, so its state is not final.
-fn unfinished_log(wanted: &KraftInput<'_>) -> impl Iterator<Item = Notice> {
-    let open =
-        wanted.replay.open_transaction().map(|open| {
-            Code::OpenTransaction.at(wanted.target, format!(
-                "the log ends inside metadata transaction {:?}, which began at offset {}; none of its \
-                 records have taken effect",
-                open.name, open.begin_offset
-            )).into()
-        });
+fn unfinished_log(wanted: &KraftInput<'_>) -> impl Iterator<Item = Finding> {
+    let open = wanted.replay.open_transaction().map(|open| {
+        let problem = format!(
+            "the log ends inside metadata transaction {:?}, which began at offset {}; none of its records \
+             have taken effect",
+            open.name, open.begin_offset
+        );
+        Code::OpenTransaction.at(wanted.target, problem)
+    });
     let image = wanted.replay.image();
     let awaits_copy = image.features.migration_state == Some(ZkMigrationState::PreMigration);
     let is_kept_in_sync = wanted.is_live && is_shadow(image) && !image.features.is_rolling_back();
     let not_started = (awaits_copy && !is_kept_in_sync).then(|| {
-        Code::MigrationNotStarted.at(wanted.target, "the log is in the pre-migration state: ZooKeeper is still the source of truth, and any copy in \
-             the log may be stale").into()
+        let problem = "the log is in the pre-migration state: ZooKeeper is still the source of truth, and \
+                       any copy in the log may be stale";
+        Code::MigrationNotStarted.at(wanted.target, problem)
     });
     open.into_iter().chain(not_started)
 }
 
-fn kraft_not_authoritative(wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
-    (relation == Relation::Shadow).then(|| {
-        Code::KraftNotAuthoritative
-            .at(wanted.target, "the log contains only a copy of the metadata")
-            .into()
-    })
+fn kraft_not_authoritative(wanted: &KraftInput<'_>, relation: Relation) -> Option<Finding> {
+    let problem = "the log contains only a copy of the metadata";
+    (relation == Relation::Shadow).then(|| Code::KraftNotAuthoritative.at(wanted.target, problem))
 }
 
-fn rolled_back(wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
+fn rolled_back(wanted: &KraftInput<'_>, relation: Relation) -> Option<Finding> {
     let features = &wanted.replay.image().features;
     let finding = |problem| Code::MigrationRolledBack.at(wanted.target, problem);
     if features.is_rolling_back() {
         let finding = finding("the log records that the cluster was rolled back to ZooKeeper");
-        return Some(
-            finding
-                .with_advice(
-                    "the log is stale, and Apache Kafka controllers do not start from it",
-                    "remove it",
-                )
-                .into(),
-        );
+        let impact = "the log is stale, and Apache Kafka controllers do not start from it";
+        return Some(finding.with_advice(impact, "remove it"));
     }
     let is_unrecorded =
         (features.migration_state, relation) == (Some(ZkMigrationState::Migration), Relation::Copied);
-    let problem = "the log records a migration in progress, but ZooKeeper has no record of it, so it appears to have \
-         been rolled back";
-    is_unrecorded.then(|| finding(problem).into())
+    let problem = "the log records a migration in progress, but ZooKeeper has no record of it, so it \
+                   appears to have been rolled back";
+    is_unrecorded.then(|| finding(problem))
 }
 
 /// Reports a copy of the log that is older than the ZooKeeper state.
-fn lag(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>, relation: Relation) -> Option<Notice> {
+fn lag(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>, relation: Relation) -> Option<Finding> {
     let migration = observed.cluster.migration?;
     let written = migration.kraft_metadata_offset;
     let is_behind = relation == Relation::DualWrite && written >= wanted.end.offset.0;
     is_behind.then(|| {
-        Code::LogBehind.at(wanted.target, format!(
-                "ZooKeeper reflects the log up to offset {written}, but the log that was read ends before \
-                 offset {}",
-                wanted.end.offset
-            )).into()
+        let problem = format!(
+            "ZooKeeper reflects the log up to offset {written}, but the log that was read ends before \
+             offset {}",
+            wanted.end.offset
+        );
+        Code::LogBehind.at(wanted.target, problem)
     })
 }
 
-fn cluster_id_unknown(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) -> Option<Notice> {
+fn cluster_id_unknown(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) -> Option<Finding> {
     let (path, problem) = match (observed.cluster.cluster_id.as_deref(), wanted.cluster_id) {
         (Some(_), Some(_)) => return None,
         (None, _) => ("/cluster/id", "ZooKeeper has no cluster id"),
@@ -157,39 +145,27 @@ fn cluster_id_unknown(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) ->
             "the cluster id of the log is unknown because meta.properties was not read",
         ),
     };
-    Some(Code::ClusterIdUnknown.at(path, problem).into())
+    Some(Code::ClusterIdUnknown.at(path, problem))
 }
 
 /// Reports configs of nonexistent topics, which Kafka applies to the next topic with that name.
-fn configs_without_topic(projection: &Projection<'_>) -> impl Iterator<Item = Notice> {
+fn configs_without_topic(projection: &Projection<'_>) -> impl Iterator<Item = Finding> {
     let image = projection.image;
     let configs = image.configs.by_type(ConfigResource::Topic);
     configs
         .filter(|(topic, _)| image.topics.get(topic).is_none())
         .map(|(topic, configs)| {
-            Code::ConfigWithoutTopic
-                .at(
-                    format!("topic {topic}"),
-                    format!(
-                        "KRaft has {} for a topic that does not exist",
-                        counted(configs.len(), "config", "configs")
-                    ),
-                )
-                .into()
+            let configs = counted(configs.len(), "config", "configs");
+            let problem = format!("KRaft has {configs} for a topic that does not exist");
+            Code::ConfigWithoutTopic.at(format!("topic {topic}"), problem)
         })
 }
 
 /// Reports a difference that kept changing and so was never confirmed.
-fn not_settled(item: &DiffItem) -> Notice {
-    Code::NotSettled
-        .at(
-            item.entity.path(),
-            format!(
-                "the difference changed on every read and could not be confirmed: {}",
-                Difference::from(item)
-            ),
-        )
-        .into()
+fn not_settled(item: &DiffItem) -> Finding {
+    let difference = Difference::from(item);
+    let problem = format!("the difference changed on every read and could not be confirmed: {difference}");
+    Code::NotSettled.at(item.entity.path(), problem)
 }
 
 /// Reports a pass that had nothing in ZooKeeper to compare, so that it does not count as a success.
@@ -197,15 +173,11 @@ fn nothing_compared(
     observed: &ZookeeperInput<'_>,
     wanted: &KraftInput<'_>,
     kinds: &BTreeSet<Kind>,
-) -> Option<Notice> {
+) -> Option<Finding> {
     let compared = kinds.iter().any(|kind| {
         has_kind(observed.cluster, *kind) && (*kind != Kind::ClusterId || wanted.cluster_id.is_some())
     });
-    (!compared).then(|| {
-        Code::NothingCompared
-            .at("/", "ZooKeeper contains no metadata of the kinds to compare")
-            .into()
-    })
+    (!compared).then(|| Code::NothingCompared.summary_at("/"))
 }
 
 /// Returns whether ZooKeeper contains any entity of this kind.

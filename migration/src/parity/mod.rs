@@ -28,9 +28,7 @@ pub use report::{
 pub use settle::{ConfirmedDifferences, DifferenceKey, DifferenceTracker};
 pub use summary::one_line_summary;
 #[cfg(feature = "live")]
-pub use verification::Verification;
-#[cfg(feature = "live")]
-pub use verification::{KraftSource, PassError};
+pub use verification::{KraftSource, PassError, Verification};
 #[cfg(feature = "live")]
 pub use zk_side::ZkMetadata;
 
