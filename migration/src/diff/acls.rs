@@ -42,7 +42,7 @@ fn diff_resource(
             .map(|index| only_in_kraft.remove(index))
             .and_then(|other| changed_field(acl, other))
         {
-            Some((field, old, new)) => DiffItem::different(entity, field, old, new),
+            Some((field, old, new)) => DiffItem::plain(entity, field, old, new),
             None => DiffItem::missing(entity, DiffValue::plain(acl)),
         };
         sink.item(item);
@@ -55,24 +55,12 @@ fn diff_resource(
 }
 
 /// Returns the only field in which two entries differ, with both values; `None` if several differ.
-fn changed_field(a: &Acl, b: &Acl) -> Option<(&'static str, DiffValue, DiffValue)> {
+fn changed_field<'a>(a: &'a Acl, b: &'a Acl) -> Option<(&'static str, &'a str, &'a str)> {
     let fields = [
-        (
-            "principal",
-            DiffValue::plain(&a.principal),
-            DiffValue::plain(&b.principal),
-        ),
-        ("host", DiffValue::plain(&a.host), DiffValue::plain(&b.host)),
-        (
-            "operation",
-            DiffValue::plain(a.operation.name()),
-            DiffValue::plain(b.operation.name()),
-        ),
-        (
-            "permission",
-            DiffValue::plain(a.permission.name()),
-            DiffValue::plain(b.permission.name()),
-        ),
+        ("principal", a.principal.as_str(), b.principal.as_str()),
+        ("host", a.host.as_str(), b.host.as_str()),
+        ("operation", a.operation.name(), b.operation.name()),
+        ("permission", a.permission.name(), b.permission.name()),
     ];
     let mut different = fields.into_iter().filter(|(_, a, b)| a != b);
     different.next().filter(|_| different.next().is_none())

@@ -44,13 +44,8 @@ impl Diff<'_> {
             (Some(zookeeper), Some(kraft))
                 if !self.is_translated() && kraft.is_migrating_zk_broker && zookeeper.rack != kraft.rack =>
             {
-                let rack_value = |rack: &Option<String>| DiffValue::plain(rack.as_deref().unwrap_or("none"));
-                sink.item(DiffItem::different(
-                    entity,
-                    "rack",
-                    rack_value(&zookeeper.rack),
-                    rack_value(&kraft.rack),
-                ));
+                let [old, new] = [&zookeeper.rack, &kraft.rack].map(|rack| rack.as_deref().unwrap_or("none"));
+                sink.item(DiffItem::plain(entity, "rack", old, new));
             }
             _ => {}
         }

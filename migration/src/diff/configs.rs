@@ -35,18 +35,9 @@ impl Diff<'_> {
 
     /// Diffs the configs of all topics that exist in neither ZooKeeper nor KRaft.
     pub(super) fn all_orphaned_configs(&self, sink: &mut dyn DiffSink) {
-        let observed = self
-            .observed
-            .topic_configs
-            .keys()
-            .map(|topic| (topic.as_str(), ()));
-        let wanted = self
-            .wanted
-            .image
-            .configs
-            .by_type(ConfigResource::Topic)
-            .map(|(topic, _)| (topic, ()));
-        for (topic, ..) in outer_join(observed, wanted) {
+        let observed = self.observed.topic_configs.keys().map(String::as_str);
+        let wanted = self.wanted.image.configs.by_type(ConfigResource::Topic);
+        for (topic, ..) in outer_join(observed.map(|topic| (topic, ())), wanted) {
             if !self.observed.topics.contains_key(topic) && self.wanted.image.topics.get(topic).is_none() {
                 self.orphaned_configs(topic, sink);
             }
@@ -54,10 +45,8 @@ impl Diff<'_> {
     }
 
     pub(super) fn orphaned_configs(&self, topic: &str, sink: &mut dyn DiffSink) {
-        let (zookeeper, kraft) = (
-            self.observed.topic_configs.get(topic),
-            self.wanted.topic_configs(topic),
-        );
+        let zookeeper = self.observed.topic_configs.get(topic);
+        let kraft = self.wanted.topic_configs(topic);
         let entity = |key: &str| Entity::TopicConfig(topic.to_owned(), key.to_owned());
         let rule = |_: &str, (_, kraft): Values<'_>| kraft.is_none().then_some(Rule::ConfigWithoutTopic);
         self.config_map(Kind::TopicConfigs, zookeeper, kraft, &entity, &rule, sink);
@@ -142,12 +131,8 @@ impl Diff<'_> {
             outer_join(zookeeper.into_iter().flatten(), kraft.into_iter().flatten())
         {
             let values = (zookeeper, kraft);
-            if let Some(item) = DiffItem::from_values(
-                || entity(key),
-                "value",
-                values,
-                |value| self.config(kind, key, value),
-            ) {
+            let value = |value: &String| self.config(kind, key, value);
+            if let Some(item) = DiffItem::from_values(|| entity(key), "value", values, value) {
                 sink.item(item.with_rule(rule(key, values)));
             }
         }

@@ -41,13 +41,8 @@ fn item(difference: &DecisionDifference) -> DiffItem {
     if difference.requests > 1 {
         text.push_str(&format!(", and {} similar requests", difference.requests - 1));
     }
-    let entity = Entity::Decision(text);
-    DiffItem::different(
-        entity,
-        "decision",
-        decision_value(&difference.zookeeper),
-        decision_value(&difference.kraft),
-    )
+    let [old, new] = [&difference.zookeeper, &difference.kraft].map(decision_value);
+    DiffItem::different(Entity::Decision(text), "decision", old, new)
 }
 
 fn decision_value(decision: &AclDecision) -> DiffValue {

@@ -54,46 +54,43 @@ pub struct DiffItem {
 impl DiffItem {
     /// Creates an item for an entity that exists only in ZooKeeper.
     pub fn missing(entity: Entity, zookeeper: DiffValue) -> DiffItem {
-        let (zookeeper, kraft) = (Some(zookeeper), None);
         DiffItem {
             entity,
             change: DifferenceKind::MissingInKraft,
             field: None,
-            zookeeper,
-            kraft,
+            zookeeper: Some(zookeeper),
+            kraft: None,
             rule: None,
         }
     }
 
     /// Creates an item for an entity that exists only in KRaft.
     pub fn only_in_kraft(entity: Entity, kraft: DiffValue) -> DiffItem {
-        let (zookeeper, kraft) = (None, Some(kraft));
         DiffItem {
             entity,
             change: DifferenceKind::OnlyInKraft,
             field: None,
-            zookeeper,
-            kraft,
+            zookeeper: None,
+            kraft: Some(kraft),
             rule: None,
         }
     }
 
-    /// Creates an item for a field whose values differ.
-    pub fn different(
-        entity: Entity,
-        field: &'static str,
-        zookeeper: DiffValue,
-        kraft: DiffValue,
-    ) -> DiffItem {
-        let (zookeeper, kraft) = (Some(zookeeper), Some(kraft));
+    /// Creates an item for a field whose values differ. `old` is ZooKeeper's value, `new` is KRaft's.
+    pub fn different(entity: Entity, field: &'static str, old: DiffValue, new: DiffValue) -> DiffItem {
         DiffItem {
             entity,
             change: DifferenceKind::Different,
             field: Some(field),
-            zookeeper,
-            kraft,
+            zookeeper: Some(old),
+            kraft: Some(new),
             rule: None,
         }
+    }
+
+    /// Creates an item for a field whose values differ and are not secret.
+    pub(super) fn plain<T: fmt::Display>(entity: Entity, field: &'static str, old: T, new: T) -> DiffItem {
+        DiffItem::different(entity, field, DiffValue::plain(old), DiffValue::plain(new))
     }
 
     /// Compares two optional values. Returns `None` if they are equal.

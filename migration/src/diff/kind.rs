@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
 macro_rules! kinds {
@@ -77,15 +78,10 @@ impl fmt::Display for Kind {
 
 /// Error for an unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown kind {text:?}; expected one of {}", names())]
+#[error("unknown kind {text:?}; expected one of {}", Kind::ALL.iter().join(", "))]
 pub struct ParseKindError {
     /// The invalid input.
     pub text: String,
-}
-
-fn names() -> String {
-    let names: Vec<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
-    names.join(", ")
 }
 
 impl FromStr for Kind {

@@ -8,12 +8,8 @@ impl Diff<'_> {
     /// would attribute one producer's records to another.
     pub(super) fn producer_ids(&self, sink: &mut dyn DiffSink) {
         let zookeeper = self.observed.producer_ids.map(|block| block.last.0 + 1);
-        let kraft = self
-            .wanted
-            .image
-            .producer_ids
-            .as_ref()
-            .map(|record| record.next_producer_id.0);
+        let record = self.wanted.image.producer_ids.as_ref();
+        let kraft = record.map(|record| record.next_producer_id.0);
         sink.count(
             Kind::ProducerIds,
             zookeeper.is_some().into(),
@@ -43,16 +39,8 @@ impl Diff<'_> {
             zookeeper.is_some().into(),
             kraft.is_some().into(),
         );
-        let (Some(zookeeper), Some(kraft)) = (zookeeper, kraft) else {
-            return;
-        };
-        if zookeeper != kraft {
-            sink.item(DiffItem::different(
-                Entity::ClusterId,
-                "id",
-                DiffValue::plain(zookeeper),
-                DiffValue::plain(kraft),
-            ));
+        if let Some((old, new)) = zookeeper.zip(kraft).filter(|(old, new)| old != new) {
+            sink.item(DiffItem::plain(Entity::ClusterId, "id", old, new));
         }
     }
 }

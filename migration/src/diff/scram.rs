@@ -46,12 +46,9 @@ impl Diff<'_> {
                 sink.item(DiffItem::different(entity(), field, old, new));
             }
         }
-        if zookeeper.iterations != kraft.iterations {
-            let (old, new) = (
-                DiffValue::plain(zookeeper.iterations),
-                DiffValue::plain(kraft.iterations),
-            );
-            sink.item(DiffItem::different(entity(), "iterations", old, new));
+        let (old, new) = (zookeeper.iterations, kraft.iterations);
+        if old != new {
+            sink.item(DiffItem::plain(entity(), "iterations", old, new));
         }
     }
 }

@@ -1,13 +1,14 @@
 //! Diffs delegation tokens.
 
-use std::collections::BTreeSet;
+use std::iter::zip;
 
-use kraft_bridge_metadata::image;
+use itertools::Itertools;
 
 use super::kind::Kind;
 use super::sink::{count, outer_join};
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::legacy::DelegationToken;
+use crate::translate::project;
 
 const EXPIRY: &str = "expiry timestamp";
 
@@ -24,7 +25,12 @@ impl Diff<'_> {
                         && zookeeper.expiry_timestamp < expires
                         && expires <= kraft.max_timestamp;
                     let renewed = is_renewed.then_some(Rule::TokenRenewed);
-                    fields(&entity, zookeeper, kraft, renewed, sink);
+                    for ((field, old), (_, new)) in zip(fields(zookeeper), fields(&project::token(kraft))) {
+                        if old != new {
+                            let rule = renewed.filter(|_| field == EXPIRY);
+                            sink.item(DiffItem::plain(entity(), field, old, new).with_rule(rule));
+                        }
+                    }
                 }
                 (Some(zookeeper), None) => {
                     let expired = zookeeper.has_expired(self.now).then_some(Rule::TokenExpired);
@@ -46,52 +52,14 @@ fn summary(owner: &str, expires: i64) -> DiffValue {
     DiffValue::plain(format_args!("a token owned by {owner} that expires at {expires}"))
 }
 
-fn fields(
-    entity: &dyn Fn() -> Entity,
-    zookeeper: &DelegationToken,
-    kraft: &image::DelegationToken,
-    renewed: Option<Rule>,
-    sink: &mut dyn DiffSink,
-) {
-    let renewers = |renewers: &[String]| {
-        let sorted: BTreeSet<&str> = renewers.iter().map(String::as_str).collect();
-        DiffValue::plain(sorted.into_iter().collect::<Vec<_>>().join(", "))
-    };
-    for (field, old, new) in [
-        (
-            "owner",
-            DiffValue::plain(&zookeeper.owner),
-            DiffValue::plain(&kraft.owner),
-        ),
-        (
-            "requester",
-            DiffValue::plain(&zookeeper.requester),
-            DiffValue::plain(&kraft.requester),
-        ),
-        (
-            "renewers",
-            renewers(&zookeeper.renewers),
-            renewers(&kraft.renewers),
-        ),
-        (
-            "issue timestamp",
-            DiffValue::plain(zookeeper.issue_timestamp),
-            DiffValue::plain(kraft.issue_timestamp),
-        ),
-        (
-            "max timestamp",
-            DiffValue::plain(zookeeper.max_timestamp),
-            DiffValue::plain(kraft.max_timestamp),
-        ),
-        (
-            EXPIRY,
-            DiffValue::plain(zookeeper.expiry_timestamp),
-            DiffValue::plain(kraft.expiration_timestamp),
-        ),
-    ] {
-        if old != new {
-            let rule = renewed.filter(|_| field == EXPIRY);
-            sink.item(DiffItem::different(entity(), field, old, new).with_rule(rule));
-        }
-    }
+/// Returns the name and the value of each compared field.
+fn fields(token: &DelegationToken) -> [(&'static str, String); 6] {
+    [
+        ("owner", token.owner.clone()),
+        ("requester", token.requester.clone()),
+        ("renewers", token.renewers.iter().sorted().dedup().join(", ")),
+        ("issue timestamp", token.issue_timestamp.to_string()),
+        ("max timestamp", token.max_timestamp.to_string()),
+        (EXPIRY, token.expiry_timestamp.to_string()),
+    ]
 }

@@ -1,14 +1,15 @@
 //! Diffs topics, their partitions and their configs.
 
+use itertools::Itertools;
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::text::counted;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 
 use super::kind::Kind;
 use super::sink::{count, outer_join};
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule, had_kraft_controller, was_dual_written};
-use crate::legacy::{Partition, Topic};
+use crate::legacy::{ConfigMap, Partition, Topic};
 use crate::translate::ids;
 
 /// Partition fields stored in the topic znode. The other fields are in the state znode.
@@ -80,8 +81,7 @@ impl Diff<'_> {
                 }
             }
             (_, Some(_)) => {
-                let (yes, no) = (DiffValue::plain("to be deleted"), DiffValue::plain("to be kept"));
-                sink.item(DiffItem::different(entity, "deletion", yes, no));
+                sink.item(DiffItem::plain(entity, "deletion", "to be deleted", "to be kept"));
             }
             (None, None) => {}
         }
@@ -93,15 +93,8 @@ impl Diff<'_> {
         }
         let cluster_id = self.observed.cluster_id.as_deref().unwrap_or_default();
         let derived = zookeeper.id.is_none() && ids::topic_id(cluster_id, name, zookeeper) == kraft.id;
-        let zookeeper = zookeeper
-            .id
-            .map_or_else(|| DiffValue::plain("none"), DiffValue::plain);
-        let item = DiffItem::different(
-            Entity::Topic(name.to_owned()),
-            "id",
-            zookeeper,
-            DiffValue::plain(kraft.id),
-        );
+        let (old, new) = (or_none(zookeeper.id), DiffValue::plain(kraft.id));
+        let item = DiffItem::different(Entity::Topic(name.to_owned()), "id", old, new);
         sink.item(item.with_rule(derived.then_some(Rule::DerivedTopicId)));
     }
 
@@ -118,11 +111,11 @@ impl Diff<'_> {
                 (Some(zookeeper), None) => {
                     let unassigned = zookeeper.replicas.is_empty() && zookeeper.state.is_some();
                     let ignored = unassigned.then_some(Rule::NoAssignment);
-                    let value = DiffValue::plain(format_args!("replicas {}", List(&zookeeper.replicas)));
+                    let value = DiffValue::plain(format_args!("replicas {}", list(&zookeeper.replicas)));
                     sink.item(DiffItem::missing(entity(), value).with_rule(ignored));
                 }
                 (None, Some(kraft)) => {
-                    let value = DiffValue::plain(format_args!("replicas {}", List(&kraft.replicas)));
+                    let value = DiffValue::plain(format_args!("replicas {}", list(&kraft.replicas)));
                     sink.item(DiffItem::only_in_kraft(entity(), value));
                 }
                 (None, None) => {}
@@ -151,12 +144,8 @@ impl Diff<'_> {
             .reassignment_completed()
             .then_some(Rule::ReassignmentCompleted);
         if zookeeper.replicas != kraft.replicas {
-            let item = DiffItem::different(
-                entity(),
-                ASSIGNMENT_FIELDS[0],
-                list(&zookeeper.replicas),
-                list(&kraft.replicas),
-            );
+            let (old, new) = (list(&zookeeper.replicas), list(&kraft.replicas));
+            let item = DiffItem::different(entity(), ASSIGNMENT_FIELDS[0], old, new);
             sink.item(item.with_rule(completed));
         }
         let (old, new) = (zookeeper.reassignment.as_deref(), kraft.reassignment.as_deref());
@@ -183,29 +172,21 @@ impl Diff<'_> {
 
     fn observed_summary(&self, name: &str, topic: &Topic) -> DiffValue {
         let configs = self.observed.topic_configs.get(name);
-        summary(
-            topic.id.map(|id| id.to_string()),
-            topic.partitions.len(),
-            configs.map_or(0, |configs| configs.len()),
-        )
+        summary(topic.id, topic.partitions.len(), configs)
     }
 
     fn wanted_summary(&self, name: &str, topic: &image::Topic) -> DiffValue {
         let configs = self.wanted.topic_configs(name);
-        summary(
-            Some(topic.id.to_string()),
-            topic.partitions.len(),
-            configs.map_or(0, |configs| configs.len()),
-        )
+        summary(Some(topic.id), topic.partitions.len(), configs)
     }
 }
 
-fn summary(id: Option<String>, partitions: usize, configs: usize) -> DiffValue {
-    let id = id.unwrap_or_else(|| "none".to_owned());
+fn summary(id: Option<Uuid>, partitions: usize, configs: Option<&ConfigMap>) -> DiffValue {
+    let id = or_none(id);
     DiffValue::plain(format_args!(
         "id {id}, {}, {}",
         counted(partitions, "partition", "partitions"),
-        counted(configs, "config", "configs")
+        counted(configs.map_or(0, ConfigMap::len), "config", "configs")
     ))
 }
 
@@ -323,33 +304,26 @@ impl PartitionPair<'_> {
         let (leader_epoch, partition_epoch) = self.observed_epochs();
         self.leader(entity, sink);
         if leader_epoch != self.kraft.leader_epoch {
-            let (old, new) = (
-                DiffValue::plain(leader_epoch),
-                DiffValue::plain(self.kraft.leader_epoch),
-            );
-            sink.item(DiffItem::different(entity(), "leader epoch", old, new));
+            let (old, new) = (leader_epoch, self.kraft.leader_epoch);
+            sink.item(DiffItem::plain(entity(), "leader epoch", old, new));
         }
         if partition_epoch != self.kraft.partition_epoch {
             let rule = (self.dual_written || !self.translated).then_some(Rule::PartitionEpochCoalesced);
             sink.lazy_item(Kind::Partitions, rule, &|| {
                 let (old, new) = (partition_epoch, self.kraft.partition_epoch);
-                DiffItem::different(
-                    entity(),
-                    "partition epoch",
-                    DiffValue::plain(old),
-                    DiffValue::plain(new),
-                )
+                DiffItem::plain(entity(), "partition epoch", old, new)
             });
         }
         self.isr(entity, sink);
         let observed = self.was_recovering();
         let wanted = self.kraft.recovery == LeaderRecovery::Recovering;
         if observed != wanted {
-            sink.item(DiffItem::different(
+            let name = |recovering: bool| if recovering { "recovering" } else { "recovered" };
+            sink.item(DiffItem::plain(
                 entity(),
                 "recovery",
-                recovery(observed),
-                recovery(wanted),
+                name(observed),
+                name(wanted),
             ));
         }
     }
@@ -367,7 +341,7 @@ impl PartitionPair<'_> {
             None
         };
         sink.lazy_item(Kind::Partitions, rule, &|| {
-            DiffItem::different(entity(), "leader", leader(observed), leader(self.kraft.leader))
+            DiffItem::different(entity(), "leader", or_none(observed), or_none(self.kraft.leader))
         });
     }
 
@@ -390,7 +364,7 @@ impl PartitionPair<'_> {
             let wanted = if eligible.is_empty() {
                 list(isr)
             } else {
-                DiffValue::plain(format_args!("{}, eligible {}", List(isr), List(eligible)))
+                DiffValue::plain(format_args!("{}, eligible {}", list(isr), list(eligible)))
             };
             DiffItem::different(entity(), "isr", list(self.isr_as_stored()), wanted)
         });
@@ -404,64 +378,31 @@ impl PartitionPair<'_> {
     }
 
     fn observed_leadership(&self) -> DiffValue {
-        let (leader_epoch, partition_epoch) = self.observed_epochs();
-        leadership(
-            self.observed_leader(),
-            leader_epoch,
-            partition_epoch,
-            self.isr_as_stored(),
-        )
+        let epochs = self.observed_epochs();
+        leadership(self.observed_leader(), epochs, self.isr_as_stored())
     }
 
     fn wanted_leadership(&self) -> DiffValue {
-        let kraft = self.kraft;
-        leadership(
-            kraft.leader,
-            kraft.leader_epoch,
-            kraft.partition_epoch,
-            &kraft.isr,
-        )
+        let epochs = (self.kraft.leader_epoch, self.kraft.partition_epoch);
+        leadership(self.kraft.leader, epochs, &self.kraft.isr)
     }
 }
 
-fn leadership(
-    leader_id: Option<NodeId>,
-    leader_epoch: LeaderEpoch,
-    epoch: PartitionEpoch,
-    isr: &[NodeId],
-) -> DiffValue {
-    let isr = List(isr);
+fn leadership(leader: Option<NodeId>, epochs: (LeaderEpoch, PartitionEpoch), isr: &[NodeId]) -> DiffValue {
+    let (leader, isr) = (or_none(leader), list(isr));
+    let (leader_epoch, partition_epoch) = epochs;
     DiffValue::plain(format_args!(
-        "leader {}, leader epoch {leader_epoch}, partition epoch {epoch}, isr {isr}",
-        leader(leader_id)
+        "leader {leader}, leader epoch {leader_epoch}, partition epoch {partition_epoch}, isr {isr}"
     ))
 }
 
-fn leader(id: Option<NodeId>) -> DiffValue {
-    id.map_or_else(|| DiffValue::plain("none"), DiffValue::plain)
+fn or_none(value: Option<impl std::fmt::Display>) -> DiffValue {
+    value.map_or_else(|| DiffValue::plain("none"), DiffValue::plain)
 }
 
-fn recovery(recovering: bool) -> DiffValue {
-    DiffValue::plain(if recovering { "recovering" } else { "recovered" })
-}
-
+/// Formats ids as `1,2,3`, or as `none`.
 fn list(ids: &[NodeId]) -> DiffValue {
-    DiffValue::plain(List(ids))
-}
-
-/// Formats ids as `1,2,3`.
-struct List<'a>(&'a [NodeId]);
-
-impl std::fmt::Display for List<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        if self.0.is_empty() {
-            return f.write_str("none");
-        }
-        for (index, id) in self.0.iter().enumerate() {
-            write!(f, "{}{id}", if index > 0 { "," } else { "" })?;
-        }
-        Ok(())
-    }
+    or_none((!ids.is_empty()).then(|| ids.iter().format(",")))
 }
 
 /// Returns whether two short lists have the same elements, ignoring order and duplicates.
