@@ -39,23 +39,19 @@ impl ChrootFinder {
             .filter(|(_, seen)| **seen == (true, true))
             .map(|(chroot, _)| if chroot.is_empty() { "/" } else { chroot.as_str() })
             .collect();
-        match found.as_slice() {
-            [one] => Ok((*one).to_owned()),
-            [] => Err(CaptureError::Chroot {
-                problem: format!(
-                    "{source}: no Kafka cluster found (no znode has both brokers/ids and brokers/topics \
-                     under it)"
-                ),
-            }),
-            several => Err(CaptureError::Chroot {
-                problem: format!(
-                    "{source}: found {} Kafka clusters, at {}; specify the chroot to read (the path after \
-                     the servers in the brokers' zookeeper.connect)",
-                    several.len(),
-                    several.join(" and ")
-                ),
-            }),
-        }
+        let problem = match found.as_slice() {
+            [one] => return Ok((*one).to_owned()),
+            [] => format!(
+                "{source}: no Kafka cluster found (no znode has both brokers/ids and brokers/topics under it)"
+            ),
+            several => format!(
+                "{source}: found {} Kafka clusters, at {}; specify the chroot to read (the path after the \
+                 servers in the brokers' zookeeper.connect)",
+                several.len(),
+                several.join(" and ")
+            ),
+        };
+        Err(CaptureError::Chroot { problem })
     }
 }
 

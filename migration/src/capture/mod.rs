@@ -16,6 +16,8 @@ pub mod file;
 pub mod redact;
 mod staleness;
 
+use std::path::{Path, PathBuf};
+
 pub use acl_store::{AclFilterSink, WithAclStore};
 pub use data_dir::{DataDir, SnapshotFile};
 pub use file::{CaptureFile, CaptureFileWriter};
@@ -108,7 +110,7 @@ pub enum CaptureError {
     #[error("{path}: {source}")]
     Io {
         /// The file or directory.
-        path: std::path::PathBuf,
+        path: PathBuf,
         /// The underlying I/O error.
         source: std::io::Error,
     },
@@ -116,7 +118,7 @@ pub enum CaptureError {
     #[error("{path}, offset {offset}: {problem}")]
     Corrupt {
         /// The file.
-        path: std::path::PathBuf,
+        path: PathBuf,
         /// Byte offset of the corruption.
         offset: u64,
         /// Description of the problem and its remedy.
@@ -126,7 +128,7 @@ pub enum CaptureError {
     #[error("{path}: {problem}")]
     Incomplete {
         /// The directory in which transaction logs were expected.
-        path: std::path::PathBuf,
+        path: PathBuf,
         /// The missing data and the remedy.
         problem: String,
     },
@@ -150,4 +152,14 @@ pub enum CaptureError {
     /// The sink failed.
     #[error(transparent)]
     Sink(#[from] SinkError),
+}
+
+impl CaptureError {
+    /// Returns a function that converts an I/O error on `path`, for use with `map_err`.
+    fn io(path: &Path) -> impl Fn(std::io::Error) -> CaptureError + Copy {
+        move |source| CaptureError::Io {
+            path: path.to_owned(),
+            source,
+        }
+    }
 }

@@ -23,56 +23,28 @@ pub(super) enum ZkClientRole {
 /// The broker's key and the authorizer's key for one setting.
 type Key = [&'static str; 2];
 
+/// Creates the [`Key`] of a setting whose override only adds the prefix `authorizer.`.
+macro_rules! key {
+    ($name:literal) => {
+        [$name, concat!("authorizer.", $name)]
+    };
+}
+
 const CONNECT: Key = ["zookeeper.connect", "authorizer.zookeeper.url"];
-const SESSION_TIMEOUT: Key = [
-    "zookeeper.session.timeout.ms",
-    "authorizer.zookeeper.session.timeout.ms",
-];
-const CONNECTION_TIMEOUT: Key = [
-    "zookeeper.connection.timeout.ms",
-    "authorizer.zookeeper.connection.timeout.ms",
-];
-const SSL_ENABLE: Key = [
-    "zookeeper.ssl.client.enable",
-    "authorizer.zookeeper.ssl.client.enable",
-];
-const CLIENT_SOCKET: Key = [
-    "zookeeper.clientCnxnSocket",
-    "authorizer.zookeeper.clientCnxnSocket",
-];
-const IDENTIFICATION: Key = [
-    "zookeeper.ssl.endpoint.identification.algorithm",
-    "authorizer.zookeeper.ssl.endpoint.identification.algorithm",
-];
-/// Location, type and password.
+const SESSION_TIMEOUT: Key = key!("zookeeper.session.timeout.ms");
+const CONNECTION_TIMEOUT: Key = key!("zookeeper.connection.timeout.ms");
+const SSL_ENABLE: Key = key!("zookeeper.ssl.client.enable");
+const CLIENT_SOCKET: Key = key!("zookeeper.clientCnxnSocket");
+const IDENTIFICATION: Key = key!("zookeeper.ssl.endpoint.identification.algorithm");
 const KEY_STORE: [Key; 3] = [
-    [
-        "zookeeper.ssl.keystore.location",
-        "authorizer.zookeeper.ssl.keystore.location",
-    ],
-    [
-        "zookeeper.ssl.keystore.type",
-        "authorizer.zookeeper.ssl.keystore.type",
-    ],
-    [
-        "zookeeper.ssl.keystore.password",
-        "authorizer.zookeeper.ssl.keystore.password",
-    ],
+    key!("zookeeper.ssl.keystore.location"),
+    key!("zookeeper.ssl.keystore.type"),
+    key!("zookeeper.ssl.keystore.password"),
 ];
-/// Location, type and password.
 const TRUST_STORE: [Key; 3] = [
-    [
-        "zookeeper.ssl.truststore.location",
-        "authorizer.zookeeper.ssl.truststore.location",
-    ],
-    [
-        "zookeeper.ssl.truststore.type",
-        "authorizer.zookeeper.ssl.truststore.type",
-    ],
-    [
-        "zookeeper.ssl.truststore.password",
-        "authorizer.zookeeper.ssl.truststore.password",
-    ],
+    key!("zookeeper.ssl.truststore.location"),
+    key!("zookeeper.ssl.truststore.type"),
+    key!("zookeeper.ssl.truststore.password"),
 ];
 
 const DEFAULT_SESSION_TIMEOUT_MS: u64 = 18_000;

@@ -105,20 +105,12 @@ fn decode_endpoint<'a>(
 fn decode_v1_endpoint(object: &Map<String, Value>, sink: &mut FindingSink<'_>) -> BTreeMap<String, Endpoint> {
     let host = required(object, "host", Value::as_str, sink);
     let port = required(object, "port", |port| int(port)?.try_into().ok(), sink);
-    host.zip(port)
-        .map(|(host, port)| {
-            let security_protocol = SecurityProtocol::Plaintext;
-            (
-                "PLAINTEXT".to_owned(),
-                Endpoint {
-                    host: host.to_owned(),
-                    port,
-                    security_protocol,
-                },
-            )
-        })
-        .into_iter()
-        .collect()
+    let endpoint = host.zip(port).map(|(host, port)| Endpoint {
+        host: host.to_owned(),
+        port,
+        security_protocol: SecurityProtocol::Plaintext,
+    });
+    BTreeMap::from_iter(endpoint.map(|endpoint| ("PLAINTEXT".to_owned(), endpoint)))
 }
 
 fn security_protocol(name: &str) -> Option<SecurityProtocol> {

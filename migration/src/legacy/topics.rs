@@ -150,12 +150,8 @@ pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, sink: &m
         return;
     };
     topic.id = payload.topic_id.and_then(|text| topic_id(&text, sink));
-    if payload
-        .observers
-        .iter()
-        .flatten()
-        .any(|(_, brokers)| !brokers.is_empty())
-    {
+    let mut observers = payload.observers.iter().flatten();
+    if observers.any(|(_, brokers)| !brokers.is_empty()) {
         let problem = "the topic has observers, which Apache Kafka does not support";
         sink.add(Code::VendorObservers, problem);
     }
@@ -239,20 +235,14 @@ pub(super) fn decode_state(data: &[u8], stat: &Stat, sink: &mut FindingSink<'_>)
         sink.undecodable("the partition state is empty");
         return None;
     }
-    let payload: StatePayload = match serde_json::from_slice(data) {
-        Ok(payload) => payload,
-        Err(error) => {
-            sink.undecodable(error);
-            return None;
-        }
-    };
+    let payload = serde_json::from_slice(data);
     let StatePayload {
         leader,
         leader_epoch,
         isr,
         leader_recovery_state,
         ..
-    } = payload;
+    } = payload.map_err(|error| sink.undecodable(error)).ok()?;
     if leader < -1 || leader_epoch < 0 || !(0..=1).contains(&leader_recovery_state) {
         sink.undecodable(format_args!(
             "invalid partition state (leader {leader}, leader epoch {leader_epoch}, recovery state \

@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::{
     FeatureLevelRecord, MetadataRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 
 use super::Translation;
-
-const METADATA_VERSION: &str = "metadata.version";
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     // Marks the cluster as migrated from ZooKeeper. Kafka 4.0 and later do not write or use this record.

@@ -60,10 +60,7 @@ pub(super) fn zxid_in_name(path: &Path, prefix: &str) -> Option<Zxid> {
 }
 
 fn list(dir: &Path, prefix: &str) -> Result<Vec<DataFile>, CaptureError> {
-    let io = |source| CaptureError::Io {
-        path: dir.to_owned(),
-        source,
-    };
+    let io = CaptureError::io(dir);
     let mut files = Vec::new();
     for entry in fs::read_dir(dir).map_err(io)? {
         let entry = entry.map_err(io)?;
@@ -74,10 +71,7 @@ fn list(dir: &Path, prefix: &str) -> Result<Vec<DataFile>, CaptureError> {
         let metadata = match fs::metadata(entry.path()) {
             // A running server may have just purged the file.
             Err(error) if error.kind() == ErrorKind::NotFound && !entry.path().is_symlink() => continue,
-            metadata => metadata.map_err(|source| CaptureError::Io {
-                path: entry.path(),
-                source,
-            })?,
+            metadata => metadata.map_err(CaptureError::io(&entry.path()))?,
         };
         if metadata.is_file() {
             let (length, modified) = (metadata.len(), metadata.modified().ok());

@@ -114,7 +114,7 @@ impl SnapshotReader {
     }
 
     fn finish(&mut self) -> Result<(), CaptureError> {
-        self.verify_seal()?;
+        self.verify_checksum()?;
         if self.stream.is_at_end()? {
             return Ok(());
         }
@@ -125,17 +125,17 @@ impl SnapshotReader {
         } else {
             self.stream.read_i64()?;
         }
-        self.verify_seal()?;
+        self.verify_checksum()?;
         self.last_zxid = (zxid > 0).then_some(Zxid(zxid));
         if !self.stream.is_at_end()? {
             let zxid = Zxid(self.stream.read_i64()?);
-            self.verify_seal()?;
+            self.verify_checksum()?;
             self.last_zxid = self.last_zxid.max((zxid.0 > 0).then_some(zxid));
         }
         Ok(())
     }
 
-    fn verify_seal(&mut self) -> Result<(), CaptureError> {
+    fn verify_checksum(&mut self) -> Result<(), CaptureError> {
         let computed = self.stream.checksum();
         let offset = self.stream.position();
         let stored = self.stream.read_i64()?;
@@ -175,25 +175,16 @@ fn skip_acls(stream: &mut Stream) -> Result<(), CaptureError> {
 }
 
 fn read_stat(stream: &mut Stream) -> Result<Stat, CaptureError> {
-    // Read in on-disk order.
-    let czxid = Zxid(stream.read_i64()?);
-    let mzxid = Zxid(stream.read_i64()?);
-    let ctime = stream.read_i64()?;
-    let mtime = stream.read_i64()?;
-    let version = stream.read_i32()?;
-    let cversion = stream.read_i32()?;
-    let aversion = stream.read_i32()?;
-    let ephemeral_owner = stream.read_i64()?;
-    let pzxid = Zxid(stream.read_i64()?);
+    // Fields are evaluated as written, which is the on-disk order.
     Ok(Stat {
-        czxid,
-        mzxid,
-        pzxid,
-        ctime,
-        mtime,
-        version,
-        cversion,
-        aversion,
-        ephemeral_owner,
+        czxid: Zxid(stream.read_i64()?),
+        mzxid: Zxid(stream.read_i64()?),
+        ctime: stream.read_i64()?,
+        mtime: stream.read_i64()?,
+        version: stream.read_i32()?,
+        cversion: stream.read_i32()?,
+        aversion: stream.read_i32()?,
+        ephemeral_owner: stream.read_i64()?,
+        pzxid: Zxid(stream.read_i64()?),
     })
 }

@@ -54,10 +54,7 @@ impl std::fmt::Debug for Stream {
 impl Stream {
     /// Opens `path` and detects the compression from its magic bytes.
     pub(crate) fn open(path: &Path) -> Result<Stream, CaptureError> {
-        let io = |source| CaptureError::Io {
-            path: path.to_owned(),
-            source,
-        };
+        let io = CaptureError::io(path);
         let mut file = File::open(path).map_err(io)?;
         let mut magic = Vec::new();
         Read::by_ref(&mut file)

@@ -43,10 +43,7 @@ impl TxnLogReader {
     ///
     /// [`CaptureError::Io`] if it cannot be read, [`CaptureError::Corrupt`] if it is not a transaction log.
     pub fn open(path: &Path, end_offset: u64) -> Result<TxnLogReader, CaptureError> {
-        let io = |source| CaptureError::Io {
-            path: path.to_owned(),
-            source,
-        };
+        let io = CaptureError::io(path);
         let file = File::open(path).map_err(io)?;
         let file_length = file.metadata().map_err(io)?.len().min(end_offset);
         let mut reader = TxnLogReader {

@@ -67,10 +67,7 @@ impl CaptureFile {
     ///
     /// [`CaptureError::Io`] if the file exists but cannot be read.
     pub fn is_capture(path: &Path) -> Result<bool, CaptureError> {
-        let io = |source| CaptureError::Io {
-            path: path.to_owned(),
-            source,
-        };
+        let io = CaptureError::io(path);
         let file = match File::open(path) {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(false),
             file => file.map_err(io)?,
@@ -169,10 +166,7 @@ struct Input {
 
 impl Input {
     fn open(path: &Path) -> Result<Input, CaptureError> {
-        let io = |source| CaptureError::Io {
-            path: path.to_owned(),
-            source,
-        };
+        let io = CaptureError::io(path);
         let file = File::open(path).map_err(io)?;
         let file_length = file.metadata().map_err(io)?.len();
         Ok(Input {
@@ -232,10 +226,7 @@ impl Input {
         let reserved = usize::try_from(remaining).unwrap_or(usize::MAX).min(length);
         let mut bytes = Vec::with_capacity(reserved);
         let read = (&mut self.file).take(length as u64).read_to_end(&mut bytes);
-        read.map_err(|source| CaptureError::Io {
-            path: self.path.clone(),
-            source,
-        })?;
+        read.map_err(CaptureError::io(&self.path))?;
         self.sha256.update(&bytes);
         self.position += bytes.len() as u64;
         Ok(bytes)

@@ -122,17 +122,10 @@ impl CaptureFileWriter {
     /// [`CaptureFileError::Io`], or [`CaptureFileError::Exists`] if another process created the file in the
     /// meantime.
     pub fn finish(mut self, summary: &CaptureSummary) -> Result<(), CaptureFileError> {
-        self.write_frame()?;
+        self.write_frame(FrameKind::Events)?;
         let trailer = Trailer::new(summary, self.sha256.clone().finalize().into());
         encode_into(&trailer, &mut self.events);
-        let bytes = frame::encode(
-            FrameKind::Trailer,
-            self.frames,
-            &self.events,
-            self.cipher.as_ref(),
-        )
-        .map_err(|source| self.io(source))?;
-        self.write(&bytes)?;
+        self.write_frame(FrameKind::Trailer)?;
         self.file
             .flush()
             .and_then(|()| self.file.get_ref().sync_all())
@@ -146,16 +139,17 @@ impl CaptureFileWriter {
     fn push(&mut self, event: &Event<'_>) -> Result<(), CaptureFileError> {
         encode_into(event, &mut self.events);
         if self.events.len() >= EVENTS_BYTES_TARGET {
-            self.write_frame()?;
+            self.write_frame(FrameKind::Events)?;
         }
         Ok(())
     }
 
-    fn write_frame(&mut self) -> Result<(), CaptureFileError> {
+    /// Writes the buffered bytes, if any, as one frame.
+    fn write_frame(&mut self, kind: FrameKind) -> Result<(), CaptureFileError> {
         if self.events.is_empty() {
             return Ok(());
         }
-        let bytes = frame::encode(FrameKind::Events, self.frames, &self.events, self.cipher.as_ref())
+        let bytes = frame::encode(kind, self.frames, &self.events, self.cipher.as_ref())
             .map_err(|source| self.io(source))?;
         self.write(&bytes)?;
         self.frames += 1;

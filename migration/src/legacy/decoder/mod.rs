@@ -220,12 +220,8 @@ impl Decoder {
         let undecrypted = &mut self.cluster.undecrypted_passwords;
         undecrypted.retain(|(owner, _), _| *owner != broker);
         if let Passwords::Decrypt(encoder) = &self.passwords {
-            sink.extend(decrypt_passwords(
-                broker,
-                &mut configs,
-                encoder.as_ref(),
-                undecrypted,
-            ));
+            let findings = decrypt_passwords(broker, &mut configs, encoder.as_ref(), undecrypted);
+            sink.extend(findings);
         }
         self.cluster.broker_configs.insert(broker, configs);
     }
@@ -250,11 +246,8 @@ impl Decoder {
                     name: (*name).to_owned(),
                 };
                 let acls = acls::decode(data, sink);
-                if acls.is_empty() {
-                    self.cluster.acls.remove(&pattern);
-                } else {
-                    self.cluster.acls.insert(pattern, acls);
-                }
+                let acls = (!acls.is_empty()).then_some(acls);
+                put(&mut self.cluster.acls, pattern, acls);
             }
             _ => acls::check_nested(data, sink),
         }
@@ -450,14 +443,14 @@ impl ZnodeSink for Decoder {
         if is_in_foreign_subtree(path) {
             self.findings_changed |= self.foreign.insert(path);
         } else {
-            FindingSink::new(path, &mut findings).add(Code::Unreadable, reason);
+            findings.push(Code::Unreadable.at(path, reason));
         }
         self.replace_findings(path, findings);
         Ok(())
     }
 }
 
-/// Inserts the decoded value, or removes the previous one if decoding failed.
+/// Inserts the decoded value, or removes the previous one if there is none.
 fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
     match decoded {
         Some(value) => drop(map.insert(key, value)),
