@@ -55,7 +55,7 @@ impl ChrootFinder {
     }
 }
 
-/// Normalizes a chroot (`kafka`, `/kafka/`, `/` or empty) to the form of [`super::Summary::chroot`].
+/// Normalizes a chroot (`kafka`, `/kafka/`, `/` or empty) to the form of [`super::CaptureSummary::chroot`].
 pub fn normalize(chroot: &str) -> String {
     format!("/{}", chroot.trim_matches('/'))
 }

@@ -2,7 +2,7 @@
 //! ZooKeeper.
 //!
 //! ```text
-//! server.properties ─Properties─▶ LegacyBroker ─┬─▶ ConnectOptions      the ensemble, and the ACL store
+//! server.properties ─────▶ ZkBrokerConfig ──────┬─▶ ConnectOptions      the ensemble, and the ACL store
 //!                                               ├─▶ PasswordEncoder     decrypts passwords in broker configs
 //!                                               └─▶ preflight           log.dirs, authorizer, tokens, protocol version
 //! ```

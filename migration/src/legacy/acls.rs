@@ -136,5 +136,5 @@ fn by_name<T: Copy>(all: &[T], name: impl Fn(T) -> &'static str, text: &str) -> 
         .find(|value| name(*value).eq_ignore_ascii_case(text))
 }
 
-/// The ACLs of one side.
+/// Access control entries by resource.
 pub type Acls = BTreeMap<ResourcePattern, BTreeSet<Acl>>;

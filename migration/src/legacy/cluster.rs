@@ -89,8 +89,7 @@ impl LegacyCluster {
     /// Returns the live topics that have had leaders but have no id, if any topic of `whole` has one.
     ///
     /// With an inter-broker protocol of 2.8 or newer every topic gets an id before it has leaders, and with
-    /// an older one
-    /// none does. `whole` is this cluster, or the one that this is a part of.
+    /// an older one none does. `whole` is this cluster, or the one that this is a part of.
     pub fn topics_with_lost_id(&self, whole: &LegacyCluster) -> impl Iterator<Item = &str> + use<'_> {
         let has_ids = whole.topics.values().any(|topic| topic.id.is_some());
         let has_had_leader = |topic: &Topic| {

@@ -5,9 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Notice;
 
-/// Result of the data check. Its gaps are in [`Report::not_compared`](super::Report::not_compared), and its
-/// stated
-/// reasons in [`Report::notices`](super::Report::notices).
+/// Result of the data check. Its gaps are in [`super::ParityReport::not_compared`], and its warnings in
+/// [`super::ParityReport::notices`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct DataCheck {

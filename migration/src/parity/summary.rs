@@ -1,4 +1,4 @@
-//! Descriptions of the data check, shared by the text and HTML reports.
+//! Sentences that summarize a parity report, shared by the text and HTML output.
 
 use kraft_bridge_protocol::text::{Escaped, counted, grouped};
 

@@ -2,7 +2,7 @@
 
 use super::Znode;
 
-/// Receiver of the znodes that a [`Capture`] reads.
+/// Receiver of the znodes that a [`crate::capture::Capture`] reads.
 pub trait ZnodeSink {
     /// Handles a new or changed znode. A later delivery replaces an earlier one.
     ///

@@ -24,8 +24,8 @@
 //! In an encrypted file, each body is encrypted with ChaCha20-Poly1305. The key is derived from the
 //! passphrase and the salt with Argon2id (19 MiB, 2 passes, 1 lane). The nonce is the frame number (12
 //! bytes), and the associated data is the frame's kind and events length. The key check is the tag of an
-//! empty message under the all-ones nonce. In a redacted file, [`crate::secrets::REDACTED_SECRET`] replaces
-//! each secret.
+//! empty message under the all-ones nonce. In a redacted file, each secret is replaced by
+//! [`crate::znode::redacted::REDACTED_SECRET`].
 
 mod cipher;
 mod frame;
@@ -80,7 +80,7 @@ enum SecretsKind {
     Encrypted = 2,
 }
 
-/// One recorded [`super::ZnodeSink`] call.
+/// One recorded [`crate::znode::ZnodeSink`] call.
 #[derive(Debug, Encode, BorrowDecode)]
 enum Event<'a> {
     Znode {
