@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
+use kraft_bridge_protocol::text::counted;
 
 use super::acl_matrix::{AclDecision, DecisionDifference, compare_decisions};
 use super::kind::Kind;
@@ -39,7 +40,8 @@ fn item(difference: &DecisionDifference) -> DiffItem {
         text.push_str(&format!(" if allow.everyone.if.no.acl.found={value}"));
     }
     if difference.requests > 1 {
-        text.push_str(&format!(", and {} similar requests", difference.requests - 1));
+        let others = counted(difference.requests - 1, "similar request", "similar requests");
+        text.push_str(&format!(", and {others}"));
     }
     let [old, new] = [&difference.zookeeper, &difference.kraft].map(decision_value);
     DiffItem::different(Entity::Decision(text), "decision", old, new)
