@@ -2,9 +2,9 @@
 //! ZooKeeper.
 //!
 //! ```text
-//! server.properties ─────▶ ZkBrokerConfig ──────┬─▶ ConnectOptions      the ensemble, and the ACL store
-//!                                               ├─▶ PasswordEncoder     decrypts passwords in broker configs
-//!                                               └─▶ preflight           log.dirs, authorizer, tokens, protocol version
+//! server.properties ─▶ ZkBrokerConfig ─┬─▶ ConnectOptions   the ensemble, and the ACL store
+//!                                      ├─▶ PasswordEncoder  decrypts passwords in broker configs
+//!                                      └─▶ BrokerFacts      log.dirs, authorizer, tokens, protocol version
 //! ```
 //!
 //! The keys and their defaults are those of Kafka's `KafkaConfig` up to 3.9.

@@ -1,5 +1,6 @@
 //! ACL checks: whether an authorizer enforces the ACLs, and whether all of them were captured.
 
+use kraft_bridge_metadata::acls::{CLUSTER_NAME, WILDCARD};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_protocol::text::short_list;
 
@@ -14,11 +15,6 @@ pub const ZOOKEEPER_AUTHORIZERS: [&str; 2] = [
     "kafka.security.authorizer.AclAuthorizer",
     "kafka.security.auth.SimpleAclAuthorizer",
 ];
-
-/// The only valid name of the cluster resource.
-const CLUSTER_NAME: &str = "kafka-cluster";
-/// The wildcard resource name.
-const WILDCARD: &str = "*";
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     check_authorizer(preflight, findings);

@@ -41,10 +41,8 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
             Some(Some(parent)) => scan.children[parent] = scan.children[parent].saturating_add(1),
             Some(None) => {}
             None => {
-                return Err(reader.corrupt(
-                    offset,
-                    format!("znode {:?} appears without its parent", znode.path),
-                ));
+                let problem = format!("znode {:?} appears without its parent", znode.path);
+                return Err(reader.corrupt(offset, problem));
             }
         }
         scan.chroots.observe(&znode.path, true);

@@ -142,16 +142,16 @@ impl SnapshotWriter {
     fn finish(mut self) -> io::Result<()> {
         self.bytes(b"/")?;
         self.write_entry()?;
-        self.seal()?;
+        self.write_checksum()?;
         self.entry.extend(0_i64.to_be_bytes());
         self.entry.extend(2_i32.to_be_bytes());
         self.entry.extend(0_i64.to_be_bytes());
         self.write_entry()?;
-        self.seal()?;
+        self.write_checksum()?;
         self.file.flush()
     }
 
-    fn seal(&mut self) -> io::Result<()> {
+    fn write_checksum(&mut self) -> io::Result<()> {
         let checksum = self.adler.finish();
         self.entry.extend(u64::from(checksum).to_be_bytes());
         self.bytes(b"/")?;

@@ -88,15 +88,13 @@ impl Block<'_> {
 fn split_position(ranges: &[Range<usize>], position: u128) -> (usize, u128) {
     let length = ranges.iter().map(Range::len).sum::<usize>().max(1) as u128;
     let mut within = usize::try_from(position % length).unwrap_or_default();
-    let mut found = 0;
     for range in ranges {
         if within < range.len() {
-            found = range.start + within;
-            break;
+            return (range.start + within, position / length);
         }
         within -= range.len();
     }
-    (found, position / length)
+    (0, position / length)
 }
 
 /// Returns a block for each one-sided ACL, and one for each wildcard ACL that the authorizers may match
