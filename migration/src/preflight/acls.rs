@@ -111,7 +111,7 @@ fn check_wildcards(preflight: &Preflight<'_>, findings: &mut Findings) {
         if !names.is_empty() {
             let problem = format!(
                 "KRaft's authorizer does not apply the wildcard ACLs on * to these resources, which \
-                     have their own ACLs: {}",
+                 have their own ACLs: {}",
                 short_list(&names)
             );
             findings.add(Code::WildcardAclNotEnforced, acl_path(wildcard), problem);

@@ -111,7 +111,7 @@ fn min_insync_replicas(cluster: &LegacyCluster, target: &Target, findings: &mut 
         if let (Some(_), Some(value)) = (broker, configs.get(MIN_INSYNC_REPLICAS)) {
             let problem = format!(
                 "{MIN_INSYNC_REPLICAS}={value} is set for a single broker, which Kafka does not allow \
-                     with eligible leader replicas"
+                 with eligible leader replicas"
             );
             findings.add(
                 Code::BrokerMinInsyncReplicas,

@@ -30,7 +30,7 @@ fn reassignments(preflight: &Preflight<'_>, findings: &mut Findings) {
     if !incomplete.is_empty() {
         let problem = format!(
             "a reassignment is incomplete; these partitions still have the replicas that it should \
-                 remove: {}",
+             remove: {}",
             names(incomplete)
         );
         findings.add(Code::ReassignmentIncomplete, path, problem);

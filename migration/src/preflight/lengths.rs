@@ -24,7 +24,7 @@ fn check_configs(path: &str, configs: &ConfigMap, findings: &mut Findings) {
         if value.len() > STRING_BYTES_MAX {
             let problem = format!(
                 "the value of {key} is {} bytes long, but the limit in a metadata record is \
-                     {STRING_BYTES_MAX}",
+                 {STRING_BYTES_MAX}",
                 value.len()
             );
             findings.add(Code::ConfigValueTooLong, path, problem);

@@ -94,7 +94,7 @@ fn names(preflight: &Preflight<'_>, findings: &mut Findings) {
         if name.len() > NAME_LENGTH_MAX || matches!(name, "." | "..") || !name.chars().all(legal) {
             let problem = format!(
                 "invalid topic name; Kafka allows at most {NAME_LENGTH_MAX} letters, digits, dots, \
-                     dashes and underscores"
+                 dashes and underscores"
             );
             findings.add(Code::IllegalTopicName, topic_path(name), problem);
         }
