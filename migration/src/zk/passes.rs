@@ -134,7 +134,7 @@ impl Passes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::znode::Stat;
+    use crate::znode::{Stat, Znode};
 
     /// A sink that records each call as a verb and a path.
     #[derive(Default)]

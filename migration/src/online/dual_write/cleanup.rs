@@ -194,7 +194,7 @@ mod tests {
         inventory
             .unreadable("/config/users/alice", "access is denied")
             .unwrap();
-        assert_eq!(inventory.removal(), [vec![delete("/feature")]]);
+        assert_eq!(inventory.removal(), [vec![ZnodeOp::delete("/feature")]]);
         assert_eq!(inventory.others().collect::<Vec<_>>(), ["/config/users/alice"]);
     }
 
