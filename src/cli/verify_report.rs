@@ -153,6 +153,11 @@ impl VerifyReportOutput<'_> {
             SignatureStatus::UnknownKey { .. } => {
                 Diagnostic::warning(format!("{file} is validly signed, but the signer is unverified"))
             }
+            SignatureStatus::Trusted { .. } if self.page == Some(PageStatus::OtherVersion) => {
+                Diagnostic::warning(format!(
+                    "the data in {file} is signed with the given key, but the page may display something else"
+                ))
+            }
             SignatureStatus::Trusted { .. } => {
                 Diagnostic::ok(format!("{file} is valid, signed with the given key"))
             }
