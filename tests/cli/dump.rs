@@ -284,7 +284,10 @@ fn encrypted_capture_needs_its_passphrase() {
     let dir = tempfile::tempdir().unwrap();
     let (capture, passphrase) = encrypted_capture(dir.path());
     let (printed, error) = dump_failure(&capture);
-    assert!(printed.is_empty() && error.contains("sealed"), "{error}");
+    assert!(
+        printed.is_empty() && error.contains("the capture is encrypted"),
+        "{error}"
+    );
     let output = kraft_bridge()
         .args(["dump", "--json"])
         .arg(&capture)

@@ -23,7 +23,7 @@ fn probe(server: &str) -> String {
     for address in addresses {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
             Ok(_) => {
-                return "accepts connections but opens no session; check that both sides use TLS or neither \
+                return "accepts connections but opens no session: check that both sides use TLS or neither \
                      does, that its certificate is trusted and matches the host, that it trusts the client \
                      certificate, and that it has a quorum"
                     .to_owned();

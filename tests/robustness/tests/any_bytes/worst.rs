@@ -174,7 +174,7 @@ fn oversized_snappy_block_is_rejected() {
     bytes.extend(block);
     let error = feed(&SNAPSHOT, &bytes).unwrap_err();
     assert!(
-        error.contains("too long") && error.contains("offset 0"),
+        error.contains("exceeds the size limit") && error.contains("offset 0"),
         "{error}"
     );
 }
@@ -330,7 +330,7 @@ fn requests_with_many_small_elements_are_bounded() {
     let _guard = measurement_lock();
     assert_eq!(feed(&REQUEST, &request_with_empty_topics(10_000)), Ok(()));
     let error = feed(&REQUEST, &request_with_empty_topics(1_000_000)).unwrap_err();
-    assert!(error.contains("topics has more elements"), "{error}");
+    assert!(error.contains("topics has too many elements"), "{error}");
 }
 
 #[test]
