@@ -45,9 +45,10 @@ pub(crate) fn table(kafka_results: &Results, bridge_results: &Results) -> String
         "| benchmark | size | Apache Kafka | kraft-bridge | improvement |\n|---|---|---|---|---|\n"
             .to_owned();
     for (kafka, bridge) in kafka_results.0.iter().zip(&bridge_results.0) {
-        let factor = match kafka.higher_is_better {
-            true => bridge.value / kafka.value,
-            false => kafka.value / bridge.value,
+        let factor = if kafka.higher_is_better {
+            bridge.value / kafka.value
+        } else {
+            kafka.value / bridge.value
         };
         writeln!(
             text,

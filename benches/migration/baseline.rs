@@ -29,9 +29,10 @@ fn options() -> CreateOptions<'static> {
 pub(crate) fn measure(ensemble: &Ensemble, is_watched: bool) -> anyhow::Result<DualWrite> {
     ensemble.with_client(async |client| {
         let other = Client::connect(ensemble.address()).await?;
-        let _watch = match is_watched {
-            true => Some(other.watch("/", AddWatchMode::PersistentRecursive).await?),
-            false => None,
+        let _watch = if is_watched {
+            Some(other.watch("/", AddWatchMode::PersistentRecursive).await?)
+        } else {
+            None
         };
         client.create(ROOT, STATE, &options()).await?;
         changes(client).await?;

@@ -84,9 +84,10 @@ impl Properties {
     }
 
     fn effective_prefix(&self, key: &str) -> &str {
-        match self.values.contains_key(&format!("{}{key}", self.prefix)) {
-            true => &self.prefix,
-            false => "",
+        if self.values.contains_key(&format!("{}{key}", self.prefix)) {
+            &self.prefix
+        } else {
+            ""
         }
     }
 

@@ -90,9 +90,12 @@ fn read_property(path: &Path, key: &str) -> Option<String> {
     // Unlike Kafka's other properties files, these are UTF-8.
     let escaped: String = read_text(path)?
         .chars()
-        .map(|char| match char.is_ascii() {
-            true => char.to_string(),
-            false => properties::escape(&char.to_string()),
+        .map(|char| {
+            if char.is_ascii() {
+                char.to_string()
+            } else {
+                properties::escape(&char.to_string())
+            }
         })
         .collect();
     properties::decode(escaped.as_bytes()).ok()?.remove(key)

@@ -53,11 +53,12 @@ pub(crate) fn update(
     UpdateFeaturesResponse {
         error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
         error_message: error.and_then(|error| error.message).map(|reason| {
-            match draft.metadata_version() >= MetadataVersion::KAFKA_4 {
-                true => format!(
+            if draft.metadata_version() >= MetadataVersion::KAFKA_4 {
+                format!(
                     "The update failed for all features since the following feature had an error: {reason}"
-                ),
-                false => reason,
+                )
+            } else {
+                reason
             }
         }),
         results,
@@ -239,11 +240,12 @@ fn check_metadata_version(draft: &Draft<'_>, update: &FeatureUpdate) -> Result<(
             UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
             _ => "Refusing to perform the requested downgrade because it might delete metadata information.",
         };
-        return match draft.metadata_version() >= MetadataVersion::KAFKA_4 {
-            true => Err(format!(
+        return if draft.metadata_version() >= MetadataVersion::KAFKA_4 {
+            Err(format!(
                 "Unsupported metadata.version downgrade from {current} to {requested}. {reason}"
-            )),
-            false => invalid(reason),
+            ))
+        } else {
+            invalid(reason)
         };
     }
     Ok(())

@@ -62,9 +62,10 @@ pub fn check_length(requester: &dyn Requester, request: &mut AnyRequest) -> Resu
 /// Returns the entry limit, which is higher for a principal that has `operation` or `Alter` on the cluster.
 fn resources_max(requester: &dyn Requester, operation: AclOperation) -> usize {
     let on_cluster = |operation| requester.authorize_silently(operation, ResourceType::Cluster, CLUSTER_NAME);
-    match on_cluster(operation) || on_cluster(AclOperation::Alter) {
-        true => RESOURCES_MAX,
-        false => BATCH_RECORDS_MAX,
+    if on_cluster(operation) || on_cluster(AclOperation::Alter) {
+        RESOURCES_MAX
+    } else {
+        BATCH_RECORDS_MAX
     }
 }
 
@@ -74,10 +75,7 @@ fn check_limit<T>(entries: &mut Vec<T>, max: usize) -> Result<(), RequestTooLarg
         max,
     };
     entries.truncate(RESOURCES_MAX);
-    match error.count > max {
-        true => Err(error),
-        false => Ok(()),
-    }
+    if error.count > max { Err(error) } else { Ok(()) }
 }
 
 #[cfg(test)]

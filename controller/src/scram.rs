@@ -119,9 +119,10 @@ fn upsert(draft: &Draft<'_>, upsertion: &ScramUpsertion) -> Result<MetadataRecor
         ));
     }
     if !ITERATIONS.contains(&upsertion.iterations) {
-        let message = match upsertion.iterations < *ITERATIONS.start() {
-            true => "Too few iterations",
-            false => "Too many iterations",
+        let message = if upsertion.iterations < *ITERATIONS.start() {
+            "Too few iterations"
+        } else {
+            "Too many iterations"
         };
         return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     }

@@ -177,9 +177,10 @@ fn check_names(token: &DelegationTokenRecord) -> Result<(), ErrorCode> {
             .chain(&token.renewers)
     };
     let bytes: usize = names().map(String::len).sum();
-    match bytes <= NAMES_BYTES_MAX && names().all(|name| name.len() <= STRING_BYTES_MAX) {
-        true => Ok(()),
-        false => Err(ErrorCode::PolicyViolation),
+    if bytes <= NAMES_BYTES_MAX && names().all(|name| name.len() <= STRING_BYTES_MAX) {
+        Ok(())
+    } else {
+        Err(ErrorCode::PolicyViolation)
     }
 }
 
@@ -296,24 +297,27 @@ fn find(
 fn secret<'a>(draft: &Draft<'a>) -> Result<&'a TokenSecret, ErrorCode> {
     let secret = draft.settings.token_secret.as_ref();
     let secret = secret.ok_or(ErrorCode::DelegationTokenAuthDisabled)?;
-    match draft.metadata_version() >= MetadataVersion::DELEGATION_TOKENS {
-        true => Ok(secret),
-        false => Err(ErrorCode::UnsupportedVersion),
+    if draft.metadata_version() >= MetadataVersion::DELEGATION_TOKENS {
+        Ok(secret)
+    } else {
+        Err(ErrorCode::UnsupportedVersion)
     }
 }
 
 fn check_not_expired(token: &DelegationToken, now: Timestamp) -> Result<(), ErrorCode> {
-    match token.max_timestamp < now || token.expiration_timestamp < now {
-        true => Err(ErrorCode::DelegationTokenExpired),
-        false => Ok(()),
+    if token.max_timestamp < now || token.expiration_timestamp < now {
+        Err(ErrorCode::DelegationTokenExpired)
+    } else {
+        Ok(())
     }
 }
 
 /// Returns the requested milliseconds capped at `max`, or `max` if the request is not positive.
 fn capped_millis(max: Duration, requested: i64) -> i64 {
-    match requested > 0 {
-        true => millis(max).min(requested),
-        false => millis(max),
+    if requested > 0 {
+        millis(max).min(requested)
+    } else {
+        millis(max)
     }
 }
 

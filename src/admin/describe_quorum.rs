@@ -172,9 +172,10 @@ impl LeaderSearch {
             found.map(|(server, _)| server.clone()).collect()
         };
         let new = select(|state| matches!(state, ServerState::Pending));
-        match new.is_empty() {
-            true => select(|state| matches!(state, ServerState::Failed { is_final: false, .. })),
-            false => new,
+        if new.is_empty() {
+            select(|state| matches!(state, ServerState::Failed { is_final: false, .. }))
+        } else {
+            new
         }
     }
 

@@ -166,9 +166,10 @@ impl fmt::Display for ReplicaEndpoint {
         if let Some(listener) = &self.listener {
             write!(f, "{listener}://")?;
         }
-        match self.host.contains(':') {
-            true => write!(f, "[{}]:{}", self.host, self.port),
-            false => write!(f, "{}:{}", self.host, self.port),
+        if self.host.contains(':') {
+            write!(f, "[{}]:{}", self.host, self.port)
+        } else {
+            write!(f, "{}:{}", self.host, self.port)
         }
     }
 }

@@ -178,11 +178,12 @@ fn decompress_snappy(bytes: &[u8]) -> Result<Vec<u8>, RecordError> {
 }
 
 fn check_size(bytes: usize) -> io::Result<()> {
-    match bytes as u64 > DECOMPRESSED_BYTES_MAX {
-        true => Err(io::Error::other(format!(
+    if bytes as u64 > DECOMPRESSED_BYTES_MAX {
+        Err(io::Error::other(format!(
             "more than {DECOMPRESSED_BYTES_MAX} bytes"
-        ))),
-        false => Ok(()),
+        )))
+    } else {
+        Ok(())
     }
 }
 

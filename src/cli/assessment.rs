@@ -11,7 +11,7 @@ pub(super) fn render(terminal: Terminal, assessment: &Assessment, success: &str,
     let blockers = assessment.blockers.iter().map(|blocker| {
         Diagnostic::error(&blocker.message)
             .code(blocker.code.name())
-            .lines("fix", &blocker.fix)
+            .lines("fix", blocker.fix.as_ref())
     });
     let warnings = assessment.warnings.iter().map(Diagnostic::warning);
     let result = match assessment.blockers.len() {

@@ -122,12 +122,10 @@ impl Cleanup {
             output.assessment.blockers = vec![Blocker::new(BlockerCode::NoCluster, NO_CLUSTER)];
         }
         if !transactions.is_empty() && output.assessment.blockers.is_empty() {
-            match self.apply {
-                true => remove(*ensemble, &transactions)?,
-                false => {
-                    output.assessment.next_steps =
-                        next_steps(inventory.cluster(), !output.unmigrated.is_empty())
-                }
+            if self.apply {
+                remove(*ensemble, &transactions)?
+            } else {
+                output.assessment.next_steps = next_steps(inventory.cluster(), !output.unmigrated.is_empty())
             }
             output.deleted = self.apply;
         }
@@ -239,9 +237,10 @@ impl CleanupOutput {
             ("Kafka znodes", self.znodes.to_string()),
         ];
         let znodes = counted(self.znodes, "znode", "znodes");
-        let success = match self.deleted {
-            true => format!("deleted {znodes}"),
-            false => format!("{znodes} can be deleted; nothing was changed"),
+        let success = if self.deleted {
+            format!("deleted {znodes}")
+        } else {
+            format!("{znodes} can be deleted; nothing was changed")
         };
         terminal.fields(head.into_iter().chain(kept))
             + &assessment::render(terminal, &self.assessment, &success, "no znodes were deleted")

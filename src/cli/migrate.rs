@@ -108,16 +108,17 @@ impl fmt::Display for MigrateOutput {
         }
         let total = counted(records.values().sum::<u64>(), "record", "records");
         let controllers = counted(self.controllers.len(), "controller", "controllers");
-        let (headline, next) = match self.dry_run {
-            true => (
+        let (headline, next) = if self.dry_run {
+            (
                 format!("dry run with {total}; nothing was written"),
                 "run migrate without --dry-run",
-            ),
-            false => (
+            )
+        } else {
+            (
                 format!("wrote and verified {total} for {controllers}"),
                 "run record-offsets and prepare-broker on each broker; then start all controllers, and only \
-                 then the brokers",
-            ),
+             then the brokers",
+            )
         };
         write!(f, "{}", Diagnostic::ok(headline).line("next", next))
     }

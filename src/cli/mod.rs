@@ -156,8 +156,9 @@ fn init_logging(json: bool) {
         .with_env_filter(tracing_subscriber::EnvFilter::new(filter))
         .with_ansi(Terminal::stderr().color)
         .with_writer(io::stderr);
-    match json {
-        true => log.json().flatten_event(true).init(),
-        false => log.init(),
+    if json {
+        log.json().flatten_event(true).init()
+    } else {
+        log.init()
     }
 }

@@ -201,8 +201,9 @@ fn counts_text(counts: [(usize, &str); 9]) -> String {
     let counts: Vec<String> = counts
         .map(|(count, noun)| counted(count, noun, &format!("{noun}s")))
         .collect();
-    match counts.is_empty() {
-        true => "nothing".to_owned(),
-        false => counts.join(", "),
+    if counts.is_empty() {
+        "nothing".to_owned()
+    } else {
+        counts.join(", ")
     }
 }

@@ -67,9 +67,10 @@ impl PartitionCheck<'_> {
         // The result is −1 if the leader's epoch is lower than ZooKeeper's: this log is not the migrated one.
         if epoch_end.max(Offset(0)) < committed {
             let (first, last) = (epoch_end.max(start), committed.0 - 1);
-            found.push(Rule::RecordsLost.with(match start < committed {
-                true => format!("committed records at offsets {first} to {last} are not in the leader's log"),
-                false => format!("the empty log ended at offset {committed}, but its offsets have restarted"),
+            found.push(Rule::RecordsLost.with(if start < committed {
+                format!("committed records at offsets {first} to {last} are not in the leader's log")
+            } else {
+                format!("the empty log ended at offset {committed}, but its offsets have restarted")
             }));
             return Ok(());
         }
@@ -107,15 +108,15 @@ impl PartitionCheck<'_> {
         let is_expired = retention
             .milliseconds
             .is_some_and(|limit| age.is_none_or(|age| age > limit));
-        Ok(match is_expired || retention.ignores_age {
-            true => Rule::Trimmed
-                .with("the oldest records were deleted; the topic's retention settings allow that"),
-            false => Rule::RecordsDeleted.with(format!(
+        Ok(if is_expired || retention.ignores_age {
+            Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that")
+        } else {
+            Rule::RecordsDeleted.with(format!(
                 "committed records at offsets {} to {} were deleted, which the topic's retention settings \
-                 do not explain",
+             do not explain",
                 self.expected.log_start_offset,
                 end.0 - 1
-            )),
+            ))
         })
     }
 }

@@ -127,12 +127,11 @@ impl Diagnostic {
         );
         let indent = self.lines.iter().map(|(label, _)| label.len()).max().unwrap_or(0) + 4;
         for (label, line) in &self.lines {
-            text += &match label.is_empty() {
-                true => " ".repeat(indent),
-                false => {
-                    let padding = " ".repeat(indent - 3 - label.len());
-                    format!("  {}:{padding}", terminal.paint(bold, label))
-                }
+            text += &if label.is_empty() {
+                " ".repeat(indent)
+            } else {
+                let padding = " ".repeat(indent - 3 - label.len());
+                format!("  {}:{padding}", terminal.paint(bold, label))
             };
             text += &terminal.wrap(line, indent, indent);
             text.push('\n');

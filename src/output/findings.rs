@@ -111,9 +111,10 @@ fn describe(group: &Group<'_>, findings: &[(&str, &str)]) -> Diagnostic {
             diagnostic = diagnostic.line("at", format!("{}: {}", bounded(path), bounded(problem)));
         }
     }
-    match findings.len() > EXAMPLES_MAX {
-        true => diagnostic.line("", format!("use --json to list all {count}")),
-        false => diagnostic,
+    if findings.len() > EXAMPLES_MAX {
+        diagnostic.line("", format!("use --json to list all {count}"))
+    } else {
+        diagnostic
     }
 }
 
@@ -125,12 +126,13 @@ fn accept_option(code: &str, path: &str) -> Option<String> {
         .find(is_valid)?;
     // Znode names can contain characters that a shell interprets, such as those of `<default>`.
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "@/._-%".contains(character);
-    Some(match argument.chars().all(is_plain) {
-        true => format!("to continue anyway, pass `--accept {argument}`"),
-        false => format!(
+    Some(if argument.chars().all(is_plain) {
+        format!("to continue anyway, pass `--accept {argument}`")
+    } else {
+        format!(
             "to continue anyway, pass `--accept '{}'`",
             argument.replace('\'', r"'\''")
-        ),
+        )
     })
 }
 

@@ -56,9 +56,10 @@ impl Terminal {
 
     /// Returns `text` in `style`, or unchanged without color.
     pub(crate) fn paint(self, style: Style, text: &str) -> String {
-        match self.color {
-            true => format!("{style}{text}{style:#}"),
-            false => text.to_owned(),
+        if self.color {
+            format!("{style}{text}{style:#}")
+        } else {
+            text.to_owned()
         }
     }
 

@@ -119,9 +119,10 @@ fn before_brokers_start(kind: Kind, progress: KraftProgress) -> String {
         }
         _ => "Stop the controllers, and run migrate again into empty directories",
     };
-    match stops_brokers {
-        true => format!("Do not start brokers on this metadata: {impact}. {repeat}."),
-        false => format!("If this is not fixed, {impact}. {repeat}, or fix it later with {tool}."),
+    if stops_brokers {
+        format!("Do not start brokers on this metadata: {impact}. {repeat}.")
+    } else {
+        format!("If this is not fixed, {impact}. {repeat}, or fix it later with {tool}.")
     }
 }
 

@@ -100,13 +100,14 @@ fn cipher_suites(properties: &Properties) -> Result<Vec<SupportedCipherSuite>, C
     let suites: Vec<_> = supported
         .filter(|suite| listed.is_empty() || listed.contains(&&*name(suite)))
         .collect();
-    match suites.is_empty() {
-        true => Err(properties.invalid(
+    if suites.is_empty() {
+        Err(properties.invalid(
             key,
             "none of these cipher suites is supported; add TLS_AES_256_GCM_SHA384, or \
-             TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 for TLS 1.2",
-        )),
-        false => Ok(suites),
+         TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 for TLS 1.2",
+        ))
+    } else {
+        Ok(suites)
     }
 }
 
@@ -159,9 +160,10 @@ fn tls_versions(properties: &Properties) -> Result<BTreeSet<TlsVersion>, ConfigE
 /// Same as [`tls`].
 pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
     let mechanisms = mechanisms(properties)?;
-    let plain_users = match mechanisms.contains(&SaslMechanism::Plain) {
-        true => plain_users(properties)?,
-        false => BTreeMap::new(),
+    let plain_users = if mechanisms.contains(&SaslMechanism::Plain) {
+        plain_users(properties)?
+    } else {
+        BTreeMap::new()
     };
     for mechanism in &mechanisms {
         reject_reauthentication(properties, *mechanism)?;
@@ -179,9 +181,10 @@ fn reject_reauthentication(properties: &Properties, mechanism: SaslMechanism) ->
         SaslMechanism::ScramSha256 => "scram-sha-256.connections.max.reauth.ms",
         SaslMechanism::ScramSha512 => "scram-sha-512.connections.max.reauth.ms",
     };
-    let key = match properties.has_listener_override(mechanism_key) {
-        true => mechanism_key,
-        false => "connections.max.reauth.ms",
+    let key = if properties.has_listener_override(mechanism_key) {
+        mechanism_key
+    } else {
+        "connections.max.reauth.ms"
     };
     match properties.parsed::<i64>(key, "a number")? {
         Some(1..) => Err(properties.invalid(
@@ -234,8 +237,9 @@ fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String
         }
         users.insert(user.to_owned(), Secret(password));
     }
-    match users.is_empty() {
-        true => Err(invalid("no users are defined; add user_NAME=\"…\"".to_owned())),
-        false => Ok(users),
+    if users.is_empty() {
+        Err(invalid("no users are defined; add user_NAME=\"…\"".to_owned()))
+    } else {
+        Ok(users)
     }
 }

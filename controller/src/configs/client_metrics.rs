@@ -41,11 +41,12 @@ pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result
 
 fn check_interval(value: &str) -> Result<(), ApiError> {
     let interval = parse(INTERVAL, value, "INT").map_err(invalid_config)?;
-    match INTERVALS.contains(&interval) {
-        true => Ok(()),
-        false => Err(invalid_request(format!(
+    if INTERVALS.contains(&interval) {
+        Ok(())
+    } else {
+        Err(invalid_request(format!(
             "Invalid value {interval} for {INTERVAL}, interval must be between 100 and 3600000 (1 hour)"
-        ))),
+        )))
     }
 }
 

@@ -193,9 +193,10 @@ impl Draft<'_> {
     /// Returns the election type to use when a partition of `topic` needs a new leader.
     pub(crate) fn election(&self, topic: &str) -> Election {
         let unclean = self.effective_value(topic, UNCLEAN_ELECTIONS);
-        match unclean.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-            true => Election::Unclean,
-            false => Election::Online,
+        if unclean.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
+            Election::Unclean
+        } else {
+            Election::Online
         }
     }
 

@@ -45,12 +45,11 @@ pub(super) fn check(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Re
         );
     }
     if value(draft, configs, "cleanup.policy").contains("compact") {
-        return invalid(match draft.metadata_version() >= MetadataVersion::KAFKA_4 {
-            true => {
-                "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being \
-                 an empty list."
-            }
-            false => "Remote log storage is unsupported for the compacted topics",
+        return invalid(if draft.metadata_version() >= MetadataVersion::KAFKA_4 {
+            "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being \
+             an empty list."
+        } else {
+            "Remote log storage is unsupported for the compacted topics"
         });
     }
     let retentions = ["retention.bytes", "retention.ms"]

@@ -165,16 +165,18 @@ fn check_changes(
 /// Checks that the values fit in a record. Appending to a list can exceed the limit.
 fn check_lengths(changes: &Changes) -> Result<(), ApiError> {
     let is_too_long = |value: &String| value.len() > STRING_BYTES_MAX;
-    match changes.values().flatten().any(is_too_long) {
-        true => Err(invalid_config(VALUE_TOO_LONG)),
-        false => Ok(()),
+    if changes.values().flatten().any(is_too_long) {
+        Err(invalid_config(VALUE_TOO_LONG))
+    } else {
+        Ok(())
     }
 }
 
 pub(super) fn check_not_empty(name: &str, message: &str) -> Result<(), ApiError> {
-    match name.is_empty() {
-        true => Err(invalid_request(message)),
-        false => Ok(()),
+    if name.is_empty() {
+        Err(invalid_request(message))
+    } else {
+        Ok(())
     }
 }
 
@@ -269,12 +271,13 @@ fn check_cordoned(
     let current = configs.and_then(|configs| configs.get(CORDONED_LOG_DIRS));
     let [current, requested] = [current, requested.as_ref()]
         .map(|list| list_elements(list.map_or("", String::as_str)).collect::<BTreeSet<_>>());
-    match requester.is_forwarded() || requested.is_subset(&current) {
-        true => Ok(()),
-        false => reject(
+    if requester.is_forwarded() || requested.is_subset(&current) {
+        Ok(())
+    } else {
+        reject(
             "When updating cordoned.log.dirs via controllers,  the new value must be a subset of the \
-             current configuration value.",
-        ),
+         current configuration value.",
+        )
     }
 }
 

@@ -132,20 +132,22 @@ fn java_double(number: f64) -> String {
         return format!("{number:?}");
     }
     let scientific = format!("{number:E}").replace("inf", "Infinity");
-    match scientific.contains('.') {
-        true => scientific,
-        false => scientific.replace('E', ".0E"),
+    if scientific.contains('.') {
+        scientific
+    } else {
+        scientific.replace('E', ".0E")
     }
 }
 
 fn check_one_of(name: &str, value: &str, allowed: &[&str]) -> Result<(), String> {
-    match allowed.contains(&value) {
-        true => Ok(()),
-        false => Err(invalid_value(
+    if allowed.contains(&value) {
+        Ok(())
+    } else {
+        Err(invalid_value(
             name,
             value,
             format!("String must be one of: {}", allowed.join(", ")),
-        )),
+        ))
     }
 }
 

@@ -240,13 +240,12 @@ pub(crate) fn is_always_allowed(request: &AnyRequest) -> bool {
 
 /// Checks that the migration state allows a broker to register in its mode.
 pub(crate) fn check_broker(draft: &Draft<'_>, request: &BrokerRegistrationRequest) -> Result<(), ErrorCode> {
-    let may_register = match request.is_migrating_zk_broker {
-        true => {
-            draft.settings.migration_enabled
-                && is_in_progress(draft.image)
-                && draft.metadata_version() >= MetadataVersion::ZOOKEEPER_BROKERS
-        }
-        false => !is_pre_migration(draft.image),
+    let may_register = if request.is_migrating_zk_broker {
+        draft.settings.migration_enabled
+            && is_in_progress(draft.image)
+            && draft.metadata_version() >= MetadataVersion::ZOOKEEPER_BROKERS
+    } else {
+        !is_pre_migration(draft.image)
     };
     if !may_register || draft.image.features.is_rolling_back() {
         return Err(ErrorCode::BrokerIdNotRegistered);

@@ -167,9 +167,10 @@ impl<'a> PartitionChangeBuilder<'a> {
         let (replicas, isr) = (remaining(&self.replicas), remaining(&self.isr));
         let mut adding = self.adding.iter().filter(|id| !self.removing.contains(id));
         let needs_all = self.level < MetadataVersion::KAFKA_4 || adding.clone().count() < self.removing.len();
-        let are_in_sync = match needs_all {
-            true => replicas.iter().all(|id| isr.contains(id)),
-            false => adding.all(|id| isr.contains(id)),
+        let are_in_sync = if needs_all {
+            replicas.iter().all(|id| isr.contains(id))
+        } else {
+            adding.all(|id| isr.contains(id))
         };
         if !replicas.is_empty() && !isr.is_empty() && (are_in_sync || mutant!(CompletesReassignmentEarly)) {
             (self.replicas, self.isr) = (replicas, isr);
@@ -343,11 +344,13 @@ impl<'a> PartitionChangeBuilder<'a> {
             return;
         }
         let directory_for = |id: &NodeId| {
-            self.directory(*id)
-                .unwrap_or_else(|| match self.current.replicas.contains(id) {
-                    true => Uuid::ZERO,
-                    false => default_directory(self.brokers.get(id)),
-                })
+            self.directory(*id).unwrap_or_else(|| {
+                if self.current.replicas.contains(id) {
+                    Uuid::ZERO
+                } else {
+                    default_directory(self.brokers.get(id))
+                }
+            })
         };
         let directories = self.replicas.iter().map(directory_for);
         let known = &self.current.directories;

@@ -68,12 +68,13 @@ impl ReplicaPlacer {
 
     /// Checks that the replication factor can be satisfied, and returns it.
     pub(crate) fn check(&self, replication_factor: i16, level: MetadataVersion) -> Result<usize, ApiError> {
-        let (or_all_cordoned, or_some_cordoned) = match level >= MetadataVersion::CORDONED_DIRECTORIES {
-            true => (
+        let (or_all_cordoned, or_some_cordoned) = if level >= MetadataVersion::CORDONED_DIRECTORIES {
+            (
                 ", or have all their log directories cordoned",
                 " or some brokers have all their log directories cordoned",
-            ),
-            false => ("", ""),
+            )
+        } else {
+            ("", "")
         };
         let reject = |reason: String| Err(ApiError::new(ErrorCode::InvalidReplicationFactor, reason));
         let brokers: usize = self.racks.iter().map(Rack::len).sum();

@@ -79,9 +79,10 @@ fn play(fixture: &mut ControllerFixture, event: Event, incarnation: &mut u128) {
         Event::Restart { id, clean, zk_mode } => {
             *incarnation += 1;
             let is_migrating = fixture.replica.features.migration_state.is_some();
-            let mut request = match zk_mode && is_migrating {
-                true => zk_registration(id, *incarnation),
-                false => registration(id, *incarnation),
+            let mut request = if zk_mode && is_migrating {
+                zk_registration(id, *incarnation)
+            } else {
+                registration(id, *incarnation)
             };
             if let Some(known) = fixture.replica.brokers.get(&NodeId(id)).filter(|_| clean) {
                 request.previous_broker_epoch = known.broker_epoch;

@@ -63,9 +63,10 @@ impl Finding {
 
     /// Returns the impact and the fix as one text.
     pub fn action(&self) -> String {
-        match self.fix.is_empty() {
-            true => self.impact.to_owned(),
-            false => format!("{}{FIX_SEPARATOR}{}", self.impact, self.fix),
+        if self.fix.is_empty() {
+            self.impact.to_owned()
+        } else {
+            format!("{}{FIX_SEPARATOR}{}", self.impact, self.fix)
         }
     }
 }

@@ -69,9 +69,10 @@ fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
         "znodes changed during the read (zxid {} to {})",
         summary.first_zxid, summary.last_zxid
     );
-    let severity = match preflight.cluster.running_brokers().is_empty() {
-        true => Severity::Blocker,
-        false => Severity::Warning,
+    let severity = if preflight.cluster.running_brokers().is_empty() {
+        Severity::Blocker
+    } else {
+        Severity::Warning
     };
     let finding = Code::CaptureNotConsistent.at(&summary.chroot, problem);
     findings.push(finding.with_severity(severity));

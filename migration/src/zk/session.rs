@@ -373,9 +373,10 @@ async fn read_paths(
     paths: &[String],
     extent: Extent,
 ) -> Result<Vec<ReadResult>, Error> {
-    match has_multi_read {
-        true => await_response(client, multi_read(client, paths, extent)).await,
-        false => await_response(client, single_reads(client, paths, extent)).await,
+    if has_multi_read {
+        await_response(client, multi_read(client, paths, extent)).await
+    } else {
+        await_response(client, single_reads(client, paths, extent)).await
     }
 }
 

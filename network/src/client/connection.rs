@@ -216,9 +216,10 @@ impl ClientConnection {
         };
         let (lowest, highest) = versions(&self.api_versions, key).ok_or_else(unsupported)?;
         let version = highest.min(supported.1);
-        match version >= lowest.max(supported.0) {
-            true => Ok(version),
-            false => Err(unsupported()),
+        if version >= lowest.max(supported.0) {
+            Ok(version)
+        } else {
+            Err(unsupported())
         }
     }
 

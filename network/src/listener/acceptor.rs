@@ -137,9 +137,10 @@ async fn addresses(config: &ListenerConfig) -> io::Result<Vec<SocketAddr>> {
         return Ok(wildcards.into());
     };
     let addresses: BTreeSet<_> = lookup_host((host.as_str(), config.port)).await?.collect();
-    match addresses.iter().any(|address| address.ip().is_unspecified()) {
-        true => Ok(wildcards.into()),
-        false => Ok(addresses.into_iter().collect()),
+    if addresses.iter().any(|address| address.ip().is_unspecified()) {
+        Ok(wildcards.into())
+    } else {
+        Ok(addresses.into_iter().collect())
     }
 }
 

@@ -183,14 +183,13 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
         let response = sasl_server.handshake(request, header.api_version, sasl);
         self.respond(header, &AnyResponse::SaslHandshake(response))
             .await?;
-        match sasl_server.has_mechanism() {
-            true => Ok(()),
-            false => {
-                let requested: String = request.mechanism.chars().take(MECHANISM_CHARS_MAX).collect();
-                Err(CloseReason::AuthFailed(format!(
-                    "unsupported SASL mechanism {requested:?} (see sasl.enabled.mechanisms)"
-                )))
-            }
+        if sasl_server.has_mechanism() {
+            Ok(())
+        } else {
+            let requested: String = request.mechanism.chars().take(MECHANISM_CHARS_MAX).collect();
+            Err(CloseReason::AuthFailed(format!(
+                "unsupported SASL mechanism {requested:?} (see sasl.enabled.mechanisms)"
+            )))
         }
     }
 

@@ -111,9 +111,10 @@ impl FramedStream {
             .await?;
         let consumed = self.buffered.len() - buffered.len();
         self.buffered.drain(..consumed);
-        match u32::try_from(read) == Ok(length) {
-            true => Ok(()),
-            false => Err(CloseReason::TruncatedRequest),
+        if u32::try_from(read) == Ok(length) {
+            Ok(())
+        } else {
+            Err(CloseReason::TruncatedRequest)
         }
     }
 

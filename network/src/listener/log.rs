@@ -28,9 +28,10 @@ impl ListenerLog {
 
     /// Logs why a connection was closed.
     pub(super) fn connection_closed(&self, peer: SocketAddr, reason: &CloseReason) {
-        match reason.is_normal() {
-            true => tracing::debug!(listener = self.listener, %peer, reason = %reason, "Connection closed"),
-            false => self.warn(peer, &reason.to_string()),
+        if reason.is_normal() {
+            tracing::debug!(listener = self.listener, %peer, reason = %reason, "Connection closed")
+        } else {
+            self.warn(peer, &reason.to_string())
         }
     }
 

@@ -141,9 +141,12 @@ impl Observer {
                 };
                 true
             },
-            &mut |location, entry| match location.offset < from {
-                true => Ok(()),
-                false => each(location, entry).map_err(DeliveryError::Callback),
+            &mut |location, entry| {
+                if location.offset < from {
+                    Ok(())
+                } else {
+                    each(location, entry).map_err(DeliveryError::Callback)
+                }
             },
         )
         .map_err(DeliveryError::into_error)?;

@@ -63,9 +63,12 @@ impl Raft {
     fn describe_replicas(&self, leader: &Leader) -> DescribeQuorumPartitionResponse {
         let voters = self.voters.current();
         let no_progress = ReplicaProgress::default();
-        let current_voters = voters.keys().map(|voter| match voter.id == self.local_id() {
-            true => self.describe_self(),
-            false => describe(voter, leader.replicas.get(&voter).unwrap_or(&no_progress)),
+        let current_voters = voters.keys().map(|voter| {
+            if voter.id == self.local_id() {
+                self.describe_self()
+            } else {
+                describe(voter, leader.replicas.get(&voter).unwrap_or(&no_progress))
+            }
         });
         let mut observers: Vec<_> = self
             .observer_progress(leader)

@@ -82,9 +82,10 @@ impl Raft {
             epoch: last_epoch,
             offset: requested.last_offset,
         };
-        Ok(match requested.pre_vote {
-            true => self.grants_pre_vote(candidate_end),
-            false => self.vote_for(candidate, candidate_end),
+        Ok(if requested.pre_vote {
+            self.grants_pre_vote(candidate_end)
+        } else {
+            self.vote_for(candidate, candidate_end)
         })
     }
 

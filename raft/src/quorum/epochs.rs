@@ -125,9 +125,10 @@ impl Raft {
     /// Schedules an election according to this node's position among the preferred successors.
     fn schedule_succession(&mut self, partition: &EndEpochPartition) {
         let timeouts = &self.config.timeouts;
-        let delay = match self.defers_succession {
-            true => timeouts.succession_delay.max(2 * timeouts.election),
-            false => timeouts.succession_delay,
+        let delay = if self.defers_succession {
+            timeouts.succession_delay.max(2 * timeouts.election)
+        } else {
+            timeouts.succession_delay
         };
         let election_deadline = self.after(self.successor_delay(partition) + delay);
         if let Role::Follower(follower) = &mut self.role

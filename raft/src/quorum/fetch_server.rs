@@ -162,9 +162,10 @@ impl Raft {
     /// Returns the end offset up to which replicas may read. A sole voter exposes only synced records,
     /// because after a power failure replicas would otherwise be ahead of it.
     fn readable_end(&self) -> Offset {
-        match self.has_had_peers {
-            true => self.log.end,
-            false => self.durable_end,
+        if self.has_had_peers {
+            self.log.end
+        } else {
+            self.durable_end
         }
     }
 

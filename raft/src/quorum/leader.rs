@@ -55,9 +55,10 @@ impl Raft {
         if is_in_log && !is_out_of_date {
             return Vec::new();
         }
-        let voters = match is_out_of_date {
-            true => voters.with(self.local_id(), self.local_entry()),
-            false => voters.clone(),
+        let voters = if is_out_of_date {
+            voters.with(self.local_id(), self.local_entry())
+        } else {
+            voters.clone()
         };
         let version = KRaftVersion {
             kraft_version,

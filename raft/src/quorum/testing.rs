@@ -68,9 +68,10 @@ impl TestQuorum {
     pub(super) fn dynamic(voter_ids: &[i32], observer_ids: &[i32]) -> TestQuorum {
         let mut cluster = TestQuorum::empty();
         for id in voter_ids.iter().chain(observer_ids) {
-            let disk = match voter_ids.contains(id) {
-                true => formatted(voter_ids),
-                false => MemoryDisk::default(),
+            let disk = if voter_ids.contains(id) {
+                formatted(voter_ids)
+            } else {
+                MemoryDisk::default()
             };
             let bootstrap_servers = voter_ids.iter().map(|id| endpoint(*id)).collect();
             let config = RaftConfig {
@@ -191,9 +192,10 @@ impl TestQuorum {
                     };
                     // An isolated requester sees a disconnect. A requester that waits for an isolated node
                     // sees nothing.
-                    let outcome = match self.isolated.contains(&to) {
-                        true => Err(RequestFailure::Disconnected),
-                        false => Ok(response),
+                    let outcome = if self.isolated.contains(&to) {
+                        Err(RequestFailure::Disconnected)
+                    } else {
+                        Ok(response)
                     };
                     if !self.isolated.contains(&id) {
                         let id = request_id;

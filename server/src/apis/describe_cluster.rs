@@ -62,9 +62,10 @@ impl ClusterInfo<'_> {
             cluster_id: self.id.to_owned(),
             controller_id: self.leader.filter(is_listed),
             brokers: nodes,
-            cluster_authorized_operations: match request.include_cluster_authorized_operations {
-                true => authorized_operations(context),
-                false => i32::MIN,
+            cluster_authorized_operations: if request.include_cluster_authorized_operations {
+                authorized_operations(context)
+            } else {
+                i32::MIN
             },
             ..Default::default()
         }

@@ -106,9 +106,10 @@ impl ControllerApis {
             let loaded = self.loaded();
             let image = loaded.replay.image();
             let is_known = loaded.has_caught_up && image.features.metadata_version().is_some();
-            let zk_authoritative = match is_known {
-                true => is_zk_authoritative(image),
-                false => self.migration.progress.is_some(),
+            let zk_authoritative = if is_known {
+                is_zk_authoritative(image)
+            } else {
+                self.migration.progress.is_some()
             };
             let is_registered = image.brokers.contains_key(&replica);
             zk_authoritative && (is_registered || self.migration.may_have_replicas(replica))

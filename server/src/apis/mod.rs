@@ -21,12 +21,12 @@ use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, TokenCredential, deny_unauthorized,
 };
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     APIS, AnyRequest, AnyResponse, Api, ApiVersion, DescribeAclsRequest, DescribeAclsResponse,
     DescribeClusterRequest, DescribeClusterResponse, EnvelopeRequest, EnvelopeResponse, ErrorCode,
     FinalizedFeature, Handler, error_response_with_message,
 };
-use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
 pub(crate) use listeners::start;
 use parking_lot::RwLockReadGuard;
 use tokio::sync::{Mutex, watch};

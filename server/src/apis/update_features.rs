@@ -86,9 +86,12 @@ impl ControllerApis {
     /// Returns the epoch if this node is the leader, after waiting for the image to catch up with `status`.
     async fn current_leader_epoch(&self, status: &RaftStatus) -> Option<Epoch> {
         let epoch = status.leader_epoch(self.node_id)?;
-        let check = || match self.loaded().is_current(status) {
-            true => Ok(Some(epoch)),
-            false => Err(None),
+        let check = || {
+            if self.loaded().is_current(status) {
+                Ok(Some(epoch))
+            } else {
+                Err(None)
+            }
         };
         self.retry_until_ready(check).await
     }
@@ -128,9 +131,10 @@ impl ControllerApis {
             .wait_for(|status| status.high_watermark >= end || is_deposed(status.leader_epoch(self.node_id)))
             .await
             .ok()?;
-        match reached.high_watermark >= end {
-            true => Some(Ok(())),
-            false => Some(Err(UpgradeError::NotLeader)),
+        if reached.high_watermark >= end {
+            Some(Ok(()))
+        } else {
+            Some(Err(UpgradeError::NotLeader))
         }
     }
 }

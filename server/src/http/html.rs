@@ -51,9 +51,10 @@ impl HtmlPage<'_> {
     /// Returns a Content Security Policy that allows only the inline style and script.
     fn policy(&self) -> String {
         let hash = |text: &str| STANDARD.encode(Sha256::digest(text));
-        let connections = match self.allows_fetch {
-            true => "; connect-src 'self'",
-            false => "",
+        let connections = if self.allows_fetch {
+            "; connect-src 'self'"
+        } else {
+            ""
         };
         format!(
             "default-src 'none'; base-uri 'none'; form-action 'none'; style-src 'sha256-{}'; script-src \

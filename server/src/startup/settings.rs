@@ -62,11 +62,10 @@ pub(crate) fn raft(
         snapshot_bytes_max: fetch_bytes("controller.quorum.fetch.snapshot.max.bytes")?,
         uncommitted_bytes_max: UNCOMMITTED_BYTES_MAX,
         auto_join: properties.flag("controller.quorum.auto.join.enable")?,
-        first_epoch: match OnlineMigrationConfig::is_enabled(config)? {
-            // Brokers may still follow the quorum of an earlier attempt, and they exit on seeing a different
-            // leader in the same epoch.
-            true => initial_epoch(wall()),
-            false => Epoch(0),
+        first_epoch: if OnlineMigrationConfig::is_enabled(config)? {
+            initial_epoch(wall())
+        } else {
+            Epoch(0)
         },
         seed,
     })

@@ -158,9 +158,10 @@ impl PrepareBroker {
         let plan = PreparePlan::new(&expected, node, &directories)
             .with_accepted(accepts)
             .with_findings(findings);
-        let plan = match self.apply {
-            true => phase.guard_apply(plan),
-            false => phase.preview(plan, self.online),
+        let plan = if self.apply {
+            phase.guard_apply(plan)
+        } else {
+            phase.preview(plan, self.online)
         };
         let dual_write = phase.is_dual_write && !plan.restores_strays;
         let blocked = plan.is_blocked();

@@ -188,9 +188,10 @@ fn age_text(seconds: Option<u64>) -> String {
 fn print_line(out: &mut Output, line: &(impl Serialize + fmt::Display)) -> io::Result<bool> {
     let mut lines = out.lines();
     let written = lines.line(line).and_then(|()| lines.flush());
-    match lines.is_closed() {
-        true => Ok(false),
-        false => written.map(|()| true),
+    if lines.is_closed() {
+        Ok(false)
+    } else {
+        written.map(|()| true)
     }
 }
 

@@ -210,12 +210,13 @@ pub fn release(version: &str) -> String {
 
 /// Names a broker's log directories: two, except for releases without JBOD support in migration mode.
 fn disks(version: &str) -> &'static [&'static str] {
-    match ["3.4.", "3.5.", "3.6."]
+    if ["3.4.", "3.5.", "3.6."]
         .iter()
         .any(|prefix| version.starts_with(prefix))
     {
-        true => &["a"],
-        false => &["a", "b"],
+        &["a"]
+    } else {
+        &["a", "b"]
     }
 }
 

@@ -89,9 +89,7 @@ pub(crate) fn assert_dump_fails_without_leader(controllers: &Controllers) {
     let error = dump(&uri, Some(&file)).unwrap_err();
     let addresses = uri.trim_start_matches("kafka://");
     assert!(
-        error.contains(&format!(
-            "no quorum leader found at {addresses} after 4"
-        )),
+        error.contains(&format!("no quorum leader found at {addresses} after 4")),
         "{error}"
     );
     assert!(error.contains("is not accepting connections"), "{error}");

@@ -140,9 +140,10 @@ impl Quorum {
         for message in &step.messages {
             if self.is_deliverable(&steps.bounds, message) {
                 self.usage.lookups += u8::from(self.is_lookup(message));
-                match message.is_plain_ack(&self.node(message.to()).raft) {
-                    true => acks.push(message),
-                    false => self.network.push(message.clone()),
+                if message.is_plain_ack(&self.node(message.to()).raft) {
+                    acks.push(message)
+                } else {
+                    self.network.push(message.clone())
                 }
             }
         }

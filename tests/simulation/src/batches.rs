@@ -55,11 +55,12 @@ pub fn read(log: &Log, from: Offset, end: Offset) -> Result<Vec<StoredBatch>, St
             rest = &rest[length..];
         }
     }
-    match next == end {
-        true => Ok(batches),
-        false => Err(format!(
+    if next == end {
+        Ok(batches)
+    } else {
+        Err(format!(
             "offset {end} is not a batch boundary; the batch ends at {next}"
-        )),
+        ))
     }
 }
 

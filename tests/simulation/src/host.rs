@@ -226,15 +226,15 @@ impl Host {
             cluster_id: CLUSTER_ID.to_owned(),
             replica: self.key(),
             listeners: listeners(self.index),
-            voters: match scenario.is_dynamic {
-                true => VoterSet::default(),
-                false => {
-                    VoterSet::new((0..scenario.voters).map(|index| (id(index), voter(index, Uuid::ZERO))))
-                }
+            voters: if scenario.is_dynamic {
+                VoterSet::default()
+            } else {
+                VoterSet::new((0..scenario.voters).map(|index| (id(index), voter(index, Uuid::ZERO))))
             },
-            bootstrap_servers: match scenario.is_dynamic || scenario.upgrades {
-                true => hosts.map(endpoint).collect(),
-                false => Vec::new(),
+            bootstrap_servers: if scenario.is_dynamic || scenario.upgrades {
+                hosts.map(endpoint).collect()
+            } else {
+                Vec::new()
             },
             timeouts: scenario.timeouts,
             fetch_bytes_max: scenario.fetch_bytes_max,

@@ -86,9 +86,10 @@ impl World {
 
     pub(crate) fn begin_flush(&mut self, index: usize, flush: Flush) {
         let delay = self.random.skewed_millis(self.scenario.flush_millis_max) + Duration::from_micros(50);
-        let flush = match self.random.chance(500) {
-            true => PendingFlush::NotStarted(flush),
-            false => PendingFlush::Unreported(flush.perform()),
+        let flush = if self.random.chance(500) {
+            PendingFlush::NotStarted(flush)
+        } else {
+            PendingFlush::Unreported(flush.perform())
         };
         let incarnation = self.hosts[index].incarnation;
         let event = Event::Flush {

@@ -44,9 +44,10 @@ impl Network {
     /// Randomly decides the outcome of sending a message.
     pub fn delivery(&self, random: &mut Random, from: usize, to: usize) -> Delivery {
         let is_lost = random.chance(self.quality.loss_rate) || self.blocked[self.link_index(from, to)];
-        match is_lost {
-            true => Delivery::Lost(self.detection_delay(random)),
-            false => Delivery::Arrives(self.delay(random)),
+        if is_lost {
+            Delivery::Lost(self.detection_delay(random))
+        } else {
+            Delivery::Arrives(self.delay(random))
         }
     }
 

@@ -161,11 +161,10 @@ fn compare_logs(world: &World) -> Result<(), Violation> {
     });
     let digests: Result<Vec<_>, String> = digests.collect();
     let digests = digests.map_err(|problem| Violation::new("a healed quorum converges", problem))?;
-    match digests.windows(2).all(|pair| pair[0] == pair[1]) {
-        true => Ok(()),
-        false => {
-            let problem = "the logs are not identical".to_owned();
-            Err(Violation::new("a healed quorum converges", problem))
-        }
+    if digests.windows(2).all(|pair| pair[0] == pair[1]) {
+        Ok(())
+    } else {
+        let problem = "the logs are not identical".to_owned();
+        Err(Violation::new("a healed quorum converges", problem))
     }
 }

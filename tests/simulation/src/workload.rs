@@ -19,9 +19,10 @@ impl World {
         let delay = self.random.millis(0, self.scenario.append_millis * 2);
         self.schedule(delay, Event::Append);
         let leaders: Vec<usize> = self.leaders().collect();
-        let index = match leaders.is_empty() || self.random.chance(30) {
-            true => self.random.index(self.hosts.len()),
-            false => self.random.pick(&leaders),
+        let index = if leaders.is_empty() || self.random.chance(30) {
+            self.random.index(self.hosts.len())
+        } else {
+            self.random.pick(&leaders)
         };
         if self.hosts[index].paused_until > self.time {
             return Ok(());

@@ -182,9 +182,10 @@ impl World {
     /// Creates the world for a seed, without starting it.
     pub fn from_seed(has_brokers: bool, seed: u64, trace: bool) -> World {
         let mut random = Random::new(seed);
-        let scenario = match has_brokers {
-            false => Scenario::generate(&mut random),
-            true => Scenario::generate_for_brokers(&mut random),
+        let scenario = if !has_brokers {
+            Scenario::generate(&mut random)
+        } else {
+            Scenario::generate_for_brokers(&mut random)
         };
         let cluster = has_brokers.then(|| Cluster::new(&mut random));
         let controller_config = cluster.as_ref().map(Cluster::controller_config);

@@ -268,11 +268,12 @@ fn create_temporary(path: &Path, mode: u32) -> Result<File, CaptureFileError> {
     lock(&file, path)?;
     // Another writer may have removed the file as stale before it was locked.
     let inode_at_path = fs::symlink_metadata(path).map(|metadata| metadata.ino());
-    match inode_at_path.ok() == file.metadata().ok().map(|opened| opened.ino()) {
-        true => Ok(file),
-        false => Err(CaptureFileError::Busy {
+    if inode_at_path.ok() == file.metadata().ok().map(|opened| opened.ino()) {
+        Ok(file)
+    } else {
+        Err(CaptureFileError::Busy {
             path: path.to_owned(),
-        }),
+        })
     }
 }
 

@@ -112,9 +112,10 @@ impl fmt::Display for DecisionDifference {
             resource_type,
             resource_name,
         } = &self.request;
-        let (allowing, denying) = match self.zookeeper.allowed {
-            true => (("ZooKeeper", &self.zookeeper), ("KRaft", &self.kraft)),
-            false => (("KRaft", &self.kraft), ("ZooKeeper", &self.zookeeper)),
+        let (allowing, denying) = if self.zookeeper.allowed {
+            (("ZooKeeper", &self.zookeeper), ("KRaft", &self.kraft))
+        } else {
+            (("KRaft", &self.kraft), ("ZooKeeper", &self.zookeeper))
         };
         write!(
             f,

@@ -126,9 +126,10 @@ impl Decoder {
         if matches!(segments, ["controller"] | ["brokers", "ids", _]) {
             let persistent = &mut self.cluster.persistent_znodes;
             // Every stored znode has a czxid. Without one the stat is unknown, and so is the owner.
-            match znode.stat.ephemeral_owner == 0 && znode.stat.czxid.0 != 0 {
-                true => persistent.insert(znode.path.to_owned()),
-                false => persistent.remove(znode.path),
+            if znode.stat.ephemeral_owner == 0 && znode.stat.czxid.0 != 0 {
+                persistent.insert(znode.path.to_owned())
+            } else {
+                persistent.remove(znode.path)
             };
         }
         if !known {

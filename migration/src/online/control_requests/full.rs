@@ -67,9 +67,10 @@ impl FullUpdate {
             let is_new = |id: &PartitionId| was_hosted.as_ref().is_some_and(|was_hosted| !was_hosted(id));
             current.hosted_topic(broker, topic, topic.partitions.iter(), is_new)
         });
-        let request_type = match is_full {
-            true => ControlRequestType::Full,
-            false => ControlRequestType::Incremental,
+        let request_type = if is_full {
+            ControlRequestType::Full
+        } else {
+            ControlRequestType::Incremental
         };
         let hosted = current.leader_and_isr(epoch, request_type, hosted, listener);
         // A broker follows only leaders that it knows from UpdateMetadata.

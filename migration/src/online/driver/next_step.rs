@@ -32,9 +32,10 @@ impl NextStep {
             let state = image.features.migration_state;
             let is_rolling_back = image.features.is_rolling_back();
             let is_copied = state != Some(ZkMigrationState::PreMigration);
-            let assigned = match is_copied {
-                true => Some(BTreeSet::new()),
-                false => leadership.assigned_brokers(),
+            let assigned = if is_copied {
+                Some(BTreeSet::new())
+            } else {
+                leadership.assigned_brokers()
             };
             let (waiting_for, waiting) = match &assigned {
                 // There are no preconditions once leadership is claimed.
@@ -65,9 +66,10 @@ impl NextStep {
                 waiting,
                 // The brokers of another cluster, or of an unknown one, do not register with this quorum.
                 assigned_brokers: assigned.filter(|_| found == Some(expected)),
-                live_brokers: match !is_copied && found == Some(expected) {
-                    true => leadership.live_brokers(),
-                    false => Vec::new(),
+                live_brokers: if !is_copied && found == Some(expected) {
+                    leadership.live_brokers()
+                } else {
+                    Vec::new()
                 },
             }
         });

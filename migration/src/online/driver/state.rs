@@ -206,9 +206,10 @@ impl DriverState {
 
     fn unsafe_state(&self, copied: bool, migration: Option<MigrationZnode>) -> Option<UnsafeStateError> {
         if copied && migration.is_none() && !self.has_claimed {
-            return Some(match self.is_rolling_back {
-                true => UnsafeStateError::MarkerMissingInRollback,
-                false => UnsafeStateError::MarkerMissing,
+            return Some(if self.is_rolling_back {
+                UnsafeStateError::MarkerMissingInRollback
+            } else {
+                UnsafeStateError::MarkerMissing
             });
         }
         let marker = migration.filter(|znode| znode.kraft_metadata_offset >= 0)?;
@@ -219,9 +220,10 @@ impl DriverState {
         }
         // The znode stores the last offset (inclusive); the log's end offset is exclusive.
         let is_behind = (epoch, offset) > (self.committed.epoch.0, self.committed.offset.0 - 1);
-        match is_behind {
-            true => Some(UnsafeStateError::LogBehind { offset, epoch }),
-            false => self.controller_broker.map(UnsafeStateError::BrokerIsController),
+        if is_behind {
+            Some(UnsafeStateError::LogBehind { offset, epoch })
+        } else {
+            self.controller_broker.map(UnsafeStateError::BrokerIsController)
         }
     }
 }

@@ -72,9 +72,10 @@ impl Planner<'_> {
         let known = self.observed.topic_configs.contains_key(name);
         if !(mutant!(SkipsEmptyConfigs) && configs.is_empty()) {
             let path = topic_config_path(name);
-            topic.extend(match self.options.brokers_may_be_ahead {
-                true => self.configs(path, &configs, known),
-                false => self.write(path, configs::encode(&configs), known),
+            topic.extend(if self.options.brokers_may_be_ahead {
+                self.configs(path, &configs, known)
+            } else {
+                self.write(path, configs::encode(&configs), known)
             });
         }
         // This avoids a lookup per partition, which would take as long as ZooKeeper's write.
@@ -84,9 +85,10 @@ impl Planner<'_> {
         for (id, partition) in &kraft.partitions {
             let (path, data) = (state_path(name, *id), self.payload(partition));
             let repeats = rewrites(&path, &data, self.write_count(None, partition, true));
-            steps.push(match is_bare {
-                true => create_with_parent(path, data),
-                false => self.write(path, data, false),
+            steps.push(if is_bare {
+                create_with_parent(path, data)
+            } else {
+                self.write(path, data, false)
             });
             steps.extend(repeats);
         }

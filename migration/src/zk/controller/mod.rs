@@ -230,9 +230,10 @@ impl<E: Ensemble> ControllerSession<E> {
         still_leads: impl AsyncFn() -> bool,
     ) -> Result<(), WriteError> {
         let znodes = self.read_znodes().await?;
-        match znodes.has_unused_claim(voters) || (delete_marker && znodes.is_rolled_back()) {
-            true => self.release(leader, delete_marker, still_leads).await,
-            false => Ok(()),
+        if znodes.has_unused_claim(voters) || (delete_marker && znodes.is_rolled_back()) {
+            self.release(leader, delete_marker, still_leads).await
+        } else {
+            Ok(())
         }
     }
 

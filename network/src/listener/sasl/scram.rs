@@ -107,13 +107,14 @@ fn lookup_credential(
     salt: &[u8],
     handler: &impl RequestHandler,
 ) -> Option<(ScramCredential, ClientIdentity)> {
-    match is_token {
-        true => handler
+    if is_token {
+        handler
             .token_credential(name)
-            .map(|token| token_credential(mechanism, token, salt)),
-        false => handler
+            .map(|token| token_credential(mechanism, token, salt))
+    } else {
+        handler
             .scram_credential(mechanism, name)
-            .map(|credential| (credential, ClientIdentity::for_user(name))),
+            .map(|credential| (credential, ClientIdentity::for_user(name)))
     }
 }
 

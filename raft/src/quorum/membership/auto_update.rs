@@ -93,9 +93,10 @@ impl Raft {
         };
         let is_dynamic = self.voters.kraft_version() > 0;
         if self.is_voter() {
-            let is_due = match is_dynamic {
-                true => self.is_entry_out_of_date(),
-                false => !follower.has_reported,
+            let is_due = if is_dynamic {
+                self.is_entry_out_of_date()
+            } else {
+                !follower.has_reported
             };
             return is_due.then(|| {
                 (

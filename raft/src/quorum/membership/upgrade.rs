@@ -123,9 +123,10 @@ impl Raft {
         let mut voters = VoterSet::default();
         let mut blockers = Vec::new();
         for id in self.voters.current().ids() {
-            let reported: Option<Voter> = match id == self.local_id() {
-                true => Some(self.local_entry()),
-                false => leader.reported.get(&id).cloned(),
+            let reported: Option<Voter> = if id == self.local_id() {
+                Some(self.local_entry())
+            } else {
+                leader.reported.get(&id).cloned()
             };
             match reported {
                 None => blockers.push((id, UpgradeBlocker::NotReported)),

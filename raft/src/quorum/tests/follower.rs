@@ -163,9 +163,10 @@ fn leader_id_is_never_reported_without_endpoint() {
     let leader = cluster.elect();
     cluster.run(SECOND);
     for id in ids {
-        let expected = match id == leader {
-            true => (Some(NodeId(leader)), vec![9094]),
-            false => (None, Vec::new()),
+        let expected = if id == leader {
+            (Some(NodeId(leader)), vec![9094])
+        } else {
+            (None, Vec::new())
         };
         assert_eq!(
             reported_leader(&mut cluster, id, "BROKERS"),

@@ -270,9 +270,10 @@ async fn send_batch(
     let mut result = Ok(());
     for request in batch.requests {
         let (api, is_full) = (request.api().name, is_full_leader_and_isr(&request));
-        let _permit = match is_full_update_metadata(&request) {
-            true => permits.acquire().await.ok(),
-            false => None,
+        let _permit = if is_full_update_metadata(&request) {
+            permits.acquire().await.ok()
+        } else {
+            None
         };
         let response = peers.send(&endpoint, request).await;
         let response = response.map_err(|error| SendFailure {

@@ -20,13 +20,14 @@ const POLICY_UNSUPPORTED: &str = "Java policy classes are not supported, so the 
 ///
 /// [`ConfigError`] if the node also has the broker role, which kraft-bridge cannot serve.
 pub(crate) fn check_roles(config: &KafkaConfig) -> Result<(), ConfigError> {
-    match config.roles.broker {
-        false => Ok(()),
-        true => Err(config.properties.invalid(
+    if !config.roles.broker {
+        Ok(())
+    } else {
+        Err(config.properties.invalid(
             "process.roles",
             "combined mode is not supported; run this node with Apache Kafka, or configure a separate \
-             controller with its own node.id, directory and process.roles=controller",
-        )),
+         controller with its own node.id, directory and process.roles=controller",
+        ))
     }
 }
 

@@ -66,9 +66,10 @@ pub fn response(bytes: &[u8]) -> Outcome {
 /// Returns the size of a response header without tagged fields. ApiVersions never has a tag section.
 pub(crate) fn response_header_bytes(api_key: i16, version: i16) -> usize {
     let api = Api::from_key(api_key).unwrap();
-    match version >= api.flexible_since && api.name != "ApiVersions" {
-        true => 5,
-        false => 4,
+    if version >= api.flexible_since && api.name != "ApiVersions" {
+        5
+    } else {
+        4
     }
 }
 

@@ -55,9 +55,10 @@ impl World {
             return Ok(());
         }
         let unread = broker.unread(&cluster.log);
-        let records = match self.random.chance(700) {
-            true => unread,
-            false => self.random.index(unread + 1),
+        let records = if self.random.chance(700) {
+            unread
+        } else {
+            self.random.index(unread + 1)
         };
         broker.replay(&cluster.log, records);
         match broker.phase {

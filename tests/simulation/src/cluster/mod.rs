@@ -198,9 +198,10 @@ impl World {
     /// Sends a request to a leader, or occasionally to a random voter.
     fn send_to_controller(&mut self, call: Call, request: AnyRequest) {
         let leaders: Vec<usize> = self.leaders().collect();
-        let host = match leaders.is_empty() || self.random.chance(100) {
-            true => self.random.index(self.scenario.voters),
-            false => self.random.pick(&leaders),
+        let host = if leaders.is_empty() || self.random.chance(100) {
+            self.random.index(self.scenario.voters)
+        } else {
+            self.random.pick(&leaders)
         };
         self.history.record(self.time, "request", || {
             format!("{call:?} sends to host{host}: {request:?}")

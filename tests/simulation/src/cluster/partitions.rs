@@ -202,9 +202,12 @@ impl Broker {
         if leadership.isr.len() < needed {
             return None;
         }
-        let end_of = |id: NodeId| match id == self.id {
-            true => replica.log.len(),
-            false => leadership.followers.get(&id).map_or(0, |follower| follower.end),
+        let end_of = |id: NodeId| {
+            if id == self.id {
+                replica.log.len()
+            } else {
+                leadership.followers.get(&id).map_or(0, |follower| follower.end)
+            }
         };
         let common = leadership.maximal_isr().map(end_of).min()?;
         // Records from earlier leaders commit once this leader's own would (KIP-101).
@@ -220,13 +223,12 @@ impl Cluster {
         let current = super::partition(self.log.image(), key);
         let is_current =
             current.is_some_and(|current| current.leader_epoch == broker.leaderships[&key].epoch);
-        match !is_current || self.acked.is_in(key, broker.records(key)) {
-            true => Ok(()),
-            false => {
-                let problem =
-                    format!("broker {index} becomes leader of {key:?} without all acknowledged records");
-                Err(Violation::new("a leader has all acknowledged records", problem))
-            }
+        if !is_current || self.acked.is_in(key, broker.records(key)) {
+            Ok(())
+        } else {
+            let problem =
+                format!("broker {index} becomes leader of {key:?} without all acknowledged records");
+            Err(Violation::new("a leader has all acknowledged records", problem))
         }
     }
 }
@@ -245,9 +247,10 @@ impl World {
         let broker = &cluster.brokers[index];
         let keys: Vec<PartitionKey> = broker.replicas.keys().copied().collect();
         for key in keys {
-            match cluster.brokers[index].leaderships.contains_key(&key) {
-                true => self.lead(cluster, index, key)?,
-                false => self.fetch(cluster, index, key),
+            if cluster.brokers[index].leaderships.contains_key(&key) {
+                self.lead(cluster, index, key)?
+            } else {
+                self.fetch(cluster, index, key)
             }
         }
         Ok(())

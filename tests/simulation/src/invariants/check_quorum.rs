@@ -64,19 +64,23 @@ impl Invariant for CheckQuorum {
         let voters = raft.voters().current();
         let mut last: Vec<Duration> = voters
             .ids()
-            .map(|id| match id == raft.replica().id {
-                true => now,
-                false => times.fetched.get(&id).copied().unwrap_or(times.since),
+            .map(|id| {
+                if id == raft.replica().id {
+                    now
+                } else {
+                    times.fetched.get(&id).copied().unwrap_or(times.since)
+                }
             })
             .collect();
         last.sort();
         let majority = last.get(voters.len() - voters.majority()).copied().unwrap_or(now);
-        match now - majority > context.timeouts.fetch * FETCH_TIMEOUTS_MAX {
-            false => Ok(()),
-            true => Err(format!(
+        if now - majority <= context.timeouts.fetch * FETCH_TIMEOUTS_MAX {
+            Ok(())
+        } else {
+            Err(format!(
                 "is the leader of epoch {epoch}, but no majority has fetched for {:?}",
                 now - majority
-            )),
+            ))
         }
     }
 }

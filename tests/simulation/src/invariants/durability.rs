@@ -49,23 +49,25 @@ fn check_start(context: &CheckContext<'_>) -> Result<(), String> {
     let is_replaced = recovered
         .latest_snapshot
         .is_some_and(|newest| newest > durable.log.end());
-    match reaches(recovered, end, epoch) || is_replaced || epoch.is_none() && recovered.end >= end {
-        true => Ok(()),
-        false => Err(format!(
+    if reaches(recovered, end, epoch) || is_replaced || epoch.is_none() && recovered.end >= end {
+        Ok(())
+    } else {
+        Err(format!(
             "reported records below {end} of epoch {epoch:?} as durable, but recovered {recovered:?}"
-        )),
+        ))
     }
 }
 
 fn check_leader(context: &CheckContext<'_>) -> Result<(), String> {
     let committed = context.ledger.end();
     let log = context.raft().log();
-    match reaches(log, committed.offset, Some(committed.epoch)) || context.raft().epoch() <= committed.epoch {
-        true => Ok(()),
-        false => Err(format!(
+    if reaches(log, committed.offset, Some(committed.epoch)) || context.raft().epoch() <= committed.epoch {
+        Ok(())
+    } else {
+        Err(format!(
             "is the leader of epoch {} without {committed:?}: {log:?}",
             context.raft().epoch()
-        )),
+        ))
     }
 }
 
@@ -89,11 +91,12 @@ fn check_majority(context: &CheckContext<'_>, end: Offset) -> Result<(), String>
         .keys()
         .filter(|voter| hosts().any(|durable| has(durable, *voter)))
         .count();
-    match holders >= voters.majority() {
-        true => Ok(()),
-        false => Err(format!(
+    if holders >= voters.majority() {
+        Ok(())
+    } else {
+        Err(format!(
             "high watermark {end} is durable on only {holders} of {} voters",
             voters.len()
-        )),
+        ))
     }
 }

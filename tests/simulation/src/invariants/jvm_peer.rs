@@ -82,12 +82,13 @@ impl Invariant for SafeForJvmPeers {
                 }
                 let granted = response.topics[0].partitions[0].vote_granted;
                 let ballot = (context.index, context.host().incarnation, common.epoch, *from);
-                match *self.ballots.entry(ballot).or_insert(granted) == granted {
-                    true => Ok(()),
-                    false => Err(format!(
+                if *self.ballots.entry(ballot).or_insert(granted) == granted {
+                    Ok(())
+                } else {
+                    Err(format!(
                         "host{from} both grants and rejects a vote in epoch {}",
                         common.epoch
-                    )),
+                    ))
                 }
             }
             _ => Ok(()),

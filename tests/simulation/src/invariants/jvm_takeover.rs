@@ -22,9 +22,10 @@ impl Invariant for SafeForJvmTakeover {
             return Ok(());
         };
         let would_be_candidate = state.leader != Some(node_id) && state.voted == Some(node_id);
-        match would_be_candidate && log.end().epoch == state.leader_epoch {
-            true => Err(format!("{state:?}, and the log ends at {:?}", log.end())),
-            false => Ok(()),
+        if would_be_candidate && log.end().epoch == state.leader_epoch {
+            Err(format!("{state:?}, and the log ends at {:?}", log.end()))
+        } else {
+            Ok(())
         }
     }
 }

@@ -34,9 +34,10 @@ impl Invariant for StartedByCandidates {
         let is_new = self.started.insert(epoch) && epoch > Epoch(0);
         let is_allowed = matches!(role, RoleName::Candidate | RoleName::Leader | RoleName::Resigned)
             || before.is_none_or(|before| before == RoleName::Resigned);
-        match is_new && !is_allowed {
-            true => Err(format!("starts epoch {epoch} as {role:?}, previously {before:?}")),
-            false => Ok(()),
+        if is_new && !is_allowed {
+            Err(format!("starts epoch {epoch} as {role:?}, previously {before:?}"))
+        } else {
+            Ok(())
         }
     }
 }

@@ -49,15 +49,17 @@ impl Invariant for OneAtATime {
 /// Checks that one voter was added, removed or updated, or that a static quorum became dynamic.
 fn check_step(old: &VoterSet, new: &VoterSet) -> Result<(), String> {
     if old.keys().all(|voter| voter.directory == Uuid::ZERO) {
-        return match old.is_empty() || old.ids().eq(new.ids()) {
-            true => Ok(()),
-            false => Err(format!("the static voters {old:?} become {new:?}")),
+        return if old.is_empty() || old.ids().eq(new.ids()) {
+            Ok(())
+        } else {
+            Err(format!("the static voters {old:?} become {new:?}"))
         };
     }
     let [old, new]: [BTreeSet<ReplicaKey>; 2] = [old, new].map(|set| set.keys().collect());
-    match old.difference(&new).count() <= 1 && new.difference(&old).count() <= 1 {
-        true => Ok(()),
-        false => Err(format!("the voters {old:?} become {new:?}")),
+    if old.difference(&new).count() <= 1 && new.difference(&old).count() <= 1 {
+        Ok(())
+    } else {
+        Err(format!("the voters {old:?} become {new:?}"))
     }
 }
 
@@ -74,10 +76,11 @@ fn check_order(context: &CheckContext<'_>, before: Option<Offset>, offset: Offse
         return Ok(());
     };
     let committed = raft.high_watermark();
-    match before.is_none_or(|before| before < committed) && committed > start {
-        true => Ok(()),
-        false => Err(format!(
+    if before.is_none_or(|before| before < committed) && committed > start {
+        Ok(())
+    } else {
+        Err(format!(
             "writes a voter set at {offset} after the one at {before:?}, with high watermark {committed}"
-        )),
+        ))
     }
 }

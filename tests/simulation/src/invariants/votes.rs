@@ -138,13 +138,14 @@ fn check_request(context: &CheckContext<'_>, on_disk: OnDisk, request: &AnyReque
         }
         _ => return Ok(()),
     };
-    match is_durable && epoch == on_disk.epoch {
-        true => Ok(()),
-        false => Err(format!(
+    if is_durable && epoch == on_disk.epoch {
+        Ok(())
+    } else {
+        Err(format!(
             "sends {}, while {on_disk}, and durable end offset {}",
             describe_request(request),
             context.host().durable.durable_end
-        )),
+        ))
     }
 }
 
@@ -173,11 +174,12 @@ fn check_response(
         }),
         _ => true,
     };
-    match is_durable {
-        true => Ok(()),
-        false => Err(format!(
+    if is_durable {
+        Ok(())
+    } else {
+        Err(format!(
             "responds with {}, while {on_disk}",
             describe_response(response)
-        )),
+        ))
     }
 }

@@ -31,9 +31,10 @@ const ANY: i8 = 1;
 pub(super) fn random_request(random: &mut Random, image: &MetadataImage, brokers: usize) -> AnyRequest {
     let names: Vec<&str> = image.topics.iter().map(|(name, _)| name).collect();
     let name = random.pick(&TOPICS);
-    let existing = match names.is_empty() {
-        true => name,
-        false => random.pick(&names),
+    let existing = if names.is_empty() {
+        name
+    } else {
+        random.pick(&names)
     };
     match random.between(0, 15) {
         0..=3 => create(name, random, brokers),

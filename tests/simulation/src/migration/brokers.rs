@@ -73,9 +73,10 @@ impl Broker {
         if !known.is_some_and(|known| Some(known.broker_epoch) == self.epoch && !known.fenced) {
             return Err(format!("broker {} is fenced or not registered", self.id));
         }
-        match self.in_zookeeper_mode {
-            true => self.legacy.check_in_sync(image),
-            false => Ok(()),
+        if self.in_zookeeper_mode {
+            self.legacy.check_in_sync(image)
+        } else {
+            Ok(())
         }
     }
 

@@ -113,9 +113,10 @@ fn topic(znodes: &mut Znodes, name: &str, size: ClusterSize, random: &mut Random
         lists.join(",")
     );
     znodes.set(format!("/brokers/topics/{name}"), payload, 0);
-    let config = match random.chance(500) {
-        true => r#"{"version":1,"config":{"retention.ms":"86400000"}}"#,
-        false => r#"{"version":1,"config":{}}"#,
+    let config = if random.chance(500) {
+        r#"{"version":1,"config":{"retention.ms":"86400000"}}"#
+    } else {
+        r#"{"version":1,"config":{}}"#
     };
     znodes.set(format!("/config/topics/{name}"), config, 0);
 }

@@ -76,9 +76,10 @@ impl World {
         if response != Some(None) {
             in_flight.outcome = BatchOutcome::Uncertain;
         }
-        match in_flight.batch.requests.is_empty() && in_flight.outcome != BatchOutcome::Done {
-            true => self.schedule(RETRY_BACKOFF, Event::ControlRequest(in_flight)),
-            false => self.schedule_soon(Event::ControlRequest(in_flight)),
+        if in_flight.batch.requests.is_empty() && in_flight.outcome != BatchOutcome::Done {
+            self.schedule(RETRY_BACKOFF, Event::ControlRequest(in_flight))
+        } else {
+            self.schedule_soon(Event::ControlRequest(in_flight))
         }
         Ok(())
     }

@@ -130,9 +130,10 @@ impl MigrationHost for SimHost {
     async fn wait_for_commit(&self, known: Option<OffsetAndEpoch>) {
         poll_fn(|_| {
             let shared = self.shared.borrow();
-            match shared.replica.end() > known || shared.leader_epoch.is_none() {
-                true => Poll::Ready(()),
-                false => Poll::Pending,
+            if shared.replica.end() > known || shared.leader_epoch.is_none() {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
             }
         })
         .await;
@@ -149,9 +150,10 @@ impl MigrationHost for SimHost {
         poll_fn(|_| {
             let shared = self.shared.borrow();
             let is_replayed = shared.replica.end().is_some_and(|end| end.offset >= committed);
-            match is_replayed || shared.leader_epoch.is_none() {
-                true => Poll::Ready(()),
-                false => Poll::Pending,
+            if is_replayed || shared.leader_epoch.is_none() {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
             }
         })
         .await;

@@ -126,9 +126,10 @@ pub(super) fn manual_write(random: &mut Random, tree: &ZooKeeper) -> Request {
     let kind = random.pick(&KINDS);
     let existing = tree.iter().map(|(path, _)| path);
     let existing: Vec<&str> = existing.filter(|path| path.starts_with(kind)).collect();
-    let path = match existing.is_empty() {
-        true => format!("{kind}stray"),
-        false => random.pick(&existing).to_owned(),
+    let path = if existing.is_empty() {
+        format!("{kind}stray")
+    } else {
+        random.pick(&existing).to_owned()
     };
     let config = match kind {
         "/config/topics/" => format!(

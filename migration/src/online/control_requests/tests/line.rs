@@ -15,18 +15,20 @@ pub(super) fn line(request: &AnyRequest) -> String {
                         LeaderOrDeleted::Deleted => "deleted".to_owned(),
                     };
                     let offline: Vec<_> = partition.offline_replicas.iter().map(NodeId::to_string).collect();
-                    let offline = match offline.is_empty() {
-                        true => String::new(),
-                        false => format!(" without {}", offline.join("+")),
+                    let offline = if offline.is_empty() {
+                        String::new()
+                    } else {
+                        format!(" without {}", offline.join("+"))
                     };
                     format!(
                         "{}-{} {leader}{offline}",
                         topic.topic_name, partition.partition_index
                     )
                 };
-                match topic.partition_states.is_empty() {
-                    true => vec![topic.topic_name.clone()],
-                    false => topic.partition_states.iter().map(partition).collect(),
+                if topic.partition_states.is_empty() {
+                    vec![topic.topic_name.clone()]
+                } else {
+                    topic.partition_states.iter().map(partition).collect()
                 }
             });
             (

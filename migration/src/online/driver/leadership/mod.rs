@@ -179,9 +179,10 @@ impl<H: MigrationHost> LeadershipState<H> {
     async fn release_unused_claim(&self, host: &H) -> Result<(), DriverError> {
         let cache = self.cache.as_ref();
         let controller = cache.and_then(|cache| cache.cluster().controller);
-        match controller.is_some_and(|controller| controller.kraft_epoch.is_some()) {
-            true => self.release_stale_claim(host, false).await,
-            false => Ok(()),
+        if controller.is_some_and(|controller| controller.kraft_epoch.is_some()) {
+            self.release_stale_claim(host, false).await
+        } else {
+            Ok(())
         }
     }
 

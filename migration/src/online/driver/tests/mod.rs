@@ -289,9 +289,12 @@ impl MigrationHost for Node {
     }
 
     async fn wait_for_commit(&self, known: Option<OffsetAndEpoch>) {
-        poll_fn(|_| match self.with_image(|_, end| end) > known {
-            true => Poll::Ready(()),
-            false => Poll::Pending,
+        poll_fn(|_| {
+            if self.with_image(|_, end| end) > known {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
         })
         .await;
     }
@@ -358,9 +361,12 @@ impl IncrementalCapture for StallingReader {
     }
 
     async fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        poll_fn(|_| match self.1.reads_stall.get() {
-            true => Poll::Pending,
-            false => Poll::Ready(()),
+        poll_fn(|_| {
+            if self.1.reads_stall.get() {
+                Poll::Pending
+            } else {
+                Poll::Ready(())
+            }
         })
         .await;
         self.0.catch_up(sink).await
@@ -385,16 +391,18 @@ impl Ensemble for CrashingWriter {
         &self,
         paths: [&'static str; N],
     ) -> Result<[VersionedData; N], ReadFailure> {
-        match self.1.has_crashed() {
-            true => Err(ReadFailure::Lost("the controller crashed".to_owned())),
-            false => self.0.read(paths).await,
+        if self.1.has_crashed() {
+            Err(ReadFailure::Lost("the controller crashed".to_owned()))
+        } else {
+            self.0.read(paths).await
         }
     }
 
     async fn missing(&self, paths: &[&'static str]) -> Option<Vec<&'static str>> {
-        match self.1.has_crashed() {
-            true => None,
-            false => self.0.missing(paths).await,
+        if self.1.has_crashed() {
+            None
+        } else {
+            self.0.missing(paths).await
         }
     }
 

@@ -26,9 +26,10 @@ pub(super) fn check(committed: &CommitContext<'_>, _: &mut Leaders) -> Result<()
         committed.acked.is_in(key, records)
     };
     let no_candidates = new.isr.is_empty() && new.eligible_leader_replicas().is_empty();
-    match no_candidates || candidates.any(has_all) {
-        true => Ok(()),
-        false => Err("no eligible leader has all acknowledged records".to_owned()),
+    if no_candidates || candidates.any(has_all) {
+        Ok(())
+    } else {
+        Err("no eligible leader has all acknowledged records".to_owned())
     }
 }
 
@@ -37,10 +38,11 @@ fn check_member(committed: &CommitContext<'_>, key: PartitionKey, id: NodeId) ->
     if registration.is_none_or(|broker| broker.fenced) {
         return Err(format!("broker {id} joins the ISR while fenced"));
     }
-    match committed.has_all_acked(key, id) {
-        true => Ok(()),
-        false => Err(format!(
+    if committed.has_all_acked(key, id) {
+        Ok(())
+    } else {
+        Err(format!(
             "broker {id} joins the ISR without all acknowledged records"
-        )),
+        ))
     }
 }

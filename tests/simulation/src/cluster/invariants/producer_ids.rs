@@ -12,8 +12,9 @@ pub(super) fn check(committed: &CommitContext<'_>, _: &mut Leaders) -> Result<()
         return Ok(());
     };
     let before = committed.producer_ids.map_or(0, |next| next.0);
-    match record.next_producer_id.0 >= before + BLOCK_SIZE {
-        true => Ok(()),
-        false => Err(format!("{} follows {before}", record.next_producer_id)),
+    if record.next_producer_id.0 >= before + BLOCK_SIZE {
+        Ok(())
+    } else {
+        Err(format!("{} follows {before}", record.next_producer_id))
     }
 }

@@ -19,9 +19,10 @@ pub(super) fn check(committed: &CommitContext<'_>, _: &mut Leaders) -> Result<()
         },
         MetadataRecord::BrokerRegistrationChange(record) if record.fenced == FencingChange::Unfence => {
             let read = committed.brokers[broker_index(record.broker_id)].metadata_offset();
-            match read.0 > record.broker_epoch.0 {
-                true => Ok(()),
-                false => Err(format!("the broker has only replayed the log up to {read}")),
+            if read.0 > record.broker_epoch.0 {
+                Ok(())
+            } else {
+                Err(format!("the broker has only replayed the log up to {read}"))
             }
         }
         _ => Ok(()),

@@ -30,9 +30,10 @@ fn check_topic(context: &WriteContext<'_>, topic: &str) -> Result<(), String> {
     let configs = format!("/config/topics/{topic}");
     let has_configs = context.tree.get(&configs).is_some();
     let Some((data, _)) = context.tree.get(&path) else {
-        return match has_configs {
-            true => Err(format!("{topic} is deleted but {configs} exists")),
-            false => Ok(()),
+        return if has_configs {
+            Err(format!("{topic} is deleted but {configs} exists"))
+        } else {
+            Ok(())
         };
     };
     if !has_configs {

@@ -23,17 +23,19 @@ pub(super) fn check(context: &WriteContext<'_>, state: &mut InvariantState) -> R
     if context.writer.epoch == Epoch(0) {
         // An old quorum's rollback marker may be removed late, unless leadership was claimed since.
         let mut writes = context.writes.iter();
-        return match writes.all(|write| matches!(write, MultiOp::Check(..)) || is_release(write)) {
-            true => Ok(()),
-            false => Err("the writer's quorum no longer exists".to_owned()),
+        return if writes.all(|write| matches!(write, MultiOp::Check(..)) || is_release(write)) {
+            Ok(())
+        } else {
+            Err("the writer's quorum no longer exists".to_owned())
         };
     }
     let image = context.log.replay.image();
     let Released(is_released) = &mut state.rollback;
     if *is_released || image.features.is_rolled_back() {
-        return match context.writes.iter().all(is_leadership_write) {
-            true => Ok(()),
-            false => Err("leadership was already released to the brokers".to_owned()),
+        return if context.writes.iter().all(is_leadership_write) {
+            Ok(())
+        } else {
+            Err("leadership was already released to the brokers".to_owned())
         };
     }
     if !context.writes.iter().any(is_release) {
