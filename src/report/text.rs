@@ -175,7 +175,7 @@ fn write_differences(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::
         let count = counted(count, "difference", "differences");
         let diagnostic = Diagnostic::error(format!("{}: {count}", kind.title()));
         let differences = shown.iter().filter(|difference| difference.kind == kind);
-        writeln!(f, "{}", diagnostic.lines("at", differences.map(|it| line(it))))?;
+        writeln!(f, "{}", diagnostic.lines("at", differences.map(line)))?;
     }
     let all: u64 = report.totals.values().map(Totals::unexplained).sum();
     match all.saturating_sub(shown.len() as u64) {

@@ -11,26 +11,24 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationBlocker;
 use serde::Serialize;
 
-use self::Fix::{Docs, Print};
-
-/// The action that resolves a kind of blocker.
-#[derive(Clone, Copy)]
-enum Fix {
+/// Where the fix for a kind of blocker is shown.
+#[derive(Clone, Copy, PartialEq)]
+enum FixShown {
     /// Printed after the message, and in the reference page.
-    Print(&'static str),
+    Print,
     /// Only in the reference page, because the message has the details of the case.
-    Docs(&'static str),
+    Docs,
 }
 
 macro_rules! blocker_codes {
-    ($( $(#[doc = $doc:literal])* $code:ident = $name:literal, $fix:expr; )*) => {
+    ($( $(#[doc = $doc:literal])* $code:ident = $name:literal, $shown:ident($fix:literal); )*) => {
         /// The kind of a [`Blocker`].
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
         pub enum BlockerCode { $( $(#[doc = $doc])* #[serde(rename = $name)] $code, )* }
 
         /// Each code with its name, its description and its fix.
-        const TABLE: &[(BlockerCode, &str, &str, Fix)] =
-            &[$( (BlockerCode::$code, $name, concat!($( $doc, )*), $fix), )*];
+        const TABLE: &[(BlockerCode, &str, &str, FixShown, &str)] =
+            &[$( (BlockerCode::$code, $name, concat!($( $doc, )*), FixShown::$shown, $fix), )*];
     };
 }
 
@@ -216,10 +214,8 @@ pub struct Blocker {
 impl Blocker {
     /// Creates a blocker that concerns no particular broker.
     pub fn new(code: BlockerCode, message: impl ToString) -> Blocker {
-        let fix = match TABLE[code as usize].3 {
-            Print(fix) => Some(fix),
-            Docs(_) => None,
-        };
+        let (.., shown, fix) = TABLE[code as usize];
+ let fix = (shown == FixShown::Print).then_some(fix);
         Blocker {
             code,
             message: message.to_string(),
@@ -306,7 +302,7 @@ its message then has the details. The codes of `preflight` are in [findings.md](
     fn reference_page_is_current() {
         let rows = TABLE
             .iter()
-            .map(|(_, name, description, Print(fix) | Docs(fix))| {
+            .map(|(_, name, description, _, fix)| {
                 format!("| `{name}` |{description} | {} |\n", fix.replace('*', "\\*"))
             });
         let page = INTRODUCTION.to_owned() + &rows.collect::<String>();
