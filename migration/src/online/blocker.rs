@@ -215,7 +215,7 @@ impl Blocker {
     /// Creates a blocker that concerns no particular broker.
     pub fn new(code: BlockerCode, message: impl ToString) -> Blocker {
         let (.., shown, fix) = TABLE[code as usize];
- let fix = (shown == FixShown::Print).then_some(fix);
+        let fix = (shown == FixShown::Print).then_some(fix);
         Blocker {
             code,
             message: message.to_string(),
@@ -300,11 +300,9 @@ its message then has the details. The codes of `preflight` are in [findings.md](
 
     #[test]
     fn reference_page_is_current() {
-        let rows = TABLE
-            .iter()
-            .map(|(_, name, description, _, fix)| {
-                format!("| `{name}` |{description} | {} |\n", fix.replace('*', "\\*"))
-            });
+        let rows = TABLE.iter().map(|(_, name, description, _, fix)| {
+            format!("| `{name}` |{description} | {} |\n", fix.replace('*', "\\*"))
+        });
         let page = INTRODUCTION.to_owned() + &rows.collect::<String>();
         kraft_bridge_harness::assert_snapshot("docs/blockers.md", &page);
     }

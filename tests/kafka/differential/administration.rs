@@ -99,9 +99,10 @@ fn config(generator: &mut Generator<'_>) -> (i8, String, &'static str, &'static 
         ("streams.num.standby.replicas", "3"),
         ("no.such", "1"),
     ];
-    let kinds: &[i8] = match generator.release.is_4 {
-        true => &[TOPIC, TOPIC, TOPIC, BROKER, BROKER, CLIENT_METRICS, GROUP],
-        false => &[TOPIC, TOPIC, TOPIC, BROKER, BROKER, CLIENT_METRICS],
+    let kinds: &[i8] = if generator.release.is_4 {
+        &[TOPIC, TOPIC, TOPIC, BROKER, BROKER, CLIENT_METRICS, GROUP]
+    } else {
+        &[TOPIC, TOPIC, TOPIC, BROKER, BROKER, CLIENT_METRICS]
     };
     match generator.pick(kinds) {
         TOPIC => {
@@ -163,13 +164,14 @@ fn alter_configs(generator: &mut Generator<'_>) -> IncrementalAlterConfigsReques
 
 fn replace_configs(generator: &mut Generator<'_>) -> AlterConfigsRequest {
     let (resource_type, resource_name, key, value) = config(generator);
-    let configs = match generator.chance(15) {
-        true => Vec::new(),
-        false => vec![ReplacedConfig {
+    let configs = if generator.chance(15) {
+        Vec::new()
+    } else {
+        vec![ReplacedConfig {
             name: key.to_owned(),
             value: Some(value.to_owned()),
             ..Default::default()
-        }],
+        }]
     };
     AlterConfigsRequest {
         resources: vec![ReplacedResource {
@@ -190,9 +192,10 @@ const RESOURCES: [&str; 5] = ["a", "ab", "abc", "*", "kafka-cluster"];
 fn create_acls(generator: &mut Generator<'_>) -> CreateAclsRequest {
     let creations = (0..generator.rng.usize(1..=3)).map(|_| AclCreation {
         resource_type: generator.pick(&[2, 2, 2, 3, 4, 5, 6, 7]),
-        resource_name: match generator.chance(5) {
-            true => String::new(),
-            false => generator.pick(&RESOURCES).to_owned(),
+        resource_name: if generator.chance(5) {
+            String::new()
+        } else {
+            generator.pick(&RESOURCES).to_owned()
         },
         resource_pattern_type: generator.pick(&[3, 3, 3, 4, 4]),
         principal: generator.pick(&USERS).to_owned(),

@@ -86,9 +86,10 @@ fn heartbeat(generator: &mut Generator<'_>, id: i32, wants_stop: bool) -> Reques
     // Kafka changes a partition twice from the same state if a broker loses a directory while stopping.
     let offline = !wants_stop && !wants_fence && generator.chance(8);
     let cordons = generator.release.is_4 && generator.chance(30);
-    let cordoned: Vec<Uuid> = match generator.chance(30) {
-        true => vec![directory(id, 0)],
-        false => Vec::new(),
+    let cordoned: Vec<Uuid> = if generator.chance(30) {
+        vec![directory(id, 0)]
+    } else {
+        Vec::new()
     };
     Box::new(move |side| {
         let offset = if lags { 0 } else { side.end.0 - 1 };
@@ -98,9 +99,10 @@ fn heartbeat(generator: &mut Generator<'_>, id: i32, wants_stop: bool) -> Reques
             current_metadata_offset: Offset(offset),
             want_fence: wants_fence,
             want_shut_down: wants_stop,
-            offline_log_dirs: match offline {
-                true => vec![directory(id, 1)],
-                false => Vec::new(),
+            offline_log_dirs: if offline {
+                vec![directory(id, 1)]
+            } else {
+                Vec::new()
             },
             cordoned_log_dirs: cordons.then(|| cordoned.clone()),
             ..Default::default()

@@ -58,9 +58,10 @@ impl Generator<'_> {
     /// Picks a topic name, usually of an existing topic.
     pub(crate) fn topic(&mut self) -> String {
         let names: Vec<&str> = self.image.topics.iter().map(|(name, _)| name).collect();
-        match names.is_empty() || self.chance(10) {
-            true => self.new_topic(),
-            false => self.pick(&names).to_owned(),
+        if names.is_empty() || self.chance(10) {
+            self.new_topic()
+        } else {
+            self.pick(&names).to_owned()
         }
     }
 

@@ -40,9 +40,10 @@ fn pick_partition(generator: &mut Generator<'_>, topic: &str) -> PartitionId {
         .get(topic)
         .map_or(1, |topic| topic.partitions.len());
     let count = i32::try_from(count).unwrap();
-    PartitionId(match generator.chance(4) {
-        true => count,
-        false => generator.rng.i32(0..count),
+    PartitionId(if generator.chance(4) {
+        count
+    } else {
+        generator.rng.i32(0..count)
     })
 }
 
@@ -95,9 +96,10 @@ fn creatable(generator: &mut Generator<'_>) -> CreatableTopic {
         }
     });
     let assignments = assignments.collect();
-    let configs = match generator.chance(30) {
-        true => vec![config(generator)],
-        false => Vec::new(),
+    let configs = if generator.chance(30) {
+        vec![config(generator)]
+    } else {
+        Vec::new()
     };
     let configs = configs.into_iter().map(|(name, value)| CreatableConfig {
         name,

@@ -90,9 +90,10 @@ impl Side {
         ]);
         let formatted = format.arg("--config").arg(&config).output().unwrap();
         assert!(formatted.status.success(), "{formatted:?}");
-        let command = match is_bridge {
-            true => bridge_command(&config),
-            false => kafka::command(release.version, &config, &[]).unwrap(),
+        let command = if is_bridge {
+            bridge_command(&config)
+        } else {
+            kafka::command(release.version, &config, &[]).unwrap()
         };
         let mut process = Process::start(name, command, &dir.path().join("out")).unwrap();
         let listens = |_: &str| Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok());

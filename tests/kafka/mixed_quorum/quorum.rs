@@ -68,11 +68,14 @@ pub(crate) struct Case {
 impl Case {
     /// Creates a case with `bridge_nodes` kraft-bridge nodes that resign when elected; the rest run Kafka.
     pub(crate) fn new(release: Release, voters: Voters, bridge_nodes: usize) -> Case {
-        let kind = |index| match index < bridge_nodes {
-            true => Implementation::Bridge {
-                keeps_leadership: false,
-            },
-            false => Implementation::Kafka(release.version),
+        let kind = |index| {
+            if index < bridge_nodes {
+                Implementation::Bridge {
+                    keeps_leadership: false,
+                }
+            } else {
+                Implementation::Kafka(release.version)
+            }
         };
         Case {
             release,

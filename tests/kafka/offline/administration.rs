@@ -171,9 +171,10 @@ impl Administrator<'_> {
 
     /// Downgrades and upgrades a feature whose level does not affect stored metadata.
     fn downgrade_and_upgrade_feature(&self) {
-        let (feature, lower, higher) = match self.case.is_to_kafka_4() {
-            true => ("streams.version", 0, 1),
-            false => ("metadata.version", 20, 21),
+        let (feature, lower, higher) = if self.case.is_to_kafka_4() {
+            ("streams.version", 0, 1)
+        } else {
+            ("metadata.version", 20, 21)
         };
         let lowered = self.call(Tool::Features, &format!("downgrade --feature {feature}={lower}"));
         let raised = self.controller_call(Tool::Features, &format!("upgrade --feature {feature}={higher}"));

@@ -110,14 +110,13 @@ fn assert_snapshots_match_logs(quorum: &Quorum) {
             for other in VOTERS.into_iter().filter(|other| end > 0 && *other != id) {
                 let in_snapshot = lines(&replay_snapshot(&snapshot));
                 let replayed = lines(&replay_log(&log_dir(quorum, other), end));
-                let is_different = match quorum.is_bridge(id) {
-                    true => in_snapshot != replayed,
-                    false => {
-                        !in_snapshot.is_subset(&replayed)
-                            || replayed
-                                .difference(&in_snapshot)
-                                .any(|line| !kafka_may_omit(line))
-                    }
+                let is_different = if quorum.is_bridge(id) {
+                    in_snapshot != replayed
+                } else {
+                    !in_snapshot.is_subset(&replayed)
+                        || replayed
+                            .difference(&in_snapshot)
+                            .any(|line| !kafka_may_omit(line))
                 };
                 assert!(
                     !is_different,
@@ -147,9 +146,12 @@ fn replay_log(log: &Path, end: i64) -> MetadataImage {
     let mut replay = Replay::default();
     for segment in files(log, "log") {
         let mut segment = BatchFile::open(&segment).unwrap();
-        let read = segment.for_each(|position, entry| match position.offset.0 < end {
-            true => replay_entry(&mut replay, position, &entry),
-            false => Ok(()),
+        let read = segment.for_each(|position, entry| {
+            if position.offset.0 < end {
+                replay_entry(&mut replay, position, &entry)
+            } else {
+                Ok(())
+            }
         });
         read.unwrap();
     }

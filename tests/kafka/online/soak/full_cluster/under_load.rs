@@ -72,9 +72,10 @@ fn serve_with_jaas(config: &Path) -> Command {
 
 /// Restarts each broker in migration mode, in KRaft mode and optionally upgraded, and each controller once.
 pub(crate) fn migrate_under_load(case: &Case) {
-    let (start, migrator): (fn(_, &_, _) -> _, _) = match case.is_secured {
-        true => (LegacyCluster::start_secured, AUTHENTICATED),
-        false => (LegacyCluster::start, BRIDGE),
+    let (start, migrator): (fn(_, &_, _) -> _, _) = if case.is_secured {
+        (LegacyCluster::start_secured, AUTHENTICATED)
+    } else {
+        (LegacyCluster::start, BRIDGE)
     };
     let mut legacy = start(case.from, &fresh_dir("under-load"), Shutdown::Controlled).unwrap();
     fill(&legacy).unwrap();
