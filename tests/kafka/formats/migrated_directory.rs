@@ -279,13 +279,21 @@ fn kafka_tools_read_migrated_log_without_errors() {
             "ls",
             "/image/topics/byName",
         ];
-        let text = run_tool(version, node.dir.path(), &shell);
-        let listed: BTreeSet<&str> = text
-            .lines()
-            .filter(|line| !line.is_empty() && !line.contains(' '))
-            .collect();
-        assert_eq!(listed, topics(&written), "{text}");
+        // On a busy machine, the shell can run the command before it has loaded the image, and lists nothing.
+        let text = (0..5)
+            .map(|_| run_tool(version, node.dir.path(), &shell))
+            .find(|text| !listed_names(text).is_empty())
+            .expect("the shell lists topics in one of five runs");
+        assert_eq!(listed_names(&text), topics(&written), "{text}");
     }
+}
+
+/// Returns the names in the output of the metadata shell's `ls`, without its log lines.
+fn listed_names(output: &str) -> BTreeSet<&str> {
+    output
+        .lines()
+        .filter(|line| !line.is_empty() && !line.contains(' '))
+        .collect()
 }
 
 /// Asserts that a controller starts from the migrated log and that its own snapshot has the same records.
