@@ -191,7 +191,7 @@ fn dual_write_rows<'a>(label: &str, runs: impl Iterator<Item = &'a DualWrite> + 
 
 fn row(label: &str, metric: &str, values: impl Iterator<Item = impl Debug + Ord>) -> String {
     let mut values: Vec<_> = values.collect();
-    let each: Vec<String> = values.iter().map(|figure| format!("{figure:.2?}")).collect();
+    let each: Vec<String> = values.iter().map(|value| format!("{value:.2?}")).collect();
     values.sort_unstable();
     let median = &values[values.len() / 2];
     format!("| {label} | {metric} | {} | {median:.2?} |\n", each.join(", "))

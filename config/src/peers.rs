@@ -26,7 +26,7 @@ const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 const CLIENT_ONLY_KEYS: [&str; 4] = ["client.id", "request.timeout.ms", "default.api.timeout.ms", JAAS];
 
 impl KafkaConfig {
-    /// Returns the client settings for connections to the controllers, including this node's fellow voters.
+    /// Returns the client settings for connections to the quorum's controllers.
     ///
     /// # Errors
     ///
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_the_keys_of_the_node_file() {
+    fn errors_name_the_keys_of_the_node_config() {
         let jaas_key = "listener.name.quorum.plain.sasl.jaas.config";
         for (extra, expected) in [
             (
@@ -189,7 +189,7 @@ mod tests {
                 "sasl.mechanism.controller.protocol=: GSSAPI is not supported",
             ),
             ("sasl.mechanism.controller.protocol=PLAIN".to_owned(), jaas_key),
-            // Kafka ignores the next two keys in a node's file.
+            // Kafka ignores the next two keys in a node's configuration file.
             (
                 "sasl.mechanism.controller.protocol=PLAIN\nsasl.jaas.config=x required;".to_owned(),
                 jaas_key,

@@ -71,8 +71,8 @@ impl KafkaConfig {
     }
 }
 
-/// Returns the listeners that a ZooKeeper-mode broker's file sets; `None` if one is malformed or has no known
-/// protocol.
+/// Returns the listeners in a ZooKeeper-mode broker's configuration; `None` if one is malformed or has no
+/// known protocol.
 pub fn legacy_listeners(file: &Properties) -> Option<Vec<ProtectedListener>> {
     let map = file.list(SECURITY_MAP).ok()?;
     let protected = |listener: &Listener| {

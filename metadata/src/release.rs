@@ -224,10 +224,10 @@ impl Release {
     /// The newest release line.
     pub const NEWEST: Release = Release::ALL[Release::ALL.len() - 1];
 
-    /// Returns the newest release whose metadata version is at most `level`, or `None` if there is none.
-    pub fn for_metadata_version(level: MetadataVersion) -> Option<Release> {
+    /// Returns the newest release whose metadata version is at most `version`, or `None` if there is none.
+    pub fn for_metadata_version(version: MetadataVersion) -> Option<Release> {
         let mut newest_first = Release::ALL.into_iter().rev();
-        newest_first.find(|release| release.metadata_version() <= level)
+        newest_first.find(|release| release.metadata_version() <= version)
     }
 
     /// Returns the lowest and highest `metadata.version` that the release accepts, both inclusive.

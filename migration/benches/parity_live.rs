@@ -57,12 +57,12 @@ fn measure(jit_state: &str, servers: &str) -> Result<(), Box<dyn Error>> {
     let (replay, replay_time) = timed(|| records.replay());
     let replay = replay?;
     println!("    read records            {replay_time:>8.3} s");
-    let terms = compare_options(Kind::ALL.iter().copied());
+    let options = compare_options(Kind::ALL.iter().copied());
     let (report, compare_time) = timed(|| {
         compare(
             observed(&decoder, &summary),
             wanted(&replay, decoder.cluster()),
-            &terms,
+            &options,
             None,
         )
     });
@@ -75,7 +75,7 @@ fn measure(jit_state: &str, servers: &str) -> Result<(), Box<dyn Error>> {
         read_time + compare_time,
         peak::peak_mib().unwrap_or(0)
     );
-    passes(servers, &mut ensemble, &mut decoder, &replay, &terms)?;
+    passes(servers, &mut ensemble, &mut decoder, &replay, &options)?;
     ensemble.close();
     Ok(())
 }

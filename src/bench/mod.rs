@@ -27,8 +27,8 @@ pub(crate) fn measure(
     let three_nodes = runtime.block_on(commits::measure(&dir.join("three"), 3, commits))?;
     let failover = failover::measure(&dir.join("failover"), kills)?;
     let formatted = nodes::format(&dir.join("replay"), 1)?;
-    let (replay, checkpoint) = replay::measure(&formatted.log_dirs[0], records)?;
-    let snapshots = runtime.block_on(snapshots::measure(&formatted, checkpoint, observers))?;
+    let (replay, snapshot) = replay::measure(&formatted.log_dirs[0], records)?;
+    let snapshots = runtime.block_on(snapshots::measure(&formatted, snapshot, observers))?;
     Ok(BenchReport {
         one_node,
         three_nodes,

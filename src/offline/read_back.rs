@@ -1,4 +1,4 @@
-//! Reads the written snapshot back from disk and checks it against the tally.
+//! Reads the written snapshot back from disk and compares its record counts and digest with those written.
 
 use std::path::{Path, PathBuf};
 

@@ -16,7 +16,7 @@ pub(crate) struct RecordTally {
 }
 
 impl RecordTally {
-    /// Tallies `records` as encoded at `metadata_version`.
+    /// Counts and hashes `records` as encoded at `metadata_version`.
     pub(crate) fn from_records(
         records: impl Iterator<Item = MetadataRecord>,
         metadata_version: MetadataVersion,

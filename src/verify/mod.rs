@@ -1,4 +1,4 @@
-//! Verifies a migration: reads ZooKeeper and KRaft, keeps both up to date, and compares them.
+//! The KRaft input of `verify`, which keeps ZooKeeper and KRaft metadata up to date and compares them.
 //!
 //! ```text
 //!  --from ─── ZkMetadata ────┐           ┌─ changed scopes ─▶ unexplained ─▶ settle ─┐

@@ -157,8 +157,8 @@ pub(crate) fn check_topic_change(
 
 /// Returns true if brokers at this metadata version can start with this topic config. They ignore unknown
 /// keys.
-pub fn is_accepted_by_brokers(name: &str, value: &str, level: MetadataVersion) -> bool {
-    let release = level.first_release();
+pub fn is_accepted_by_brokers(name: &str, value: &str, version: MetadataVersion) -> bool {
+    let release = version.first_release();
     kind(name, release).is_none_or(|kind| kind.check(name, value, release).is_ok())
 }
 

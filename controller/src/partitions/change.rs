@@ -35,7 +35,7 @@ pub(crate) struct PartitionChangeBuilder<'a> {
     partition_id: PartitionId,
     current: &'a Partition,
     brokers: &'a BTreeMap<NodeId, BrokerRegistration>,
-    level: MetadataVersion,
+    metadata_version: MetadataVersion,
     /// True if brokers may be running in ZooKeeper mode.
     migration_enabled: bool,
     /// The ISR size at which the ELR is cleared. `None` if ELR is disabled.
@@ -75,7 +75,7 @@ impl<'a> PartitionChangeBuilder<'a> {
             partition_id,
             current,
             brokers: &draft.image.brokers,
-            level: draft.metadata_version(),
+            metadata_version: draft.metadata_version(),
             migration_enabled: draft.settings.migration_enabled,
             min_isr,
             election,
@@ -166,7 +166,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         };
         let (replicas, isr) = (remaining(&self.replicas), remaining(&self.isr));
         let mut adding = self.adding.iter().filter(|id| !self.removing.contains(id));
-        let needs_all = self.level < MetadataVersion::KAFKA_4 || adding.clone().count() < self.removing.len();
+        let needs_all = self.metadata_version < MetadataVersion::KAFKA_4 || adding.clone().count() < self.removing.len();
         let are_in_sync = if needs_all {
             replicas.iter().all(|id| isr.contains(id))
         } else {
@@ -214,7 +214,7 @@ impl<'a> PartitionChangeBuilder<'a> {
         let leader = self.last_known_leader().or_else(|| self.unclean_leader())?;
         self.isr = [leader].into();
         self.eligible = NodeIds::default();
-        if self.level >= MetadataVersion::LEADER_RECOVERY {
+        if self.metadata_version >= MetadataVersion::LEADER_RECOVERY {
             self.recovery = LeaderRecovery::Recovering;
         }
         Some(leader)
@@ -282,7 +282,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// (KAFKA-15109).
     fn shrinking_raises_epoch(&self) -> bool {
         let mut brokers = self.brokers.values();
-        self.level < MetadataVersion::ISR_SHRINK_KEEPS_EPOCH
+        self.metadata_version < MetadataVersion::ISR_SHRINK_KEEPS_EPOCH
             || self.migration_enabled && brokers.any(|broker| broker.is_migrating_zk_broker)
     }
 
@@ -340,7 +340,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     }
 
     fn put_directories(&self, record: &mut PartitionChangeRecord) {
-        if self.level < MetadataVersion::DIRECTORIES {
+        if self.metadata_version < MetadataVersion::DIRECTORIES {
             return;
         }
         let directory_for = |id: &NodeId| {

@@ -67,8 +67,8 @@ impl ReplicaPlacer {
     }
 
     /// Checks that the replication factor can be satisfied, and returns it.
-    pub(crate) fn check(&self, replication_factor: i16, level: MetadataVersion) -> Result<usize, ApiError> {
-        let (or_all_cordoned, or_some_cordoned) = if level >= MetadataVersion::CORDONED_DIRECTORIES {
+    pub(crate) fn check(&self, replication_factor: i16, version: MetadataVersion) -> Result<usize, ApiError> {
+        let (or_all_cordoned, or_some_cordoned) = if version >= MetadataVersion::CORDONED_DIRECTORIES {
             (
                 ", or have all their log directories cordoned",
                 " or some brokers have all their log directories cordoned",

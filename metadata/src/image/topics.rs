@@ -92,15 +92,15 @@ impl Partition {
         self.replicas.len().saturating_sub(removing)
     }
 
-    /// Returns the record for this partition at metadata version `level`.
+    /// Returns the record for this partition at `metadata_version`.
     pub(super) fn record(
         &self,
         topic_id: Uuid,
         partition_id: PartitionId,
-        level: MetadataVersion,
+        metadata_version: MetadataVersion,
     ) -> PartitionRecord {
         // Versions with directories require one per replica; unknown ones are written as zero.
-        let directories = if self.directories.is_empty() && level >= MetadataVersion::DIRECTORIES {
+        let directories = if self.directories.is_empty() && metadata_version >= MetadataVersion::DIRECTORIES {
             vec![Uuid::ZERO; self.replicas.len()]
         } else {
             self.directories.to_vec()
@@ -207,7 +207,7 @@ impl Topics {
     }
 
     /// Returns each topic's record, followed by its partition records.
-    pub(super) fn records(&self, level: MetadataVersion) -> impl Iterator<Item = MetadataRecord> {
+    pub(super) fn records(&self, metadata_version: MetadataVersion) -> impl Iterator<Item = MetadataRecord> {
         self.iter().flat_map(move |(name, topic)| {
             let record = TopicRecord {
                 name: name.to_owned(),
@@ -215,7 +215,8 @@ impl Topics {
                 ..Default::default()
             };
             let partitions = topic.partitions.iter();
-            let partitions = partitions.map(move |(id, partition)| partition.record(topic.id, *id, level));
+            let partitions =
+                partitions.map(move |(id, partition)| partition.record(topic.id, *id, metadata_version));
             std::iter::once(record.into()).chain(partitions.map(MetadataRecord::from))
         })
     }

@@ -166,7 +166,7 @@ impl ZkBrokerConfig {
     }
 }
 
-/// Rejects a KRaft node's file, which would look like a cluster without znodes.
+/// Rejects a KRaft node's configuration file, which would look like a cluster without znodes.
 fn reject_kraft_node(properties: &Properties) -> Result<(), ConfigError> {
     let key = "process.roles";
     if properties.string(key)?.is_some() {

@@ -93,7 +93,7 @@ impl CompareOptions {
     }
 }
 
-/// Compares both sides and builds a report. If `confirmed` is given, only those differences count.
+/// Compares ZooKeeper and KRaft and builds a report. If `confirmed` is given, only those differences count.
 pub fn compare(
     observed: ZookeeperInput<'_>,
     wanted: KraftInput<'_>,

@@ -1,4 +1,4 @@
-//! Confirms differences on a live cluster, where a change reaches one side before the other.
+//! Confirms differences on a live cluster, where a change reaches ZooKeeper and KRaft at different times.
 //!
 //! ```text
 //!  found ─▶ candidate ─ unchanged for the whole window ─▶ confirmed

@@ -229,9 +229,9 @@ mod tests {
         offset
     }
 
-    /// Plays the controller and the Raft node, and records the applied updates. Raft rejects the upgrade
+    /// Mocks the controller and the Raft node, and records the applied updates. Raft rejects the upgrade
     /// unless `can_upgrade` is true.
-    async fn play(
+    async fn mock(
         (mut controller_events, mut raft_events): (ControllerEventReceiver, mpsc::Receiver<RaftEvent>),
         status: watch::Sender<RaftStatus>,
         image: SharedImage,
@@ -297,7 +297,7 @@ mod tests {
         let [one, other] = requests;
         let errors = tokio::select! {
             (one, other) = async { tokio::join!(send(one), send(other)) } => [one, other],
-            () = play((controller_events, raft_events), status_tx, apis.image.clone(), can_upgrade, &applied) => unreachable!(),
+            () = mock((controller_events, raft_events), status_tx, apis.image.clone(), can_upgrade, &applied) => unreachable!(),
         };
         (errors, applied.into_inner())
     }

@@ -192,7 +192,7 @@ fn has_run_in_kraft_mode(directory: &LogDir) -> bool {
         || directory.is_restoring()
 }
 
-fn located(directories: &[LogDir], form: ReplicaKind) -> impl Iterator<Item = LocatedReplica<'_>> {
+fn located(directories: &[LogDir], kind: ReplicaKind) -> impl Iterator<Item = LocatedReplica<'_>> {
     directories
         .iter()
         .flat_map(|log_dir| {
@@ -201,7 +201,7 @@ fn located(directories: &[LogDir], form: ReplicaKind) -> impl Iterator<Item = Lo
                 .iter()
                 .map(move |replica| LocatedReplica { log_dir, replica })
         })
-        .filter(move |at| at.replica.name.kind == form)
+        .filter(move |at| at.replica.name.kind == kind)
 }
 
 /// Returns the partition of this broker that a stray is named after. Kafka shortens a topic name that does

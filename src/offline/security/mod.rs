@@ -1,7 +1,7 @@
 //! Ways in which the configuration file of a KRaft node is less secure than the ZooKeeper-mode cluster.
 //!
-//! `migrate` checks the controllers' files and `prepare-broker` the broker's. Most checks need the old
-//! broker's file.
+//! `migrate` checks the controllers' configuration and `prepare-broker` the broker's. Most checks need the
+//! broker's old `server.properties`.
 
 mod authorizer;
 mod listeners;

@@ -56,7 +56,7 @@ fn run(case: &Case, start_brokers: impl Fn(&StoppedCluster, &mut KraftCluster)) 
     if stopped.brokers.at_least(2, 8) {
         checks::assert_reassignment_completes(case, &stopped);
     }
-    // `native_quorum_long` covers this for both releases.
+    // The `native_quorum` soak tests cover this for both releases.
     if case.use_bridge && case.is_to_kafka_4() {
         administration::run_admin_operations(case, &stopped, &cluster);
     }

@@ -41,7 +41,7 @@ pub enum Event {
     Flushed,
     /// A client appends a record.
     Append(u8),
-    /// The node is asked to resign.
+    /// The node receives a request to resign.
     Resign,
     /// The node crashes and restarts.
     Crash {
@@ -191,11 +191,8 @@ impl Member {
                 to: node_index(&to),
                 request,
             }),
-            Effect::Respond {
-                call,
-                response: answer,
-            } => {
-                let response = self.complete(answer);
+            Effect::Respond { call, response } => {
+                let response = self.complete(response);
                 outputs.push(NodeOutput::Respond { call, response });
             }
             Effect::HighWatermark(end) => outputs.push(NodeOutput::Committed(end)),

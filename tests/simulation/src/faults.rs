@@ -133,7 +133,8 @@ impl World {
                 self.hosts[index].clock.set_rate(self.time, permille);
             }
             Fault::WallClockIsSet => {
-                let offset = i64::try_from(self.random.between(0, 7_200_000)).expect("hours");
+                let offset = i64::try_from(self.random.between(0, 7_200_000))
+                    .expect("the offset is at most two hours");
                 self.hosts[index].clock.set_wall_offset(offset - 3_600_000);
             }
             Fault::ShutDown => return self.shut_down(index),

@@ -315,7 +315,8 @@ pub fn id(index: usize) -> NodeId {
 }
 
 fn directory(index: usize, wiped: usize) -> Uuid {
-    let [index, wiped] = [index + 1, wiped + 1].map(|number| u8::try_from(number).expect("few"));
+    let [index, wiped] =
+        [index + 1, wiped + 1].map(|number| u8::try_from(number).expect("the number is small"));
     let mut bytes = [0x40; 16];
     (bytes[0], bytes[15]) = (index, wiped);
     Uuid(bytes)

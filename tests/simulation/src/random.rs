@@ -17,7 +17,7 @@ impl Random {
         self.0.next_u64()
     }
 
-    /// Returns a number in `least..=most`.
+    /// Returns a number in `min..=max`.
     pub fn between(&mut self, min: u64, max: u64) -> u64 {
         min + self.number() % (max - min + 1)
     }

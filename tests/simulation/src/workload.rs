@@ -45,10 +45,10 @@ impl World {
     /// Appends one batch at a host, in the epoch that it last reported. Returns the append id.
     pub(crate) fn append_at(&mut self, index: usize) -> Result<u64, Violation> {
         let append = self.next_append();
-        let records = usize::try_from(self.random.between(1, 3)).expect("few");
+        let records = usize::try_from(self.random.between(1, 3)).expect("the number is small");
         let batch: BatchBuilder = (0..records)
             .map(|_| {
-                let key = u8::try_from(self.random.between(0, KEYS - 1)).expect("few");
+                let key = u8::try_from(self.random.between(0, KEYS - 1)).expect("the number is small");
                 let padding = self.random.index(40);
                 payload(key, append, padding)
             })

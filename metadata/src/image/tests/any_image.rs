@@ -42,8 +42,8 @@ fn nodes() -> impl Strategy<Value = NodeIds> {
     vec(node(), 0..5).prop_map(NodeIds::from)
 }
 
-fn directories(count: usize, level: MetadataVersion) -> impl Strategy<Value = Vec<Uuid>> {
-    let known = level >= MetadataVersion::DIRECTORIES;
+fn directories(count: usize, version: MetadataVersion) -> impl Strategy<Value = Vec<Uuid>> {
+    let known = version >= MetadataVersion::DIRECTORIES;
     vec(
         (0..3u8).prop_map(|byte| Uuid([byte; 16])),
         if known { count } else { 0 },
@@ -51,9 +51,9 @@ fn directories(count: usize, level: MetadataVersion) -> impl Strategy<Value = Ve
 }
 
 fn any_feature() -> impl Strategy<Value = MetadataRecord> {
-    let level = select(&["group.version", "a.first", "zz.last"][..]);
+    let names = select(&["group.version", "a.first", "zz.last"][..]);
     prop_oneof![
-        (level, 0..3i16).prop_map(|(name, level)| feature(name, level)),
+        (names, 0..3i16).prop_map(|(name, level)| feature(name, level)),
         select(ZkMigrationState::ALL).prop_map(|zk_migration_state| {
             ZkMigrationStateRecord {
                 zk_migration_state,
@@ -64,13 +64,13 @@ fn any_feature() -> impl Strategy<Value = MetadataRecord> {
     ]
 }
 
-fn any_broker(level: MetadataVersion) -> impl Strategy<Value = MetadataRecord> {
+fn any_broker(version: MetadataVersion) -> impl Strategy<Value = MetadataRecord> {
     let flags = (any::<bool>(), any::<bool>(), any::<bool>());
     let cordoned = proptest::option::of(vec(id(), 0..2));
-    (node(), 1..3i64, flags, directories(2, level), cordoned).prop_map(
+    (node(), 1..3i64, flags, directories(2, version), cordoned).prop_map(
         move |(broker_id, epoch, (fenced, stopping, change), log_dirs, cordoned)| {
             let broker_epoch = BrokerEpoch(epoch);
-            let cordoned_log_dirs = cordoned.filter(|_| level >= MetadataVersion::CORDONED_DIRECTORIES);
+            let cordoned_log_dirs = cordoned.filter(|_| version >= MetadataVersion::CORDONED_DIRECTORIES);
             if !change {
                 return RegisterBrokerRecord {
                     broker_id,
@@ -106,13 +106,13 @@ fn any_broker(level: MetadataVersion) -> impl Strategy<Value = MetadataRecord> {
     )
 }
 
-fn any_partition(level: MetadataVersion) -> impl Strategy<Value = MetadataRecord> {
+fn any_partition(version: MetadataVersion) -> impl Strategy<Value = MetadataRecord> {
     let lists = (nodes(), nodes(), nodes(), nodes(), nodes());
     (id(), 0..3i32, nodes(), lists, proptest::option::of(node())).prop_flat_map(
         move |(topic_id, partition, replicas, lists, leader)| {
-            directories(replicas.len(), level).prop_map(move |directories| {
+            directories(replicas.len(), version).prop_map(move |directories| {
                 let (isr, adding, removing, eligible, last_known) = lists.clone();
-                let elr = level >= MetadataVersion::ELIGIBLE_LEADER_REPLICAS;
+                let elr = version >= MetadataVersion::ELIGIBLE_LEADER_REPLICAS;
                 PartitionRecord {
                     partition_id: PartitionId(partition),
                     topic_id,

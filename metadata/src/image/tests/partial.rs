@@ -66,9 +66,9 @@ proptest! {
         desired in any_image(),
     ) {
         let parts = parts([&before, &desired]);
-        let excerpt = partial_image(&desired, &parts);
+        let partial = partial_image(&desired, &parts);
         let mut image = before.clone();
-        for record in excerpt.missing_from(&before) {
+        for record in partial.missing_from(&before) {
             image.replay(record).unwrap();
         }
         prop_assert_eq!(&image.topics, &desired.topics);
@@ -85,7 +85,7 @@ proptest! {
         prop_assert_eq!(&image.tokens, &desired.tokens);
         prop_assert_eq!(&image.features, &before.features);
         prop_assert_eq!(&image.brokers, &before.brokers);
-        prop_assert_eq!(excerpt.missing_from(&image), vec![]);
+        prop_assert_eq!(partial.missing_from(&image), vec![]);
     }
 }
 

@@ -1,4 +1,4 @@
-//! The matrix of requests that the ACLs of both sides can distinguish.
+//! The matrix of requests that the ACLs in ZooKeeper and KRaft can distinguish.
 //!
 //! Each resource type has its own axes. Requests that all ACLs treat alike need only one representative, so
 //! each axis contains the values that ACLs mention, plus one that none mentions:
@@ -31,7 +31,7 @@ pub(super) struct Matrix {
 }
 
 impl Matrix {
-    /// Builds the matrix for the ACLs of both sides.
+    /// Builds the matrix for the ACLs in ZooKeeper and KRaft.
     pub(super) fn new(zookeeper: &Acls, kraft: &Acls) -> Matrix {
         let mut start = 0;
         let mut axes = Vec::new();

@@ -8,7 +8,7 @@ use std::task::{Context, Poll};
 use crate::capture::{CaptureError, IncrementalCapture};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
-/// A ZooKeeper follower that is idle, reading, or holding the changes it has read.
+/// An incremental reader of ZooKeeper that is idle, reading, or holding the changes it has read.
 pub(super) struct BackgroundReader<F> {
     /// `None` while a read is in progress.
     follower: Option<F>,
@@ -47,7 +47,7 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
         }));
     }
 
-    /// Returns the follower unless a read is in progress.
+    /// Returns the incremental reader unless a read is in progress.
     pub(super) fn idle_follower(&mut self) -> Option<&mut F> {
         self.follower.as_mut()
     }

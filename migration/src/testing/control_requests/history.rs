@@ -172,7 +172,7 @@ impl History {
                 let epoch = self.cluster.epoch(id);
                 self.brokers
                     .get_mut(&NodeId(id))
-                    .expect("a known broker")
+                    .expect("the broker is known")
                     .restart(epoch);
             }
             Step::Claim => self.cluster.claim(),
@@ -203,7 +203,7 @@ impl History {
         let Some(batch) = self.in_flight.remove(&id) else {
             return;
         };
-        let broker = self.brokers.get_mut(&id).expect("a known broker");
+        let broker = self.brokers.get_mut(&id).expect("the broker is known");
         let arrived = batch.requests.iter().take(requests);
         let errors = arrived.filter_map(|request| broker.handle(request)).count();
         let is_done = has_response && errors == 0 && requests >= batch.requests.len();

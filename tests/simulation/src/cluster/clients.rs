@@ -149,7 +149,7 @@ impl World {
 
     fn random_partition(&mut self, topic: &Topic) -> i32 {
         let count = u64::try_from(topic.partitions).expect("a topic has at least one partition");
-        i32::try_from(self.random.between(0, count - 1)).expect("few")
+        i32::try_from(self.random.between(0, count - 1)).expect("the number is small")
     }
 
     fn random_create(
@@ -158,12 +158,12 @@ impl World {
         replicas_min: usize,
         brokers: usize,
     ) -> (AdminOperation, AnyRequest) {
-        let partitions = i32::try_from(self.random.between(1, 3)).expect("few");
+        let partitions = i32::try_from(self.random.between(1, 3)).expect("the number is small");
         let replicas = self.random_replica_count(replicas_min, brokers);
         let topic = CreatableTopic {
             name: name.clone(),
             num_partitions: partitions,
-            replication_factor: i16::try_from(replicas).expect("few"),
+            replication_factor: i16::try_from(replicas).expect("the number is small"),
             ..Default::default()
         };
         let request = CreateTopicsRequest {
@@ -266,7 +266,7 @@ impl Cluster {
             let Some(topic) = image.topics.get(name) else {
                 return Err(lost_change(format!("{name} was created but does not exist")));
             };
-            let partitions = i32::try_from(topic.partitions.len()).expect("few");
+            let partitions = i32::try_from(topic.partitions.len()).expect("the number is small");
             let configs = image.configs.get(ConfigResource::Topic, name);
             let config = configs.and_then(|configs| configs.get(CONFIG));
             if partitions != expected.partitions || config != expected.config.as_ref() {

@@ -193,7 +193,7 @@ impl World {
                     .record(self.time, &("broker crashes", index, lost), || {
                         format!("broker {index} crashes and loses {lost} records")
                     });
-                let lost = usize::try_from(lost).expect("few");
+                let lost = usize::try_from(lost).expect("the number is small");
                 cluster.brokers[index].stop(false, lost);
                 self.schedule_broker_start(index);
             }

@@ -361,7 +361,7 @@ impl World {
             .expect("the follower has a replica");
         let common = common_prefix(&replica.log, &source.log);
         replica.log.truncate(common);
-        let fetched = usize::try_from(self.random.between(0, FETCHED_MAX)).expect("few");
+        let fetched = usize::try_from(self.random.between(0, FETCHED_MAX)).expect("the number is small");
         replica.log.extend(source.log[common..].iter().take(fetched));
         replica.high_watermark = source.high_watermark.min(replica.log.len());
         let leadership = cluster.brokers[broker_index(leader)]

@@ -60,7 +60,7 @@ fn random_replicas(random: &mut Random, brokers: usize) -> Vec<NodeId> {
 }
 
 fn create(name: &str, random: &mut Random, brokers: usize) -> AnyRequest {
-    let replicas = i16::try_from(1 + random.index(brokers)).expect("few");
+    let replicas = i16::try_from(1 + random.index(brokers)).expect("the number is small");
     let configs = random.chance(400).then(|| CreatableConfig {
         name: "retention.ms".to_owned(),
         value: Some(random.between(1000, 9000).to_string()),
@@ -69,7 +69,7 @@ fn create(name: &str, random: &mut Random, brokers: usize) -> AnyRequest {
     AnyRequest::CreateTopics(CreateTopicsRequest {
         topics: vec![CreatableTopic {
             name: name.to_owned(),
-            num_partitions: i32::try_from(random.between(1, 4)).expect("few"),
+            num_partitions: i32::try_from(random.between(1, 4)).expect("the number is small"),
             replication_factor: replicas,
             configs: configs.into_iter().collect(),
             ..Default::default()
@@ -102,7 +102,7 @@ fn grow(topic: &str, image: &MetadataImage) -> AnyRequest {
     AnyRequest::CreatePartitions(CreatePartitionsRequest {
         topics: vec![GrowingTopic {
             name: topic.to_owned(),
-            count: i32::try_from(partitions + 1).expect("few"),
+            count: i32::try_from(partitions + 1).expect("the number is small"),
             ..Default::default()
         }],
         ..Default::default()
@@ -144,7 +144,7 @@ fn alter_quota(random: &mut Random) -> AnyRequest {
                 key: random
                     .pick(&["producer_byte_rate", "consumer_byte_rate"])
                     .to_owned(),
-                value: 1000.0 * f64::from(u32::try_from(random.between(1, 9)).expect("few")),
+                value: 1000.0 * f64::from(u32::try_from(random.between(1, 9)).expect("the number is small")),
                 remove: random.chance(400),
                 ..Default::default()
             }],

@@ -99,7 +99,7 @@ fn topic(znodes: &mut Znodes, name: &str, size: ClusterSize, random: &mut Random
             random.between(0, 9),
             list(&replicas)
         );
-        let version = i32::try_from(random.between(0, 20)).expect("few");
+        let version = i32::try_from(random.between(0, 20)).expect("the number is small");
         znodes.set(
             format!("/brokers/topics/{name}/partitions/{partition}/state"),
             state,

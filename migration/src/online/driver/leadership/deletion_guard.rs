@@ -1,6 +1,6 @@
 //! The deletion guard limits how much a new leader may delete from ZooKeeper without an operator override.
 //!
-//! A new leader does not know which deletions its predecessor was asked for. But `/migration` records the
+//! A new leader does not know which deletions its predecessor had accepted. But `/migration` records the
 //! last offset written to ZooKeeper, and the image at that offset can be rebuilt: anything in that image and
 //! not in the current one was deleted on request. The log of a different cluster never contained it. Before
 //! the first write to ZooKeeper, the leader that made the copy uses the copied image instead.

@@ -114,11 +114,11 @@ fn min_isr_must_not_decrease() {
         (Some(1), "only-in-kraft min-insync-replicas"),
         (Some(3), "only-in-kraft !"),
     ] {
-        let terms = CompareOptions {
+        let options = CompareOptions {
             min_insync_replicas: static_value,
             ..ClusterPair::options()
         };
-        assert_eq!(reported(&pair.compare_with(&terms), entity), [expected]);
+        assert_eq!(reported(&pair.compare_with(&options), entity), [expected]);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Tests that each rule explains its own case and does not hide a related loss.
 //!
 //! A difference is written as `field rule` if a rule explains it, and as `field !` otherwise. An entity that
-//! exists on only one side is written with its `What` in place of the field.
+//! exists on only one side is written with its `DifferenceKind` in place of the field.
 
 mod entities;
 mod partitions;
