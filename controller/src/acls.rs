@@ -13,9 +13,9 @@ use kraft_bridge_metadata::records::{
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AclFilter, CreateAclsRequest, CreateAclsResponse, CreatedAcl, DeleteAclsRequest,
+    AclCreation, AclFilter, CreateAclsRequest, CreateAclsResponse, AclCreationResult, DeleteAclsRequest,
     DeleteAclsResponse, DeletedAcl, DescribeAclsRequest, DescribeAclsResponse, DescribedAcl,
-    DescribedAclResource, FilteredAcls,
+    DescribedAclResource, DeleteAclsFilterResult,
 };
 
 use crate::decision::{ApiError, invalid_request};
@@ -78,8 +78,8 @@ pub(crate) fn create(
         }
     }
     let results = plans.iter().map(|plan| match plan.as_ref().and(fits.as_ref()) {
-        Ok(()) => CreatedAcl::default(),
-        Err(error) => CreatedAcl {
+        Ok(()) => AclCreationResult::default(),
+        Err(error) => AclCreationResult {
             error_code: error.code,
             error_message: error.message.clone(),
             ..Default::default()
@@ -149,7 +149,7 @@ pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> Dele
     let found = find(acls, &request.filters).unwrap_or_else(|error| vec![Err(error); request.filters.len()]);
     let ids: BTreeSet<Uuid> = found.iter().flatten().flatten().copied().collect();
     let result = |found: Result<Vec<Uuid>, ApiError>| match found {
-        Ok(ids) => FilteredAcls {
+        Ok(ids) => DeleteAclsFilterResult {
             matching_acls: ids
                 .iter()
                 .filter_map(|id| acls.get(*id))
@@ -157,7 +157,7 @@ pub(crate) fn delete(draft: &mut Draft<'_>, request: &DeleteAclsRequest) -> Dele
                 .collect(),
             ..Default::default()
         },
-        Err(error) => FilteredAcls {
+        Err(error) => DeleteAclsFilterResult {
             error_code: error.code,
             error_message: error.message,
             ..Default::default()

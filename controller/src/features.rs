@@ -10,7 +10,7 @@ use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, FeatureLevelR
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatedFeature,
+    ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatableFeatureResult,
 };
 
 use crate::configs::MIN_INSYNC_REPLICAS;
@@ -44,7 +44,7 @@ pub(crate) fn update(
         None => request
             .feature_updates
             .iter()
-            .map(|update| UpdatedFeature {
+            .map(|update| UpdatableFeatureResult {
                 feature: update.feature.clone(),
                 ..Default::default()
             })

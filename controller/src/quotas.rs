@@ -8,7 +8,7 @@ use std::net::IpAddr;
 use kraft_bridge_metadata::image::{ClientQuotas, QuotaEntity};
 use kraft_bridge_metadata::zookeeper::is_dot_segment;
 use kraft_bridge_protocol::rpc::{
-    AlterClientQuotasRequest, AlterClientQuotasResponse, AlteredQuota, ErrorCode, QuotaAlteration,
+    AlterClientQuotasRequest, AlterClientQuotasResponse, AlterClientQuotasResult, ErrorCode, QuotaAlteration,
     QuotaEntityName,
 };
 
@@ -72,7 +72,7 @@ pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterClientQuotasRequest) -
             }
         });
         let error = error.err();
-        entries.push(AlteredQuota {
+        entries.push(AlterClientQuotasResult {
             error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
             error_message: error.and_then(|error| error.message),
             entity: entity.to_vec(),

@@ -13,7 +13,7 @@ use kraft_bridge_metadata::records::{
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_metadata::zookeeper::is_dot_segment;
 use kraft_bridge_protocol::rpc::{
-    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlteredUser, ErrorCode,
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult, ErrorCode,
     ScramDeletion, ScramUpsertion,
 };
 use kraft_bridge_protocol::wire::Blob;
@@ -66,7 +66,7 @@ pub(crate) fn alter(
     let mut results = Vec::new();
     for (user, plan) in plans {
         let error = fits.clone().and(plan).map(|record| draft.push(record)).err();
-        results.push(AlteredUser {
+        results.push(AlterUserScramCredentialsResult {
             user: user.clone(),
             error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
             error_message: error.and_then(|error| error.message),

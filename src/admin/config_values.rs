@@ -10,7 +10,7 @@ use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, DescribableResource, DescribeConfigsRequest, ErrorCode,
+    AnyRequest, AnyResponse, DescribeConfigsResource, DescribeConfigsRequest, ErrorCode,
 };
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -49,7 +49,7 @@ pub(crate) fn config_values(
 
 async fn query(peers: &PeerPool, id: NodeId, endpoint: &Endpoint, key: &str) -> Result<String, String> {
     let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
-        resources: vec![DescribableResource {
+        resources: vec![DescribeConfigsResource {
             resource_type: ConfigResource::Broker.code(),
             resource_name: id.to_string(),
             configuration_keys: Some(vec![key.to_owned()]),

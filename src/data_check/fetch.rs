@@ -7,7 +7,7 @@ use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    DescribableResource, DescribeConfigsRequest, DescribedResource, EARLIEST_TIMESTAMP, ErrorCode,
+    DescribeConfigsResource, DescribeConfigsRequest, DescribeConfigsResult, EARLIEST_TIMESTAMP, ErrorCode,
     LATEST_TIMESTAMP, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
     MetadataRequestTopic, MetadataResponse, OffsetFetchRequest, OffsetFetchRequestGroup,
     OffsetFetchRequestTopic, OffsetFetchResponseGroup, OffsetForLeaderEpochRequest, OffsetForLeaderPartition,
@@ -281,7 +281,7 @@ impl Fetcher<'_> {
     }
 
     fn retention(&mut self, broker: NodeId, topics: &[&String]) -> Fetched<Results<String, Retention>> {
-        let resources = topics.iter().map(|&topic| DescribableResource {
+        let resources = topics.iter().map(|&topic| DescribeConfigsResource {
             resource_type: ConfigResource::Topic.code(),
             resource_name: topic.clone(),
             configuration_keys: Some(RETENTION_KEYS.map(str::to_owned).to_vec()),
@@ -324,7 +324,7 @@ impl Fetcher<'_> {
     }
 }
 
-fn retention(topic: &DescribedResource) -> Fetched<Retention> {
+fn retention(topic: &DescribeConfigsResult) -> Fetched<Retention> {
     checked(topic.error_code, ())?;
     let [policy, milliseconds, bytes] = RETENTION_KEYS.map(|key| {
         let config = topic.configs.iter().find(|config| config.name == key);

@@ -11,7 +11,7 @@ use std::time::Duration;
 use kraft_bridge_harness::{Process, free_port};
 use kraft_bridge_protocol::rpc::{
     AlterUserScramCredentialsRequest, AlterableConfig, AlterableResource, AnyRequest, AnyResponse,
-    CreateDelegationTokenRequest, DescribableResource, DescribeConfigsRequest, ErrorCode,
+    CreateDelegationTokenRequest, DescribeConfigsResource, DescribeConfigsRequest, ErrorCode,
     IncrementalAlterConfigsRequest, RenewDelegationTokenRequest, ScramUpsertion,
 };
 use kraft_bridge_protocol::wire::Blob;
@@ -199,7 +199,7 @@ fn secrets_do_not_leak() {
     let (text, code) = node.status(dir.path(), "canary-alice");
     assert_eq!(code, Some(0), "{text}");
     outputs.push(text);
-    let describe = [String::new(), "1".to_owned()].map(|resource_name| DescribableResource {
+    let describe = [String::new(), "1".to_owned()].map(|resource_name| DescribeConfigsResource {
         resource_type: BROKER,
         resource_name,
         ..Default::default()

@@ -17,8 +17,8 @@ use kraft_bridge_metadata::records::{AclOperation, ConfigResource};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    ConfigSource, ConfigSynonym, ConfigType, DescribableResource, DescribeConfigsRequest,
-    DescribeConfigsResponse, DescribedConfig, DescribedResource, ErrorCode,
+    ConfigSource, ConfigSynonym, ConfigType, DescribeConfigsResource, DescribeConfigsRequest,
+    DescribeConfigsResponse, DescribedConfig, DescribeConfigsResult, ErrorCode,
 };
 
 use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, strip_listener_prefix};
@@ -70,7 +70,7 @@ impl ConfigDescriber<'_> {
             if !request.include_synonyms {
                 configs.iter_mut().for_each(|config| config.synonyms.clear());
             }
-            DescribedResource {
+            DescribeConfigsResult {
                 error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
                 error_message: error.and_then(|error| error.message),
                 resource_type: resource.resource_type,
@@ -88,7 +88,7 @@ impl ConfigDescriber<'_> {
     fn resource(
         &self,
         requester: &dyn Requester,
-        resource: &DescribableResource,
+        resource: &DescribeConfigsResource,
     ) -> Result<Vec<DescribedConfig>, ApiError> {
         let kind = ConfigResource::from_code(resource.resource_type);
         let name = resource.resource_name.as_str();

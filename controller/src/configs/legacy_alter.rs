@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResponse, ReplacedResource};
+use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResponse, AlterConfigsResource};
 
 use super::resource::{Changes, alter_resources};
 use crate::decision::{ApiError, invalid_config};
@@ -36,7 +36,7 @@ pub(crate) fn replace(
 fn changes(
     draft: &Draft<'_>,
     kind: ConfigResource,
-    resource: &ReplacedResource,
+    resource: &AlterConfigsResource,
 ) -> Result<Changes, ApiError> {
     // Remove every existing config unless the request sets it.
     let current = draft.image.configs.get(kind, &resource.resource_name);

@@ -11,7 +11,7 @@ use kraft_bridge_metadata::image::{MetadataImage, normalize_config_value};
 use kraft_bridge_metadata::records::{AclOperation, ConfigRecord, ConfigResource, ResourceType};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::rpc::{AlteredResource, ErrorCode};
+use kraft_bridge_protocol::rpc::{AlterConfigsResourceResponse, ErrorCode};
 use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 
 use super::effective::MIN_INSYNC_REPLICAS;
@@ -43,7 +43,7 @@ pub(super) fn alter_resources<'a, R>(
     key: impl Fn(&'a R) -> (i8, &'a str),
     changes: impl Fn(&Draft<'_>, ConfigResource, &'a R) -> Result<Changes, ApiError>,
     validate_only: bool,
-) -> Vec<AlteredResource> {
+) -> Vec<AlterConfigsResourceResponse> {
     let plan = |draft: &Draft<'_>, resource| {
         let (resource_type, name) = key(resource);
         let kind = authorize(requester, resource_type, name)?;
@@ -70,7 +70,7 @@ pub(super) fn alter_resources<'a, R>(
             }
         });
         let error = result.err();
-        responses.push(AlteredResource {
+        responses.push(AlterConfigsResourceResponse {
             error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
             error_message: error.and_then(|error| error.message),
             resource_type,

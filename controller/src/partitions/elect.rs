@@ -5,7 +5,7 @@
 use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::PartitionChangeRecord;
 use kraft_bridge_protocol::rpc::{
-    ElectLeadersRequest, ElectLeadersResponse, ElectedPartition, ElectedTopic, ErrorCode,
+    ElectLeadersRequest, ElectLeadersResponse, PartitionElectionResult, ReplicaElectionResult, ErrorCode,
 };
 use kraft_bridge_protocol::{PartitionId, Uuid};
 
@@ -39,7 +39,7 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
     if let Err(error) = check_size(draft, &requested, election) {
         return rejected(request, &error);
     }
-    let results = requested.into_iter().map(|(topic, partitions)| ElectedTopic {
+    let results = requested.into_iter().map(|(topic, partitions)| ReplicaElectionResult {
         partition_result: partitions
             .into_iter()
             .map(|index| elect_one(draft, &topic, index, election))
@@ -77,7 +77,7 @@ fn rejected(request: &ElectLeadersRequest, error: &ApiError) -> ElectLeadersResp
         .topic_partitions
         .iter()
         .flatten()
-        .map(|topic| ElectedTopic {
+        .map(|topic| ReplicaElectionResult {
             topic: topic.topic.clone(),
             partition_result: topic
                 .partitions
@@ -118,13 +118,13 @@ fn elect_one(
     topic: &str,
     partition_id: PartitionId,
     election: Election,
-) -> ElectedPartition {
+) -> PartitionElectionResult {
     let elected = plan(draft, topic, partition_id, election).map(|record| draft.push(record));
     result(partition_id, elected.err())
 }
 
-fn result(partition_id: PartitionId, error: Option<ApiError>) -> ElectedPartition {
-    ElectedPartition {
+fn result(partition_id: PartitionId, error: Option<ApiError>) -> PartitionElectionResult {
+    PartitionElectionResult {
         partition_id,
         error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
         error_message: error.and_then(|error| error.message),

@@ -13,7 +13,7 @@ use kraft_bridge_metadata::image::{MetadataImage, Partition};
 use kraft_bridge_protocol::rpc::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, ErrorCode,
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse, OngoingPartition, OngoingTopic,
-    ReassignablePartition, ReassignedPartition, ReassignedTopic,
+    ReassignablePartition, ReassignablePartitionResponse, ReassignableTopicResponse,
 };
 use kraft_bridge_protocol::{NodeId, NodeIds, PartitionId};
 
@@ -37,14 +37,14 @@ pub(crate) fn reassign(
                 request.allow_replication_factor_change,
             );
             let error = result.err();
-            ReassignedPartition {
+            ReassignablePartitionResponse {
                 partition_index: requested.partition_index,
                 error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
                 error_message: error.and_then(|error| error.message),
                 ..Default::default()
             }
         });
-        responses.push(ReassignedTopic {
+        responses.push(ReassignableTopicResponse {
             name: topic.name.clone(),
             partitions: partitions.collect(),
             ..Default::default()

@@ -14,7 +14,7 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{
-    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse, CreatedTopic, ErrorCode,
+    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse, CreatableTopicResult, ErrorCode,
 };
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 
@@ -101,14 +101,14 @@ fn partition_count(draft: &Draft<'_>, topic: &CreatableTopic) -> usize {
     usize::try_from(count).unwrap_or(0)
 }
 
-fn error_results(request: &CreateTopicsRequest, error: &ApiError) -> Vec<CreatedTopic> {
+fn error_results(request: &CreateTopicsRequest, error: &ApiError) -> Vec<CreatableTopicResult> {
     let topics = request.topics.iter();
     topics.map(|topic| error_result(topic, error.clone())).collect()
 }
 
 /// Returns the result for a topic that was not created.
-fn error_result(topic: &CreatableTopic, error: ApiError) -> CreatedTopic {
-    CreatedTopic {
+fn error_result(topic: &CreatableTopic, error: ApiError) -> CreatableTopicResult {
+    CreatableTopicResult {
         name: topic.name.clone(),
         error_code: error.code,
         error_message: error.message,
@@ -379,18 +379,18 @@ fn created_result(
     requester: &dyn Requester,
     topic: &CreatableTopic,
     plan: &Plan,
-) -> CreatedTopic {
-    let created = CreatedTopic {
+) -> CreatableTopicResult {
+    let created = CreatableTopicResult {
         name: topic.name.clone(),
         ..Default::default()
     };
     if !requester.authorize_silently(AclOperation::DescribeConfigs, ResourceType::Topic, &topic.name) {
-        return CreatedTopic {
+        return CreatableTopicResult {
             topic_config_error_code: ErrorCode::TopicAuthorizationFailed,
             ..created
         };
     }
-    CreatedTopic {
+    CreatableTopicResult {
         num_partitions: i32::try_from(plan.partitions.len())
             .expect("the partition count is limited to one batch"),
         replication_factor: i16::try_from(plan.partitions[0].len()).unwrap_or(i16::MAX),

@@ -6,7 +6,7 @@ use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::rpc::{
-    CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode, GrowingTopic, GrownTopic,
+    CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode, CreatePartitionsTopic, CreatePartitionsTopicResult,
 };
 use kraft_bridge_protocol::{NodeIds, PartitionId};
 
@@ -66,7 +66,7 @@ pub(crate) fn create_partitions(
                     if !request.validate_only {
                         write(draft, topic, plan);
                     }
-                    GrownTopic {
+                    CreatePartitionsTopicResult {
                         name: topic.name.clone(),
                         ..Default::default()
                     }
@@ -82,13 +82,13 @@ pub(crate) fn create_partitions(
     }
 }
 
-fn error_results(request: &CreatePartitionsRequest, error: &ApiError) -> Vec<GrownTopic> {
+fn error_results(request: &CreatePartitionsRequest, error: &ApiError) -> Vec<CreatePartitionsTopicResult> {
     let topics = request.topics.iter();
     topics.map(|topic| error_result(topic, error.clone())).collect()
 }
 
-fn error_result(topic: &GrowingTopic, error: ApiError) -> GrownTopic {
-    GrownTopic {
+fn error_result(topic: &CreatePartitionsTopic, error: ApiError) -> CreatePartitionsTopicResult {
+    CreatePartitionsTopicResult {
         name: topic.name.clone(),
         error_code: error.code,
         error_message: error.message,
@@ -96,7 +96,7 @@ fn error_result(topic: &GrowingTopic, error: ApiError) -> GrownTopic {
     }
 }
 
-fn authorize(requester: &dyn Requester, topic: &GrowingTopic) -> Result<(), ApiError> {
+fn authorize(requester: &dyn Requester, topic: &CreatePartitionsTopic) -> Result<(), ApiError> {
     if requester.authorize(AclOperation::Alter, ResourceType::Topic, &topic.name) {
         Ok(())
     } else {
@@ -108,7 +108,7 @@ fn authorize(requester: &dyn Requester, topic: &GrowingTopic) -> Result<(), ApiE
 fn plan(
     draft: &Draft<'_>,
     random: &mut fastrand::Rng,
-    topic: &GrowingTopic,
+    topic: &CreatePartitionsTopic,
 ) -> Result<Vec<NodeIds>, ApiError> {
     let existing = draft
         .image
@@ -165,7 +165,7 @@ fn plan(
         .collect())
 }
 
-fn write(draft: &mut Draft<'_>, topic: &GrowingTopic, plan: Vec<NodeIds>) {
+fn write(draft: &mut Draft<'_>, topic: &CreatePartitionsTopic, plan: Vec<NodeIds>) {
     let existing = draft
         .image
         .topics

@@ -12,7 +12,7 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{
-    DeletableTopic, DeleteTopicsRequest, DeleteTopicsResponse, DeletedTopic, ErrorCode,
+    DeletableTopic, DeleteTopicsRequest, DeleteTopicsResponse, DeletableTopicResult, ErrorCode,
 };
 
 use crate::decision::{ApiError, invalid_request};
@@ -44,7 +44,7 @@ pub(crate) fn delete(
     for (topic, unique) in entries {
         responses.push(
             match delete_one(draft, requester, quota, version, topic, unique, &mut configs) {
-                Ok((name, topic_id)) => DeletedTopic {
+                Ok((name, topic_id)) => DeletableTopicResult {
                     name: Some(name),
                     topic_id,
                     ..Default::default()
@@ -98,8 +98,8 @@ fn is_authorized(requester: &dyn Requester, operation: AclOperation, topic: &str
         || requester.authorize(operation, ResourceType::Topic, topic)
 }
 
-fn error_result(topic: &DeletableTopic, error: ApiError) -> DeletedTopic {
-    DeletedTopic {
+fn error_result(topic: &DeletableTopic, error: ApiError) -> DeletableTopicResult {
+    DeletableTopicResult {
         name: topic.name.clone(),
         topic_id: topic.topic_id,
         error_code: error.code,

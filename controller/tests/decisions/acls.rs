@@ -3,7 +3,7 @@
 use kraft_bridge_controller::describe_acls;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AnyRequest, AnyResponse, CreateAclsRequest, DeleteAclsRequest,
-    DescribeAclsRequest, ErrorCode, FilteredAcls,
+    DescribeAclsRequest, ErrorCode, DeleteAclsFilterResult,
 };
 
 use crate::fixture::{ALICE, ControllerFixture, LEVEL, registration};
@@ -59,7 +59,7 @@ impl ControllerFixture {
         }
     }
 
-    fn delete_acls(&mut self, filters: Vec<AclFilter>) -> Vec<FilteredAcls> {
+    fn delete_acls(&mut self, filters: Vec<AclFilter>) -> Vec<DeleteAclsFilterResult> {
         let request = DeleteAclsRequest {
             filters,
             ..Default::default()

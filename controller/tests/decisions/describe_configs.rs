@@ -9,8 +9,8 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    ConfigSource, ConfigType, DescribableResource, DescribeConfigsRequest, DescribedConfig,
-    DescribedResource, ErrorCode,
+    ConfigSource, ConfigType, DescribeConfigsResource, DescribeConfigsRequest, DescribedConfig,
+    DescribeConfigsResult, ErrorCode,
 };
 
 use crate::fixture::{LEVEL, NEWEST, Permissions};
@@ -31,12 +31,12 @@ fn config(resource_type: ConfigResource, resource_name: &str, name: &str, value:
 }
 
 /// Describes one resource in a cluster that has the topic `orders`.
-fn describe(configs: Vec<MetadataRecord>, file: &[(&str, &str)], kind: i8, name: &str) -> DescribedResource {
+fn describe(configs: Vec<MetadataRecord>, file: &[(&str, &str)], kind: i8, name: &str) -> DescribeConfigsResult {
     describe_all(configs, file, vec![resource(kind, name)]).remove(0)
 }
 
-fn resource(resource_type: i8, name: &str) -> DescribableResource {
-    DescribableResource {
+fn resource(resource_type: i8, name: &str) -> DescribeConfigsResource {
+    DescribeConfigsResource {
         resource_type,
         resource_name: name.to_owned(),
         ..Default::default()
@@ -47,8 +47,8 @@ fn resource(resource_type: i8, name: &str) -> DescribableResource {
 fn describe_all(
     configs: Vec<MetadataRecord>,
     file: &[(&str, &str)],
-    resources: Vec<DescribableResource>,
-) -> Vec<DescribedResource> {
+    resources: Vec<DescribeConfigsResource>,
+) -> Vec<DescribeConfigsResult> {
     let level = FeatureLevelRecord {
         name: "metadata.version".to_owned(),
         feature_level: LEVEL,
@@ -77,7 +77,7 @@ fn describe_all(
 }
 
 /// Formats a config's value and its synonyms, in order of precedence.
-fn summary(resource: &DescribedResource, name: &str) -> String {
+fn summary(resource: &DescribeConfigsResult, name: &str) -> String {
     let config = resource
         .configs
         .iter()

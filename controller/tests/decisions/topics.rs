@@ -5,7 +5,7 @@ use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, CreatableTopic, CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic,
-    DeleteTopicsRequest, ErrorCode, GrowingTopic, NewPartition,
+    DeleteTopicsRequest, ErrorCode, CreatePartitionsTopic, CreatePartitionsAssignment,
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
 
@@ -23,14 +23,14 @@ fn with_counts(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
 impl ControllerFixture {
     fn create_partitions(&mut self, name: &str, count: i32, assignments: Option<&[&[i32]]>) -> ErrorCode {
         let assignments = assignments.map(|lists| {
-            let lists = lists.iter().map(|list| NewPartition {
+            let lists = lists.iter().map(|list| CreatePartitionsAssignment {
                 broker_ids: nodes(list),
                 ..Default::default()
             });
             lists.collect()
         });
         let request = CreatePartitionsRequest {
-            topics: vec![GrowingTopic {
+            topics: vec![CreatePartitionsTopic {
                 name: name.to_owned(),
                 count,
                 assignments,

@@ -102,11 +102,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per ACL, in request order.
-        results: Vec<CreatedAcl>, since 0;
+        results: Vec<AclCreationResult>, since 0;
     }
 
     /// The result for one ACL.
-    CreatedAcl (versions 0..=3) {
+    AclCreationResult (versions 0..=3) {
         /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The error message, if any.
@@ -146,11 +146,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per filter, in request order.
-        filter_results: Vec<FilteredAcls>, since 0;
+        filter_results: Vec<DeleteAclsFilterResult>, since 0;
     }
 
     /// The result for one filter.
-    FilteredAcls (versions 0..=3) {
+    DeleteAclsFilterResult (versions 0..=3) {
         /// The error code for the filter.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The error message, if any.

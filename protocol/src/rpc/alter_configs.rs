@@ -2,7 +2,7 @@
 //!
 //! Source: KIP-133; deprecated by KIP-339.
 
-use super::AlteredResource;
+use super::AlterConfigsResourceResponse;
 
 crate::messages! {
     /// Replaces the configs of resources.
@@ -10,23 +10,23 @@ crate::messages! {
     /// Source: `AlterConfigsRequest.json`, Kafka 4.3.
     AlterConfigsRequest (key 33, versions 0..=2, flexible since 2) -> AlterConfigsResponse {
         /// The resources to update.
-        resources: Vec<ReplacedResource>, since 0;
+        resources: Vec<AlterConfigsResource>, since 0;
         /// Whether to validate the request without applying it.
         validate_only: bool, since 0;
     }
 
     /// The complete new configuration of one resource.
-    ReplacedResource (versions 0..=0) {
+    AlterConfigsResource (versions 0..=0) {
         /// Resource type code; see [`super::AlterableResource`].
         resource_type: i8, since 0;
         /// Resource name; empty for the default resource of this type.
         resource_name: String, since 0;
         /// The configs.
-        configs: Vec<ReplacedConfig>, since 0;
+        configs: Vec<AlterConfigsEntry>, since 0;
     }
 
     /// One config.
-    ReplacedConfig (versions 0..=0) {
+    AlterConfigsEntry (versions 0..=0) {
         /// The key.
         name: String, since 0;
         /// The value.
@@ -40,6 +40,6 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per resource.
-        responses: Vec<AlteredResource>, since 0;
+        responses: Vec<AlterConfigsResourceResponse>, since 0;
     }
 }

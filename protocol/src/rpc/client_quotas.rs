@@ -48,11 +48,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per entity.
-        entries: Vec<AlteredQuota>, since 0;
+        entries: Vec<AlterClientQuotasResult>, since 0;
     }
 
     /// The result for one entity.
-    AlteredQuota (versions 0..=1) {
+    AlterClientQuotasResult (versions 0..=1) {
         /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The error message, if any.

@@ -11,7 +11,7 @@ crate::messages! {
     /// Source: `CreatePartitionsRequest.json`, Kafka 4.3.
     CreatePartitionsRequest (key 37, versions 0..=3, flexible since 2) -> CreatePartitionsResponse {
         /// The topics.
-        topics: Vec<GrowingTopic>, since 0;
+        topics: Vec<CreatePartitionsTopic>, since 0;
         /// Timeout in milliseconds.
         timeout_ms: i32, since 0;
         /// Whether to validate the request without applying it.
@@ -19,17 +19,17 @@ crate::messages! {
     }
 
     /// A topic to add partitions to.
-    GrowingTopic (versions 0..=0) {
+    CreatePartitionsTopic (versions 0..=0) {
         /// The topic name.
         name: String, since 0;
         /// The new total number of partitions.
         count: i32, since 0;
         /// Replica assignments of the new partitions, or `None` to let the controller choose.
-        assignments: Option<Vec<NewPartition>> = Some(Vec::new()), since 0;
+        assignments: Option<Vec<CreatePartitionsAssignment>> = Some(Vec::new()), since 0;
     }
 
     /// The replica assignment of a new partition.
-    NewPartition (versions 0..=0) {
+    CreatePartitionsAssignment (versions 0..=0) {
         /// The replicas, with the preferred leader first.
         broker_ids: Vec<NodeId>, since 0;
     }
@@ -41,11 +41,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per topic.
-        results: Vec<GrownTopic>, since 0;
+        results: Vec<CreatePartitionsTopicResult>, since 0;
     }
 
     /// The result for one topic.
-    GrownTopic (versions 0..=0) {
+    CreatePartitionsTopicResult (versions 0..=0) {
         /// The topic name.
         name: String, since 0;
         /// The error code.

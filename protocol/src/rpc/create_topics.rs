@@ -58,11 +58,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 2 or dropped;
         /// One result per topic.
-        topics: Vec<CreatedTopic>, since 0;
+        topics: Vec<CreatableTopicResult>, since 0;
     }
 
     /// The result for one topic.
-    CreatedTopic (versions 0..=7) {
+    CreatableTopicResult (versions 0..=7) {
         /// The topic name.
         name: String, since 0;
         /// The topic id, or zero if the topic was not created.

@@ -33,11 +33,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 1 or dropped;
         /// One result per topic.
-        responses: Vec<DeletedTopic>, since 0;
+        responses: Vec<DeletableTopicResult>, since 0;
     }
 
     /// The result for one topic.
-    DeletedTopic (versions 0..=6) {
+    DeletableTopicResult (versions 0..=6) {
         /// The topic name. From version 6, `None` if the requested id is unknown or not authorized.
         name: Option<String>, since 0;
         /// The topic id.

@@ -10,7 +10,7 @@ crate::messages! {
     /// Source: `DescribeConfigsRequest.json`, Kafka 4.3.
     DescribeConfigsRequest (key 32, versions 1..=4, flexible since 4) -> DescribeConfigsResponse {
         /// The resources to describe.
-        resources: Vec<DescribableResource>, since 0;
+        resources: Vec<DescribeConfigsResource>, since 0;
         /// Whether to include each config's value from every source.
         include_synonyms: bool, since 1;
         /// Whether to include each config's documentation.
@@ -18,7 +18,7 @@ crate::messages! {
     }
 
     /// A resource to describe.
-    DescribableResource (versions 0..=0) {
+    DescribeConfigsResource (versions 0..=0) {
         /// Resource type code; see [`super::AlterableResource`].
         resource_type: i8, since 0;
         /// Resource name; empty for the default resource of this type.
@@ -34,11 +34,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per resource.
-        results: Vec<DescribedResource>, since 0;
+        results: Vec<DescribeConfigsResult>, since 0;
     }
 
     /// Configs of one resource.
-    DescribedResource (versions 0..=4) {
+    DescribeConfigsResult (versions 0..=4) {
         /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The error message, if any.

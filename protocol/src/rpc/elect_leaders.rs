@@ -35,19 +35,19 @@ crate::messages! {
         /// The top-level error code. Version 0 reports it on each partition.
         error_code: ErrorCode = ErrorCode::None, since 1 or dropped;
         /// The results by topic.
-        replica_election_results: Vec<ElectedTopic>, since 0;
+        replica_election_results: Vec<ReplicaElectionResult>, since 0;
     }
 
     /// The election results for one topic.
-    ElectedTopic (versions 0..=2) {
+    ReplicaElectionResult (versions 0..=2) {
         /// The topic name.
         topic: String, since 0;
         /// The results by partition.
-        partition_result: Vec<ElectedPartition>, since 0;
+        partition_result: Vec<PartitionElectionResult>, since 0;
     }
 
     /// The election result for one partition.
-    ElectedPartition (versions 0..=2) {
+    PartitionElectionResult (versions 0..=2) {
         /// The partition index.
         partition_id: PartitionId, since 0;
         /// The error code.

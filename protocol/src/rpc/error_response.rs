@@ -18,7 +18,7 @@ pub(super) fn create_topics(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::CreateTopicsResponse {
-    let topics = request.topics.iter().map(|topic| rpc::CreatedTopic {
+    let topics = request.topics.iter().map(|topic| rpc::CreatableTopicResult {
         name: topic.name.clone(),
         error_code,
         error_message: message.map(str::to_owned),
@@ -45,7 +45,7 @@ pub(super) fn delete_topics(
         .map(|topic| (topic.name.clone(), topic.topic_id));
     let responses = by_name
         .chain(by_either)
-        .map(|(name, topic_id)| rpc::DeletedTopic {
+        .map(|(name, topic_id)| rpc::DeletableTopicResult {
             name,
             topic_id,
             error_code,
@@ -63,7 +63,7 @@ pub(super) fn create_partitions(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::CreatePartitionsResponse {
-    let results = request.topics.iter().map(|topic| rpc::GrownTopic {
+    let results = request.topics.iter().map(|topic| rpc::CreatePartitionsTopicResult {
         name: topic.name.clone(),
         error_code,
         error_message: message.map(str::to_owned),
@@ -83,12 +83,12 @@ pub(super) fn alter_reassignments(
     message: Option<&str>,
 ) -> rpc::AlterPartitionReassignmentsResponse {
     let responses = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|partition| rpc::ReassignedPartition {
+        let partitions = topic.partitions.iter().map(|partition| rpc::ReassignablePartitionResponse {
             partition_index: partition.partition_index,
             error_code,
             ..Default::default()
         });
-        rpc::ReassignedTopic {
+        rpc::ReassignableTopicResponse {
             name: topic.name.clone(),
             partitions: partitions.collect(),
             ..Default::default()
@@ -109,12 +109,12 @@ pub(super) fn elect_leaders(
 ) -> rpc::ElectLeadersResponse {
     let topics = request.topic_partitions.iter().flatten();
     let results = topics.map(|topic| {
-        let partitions = topic.partitions.iter().map(|partition_id| rpc::ElectedPartition {
+        let partitions = topic.partitions.iter().map(|partition_id| rpc::PartitionElectionResult {
             partition_id: *partition_id,
             error_code,
             ..Default::default()
         });
-        rpc::ElectedTopic {
+        rpc::ReplicaElectionResult {
             topic: topic.topic.clone(),
             partition_result: partitions.collect(),
             ..Default::default()
@@ -157,8 +157,8 @@ fn altered_resources<'a>(
     names: impl Iterator<Item = (i8, &'a String)>,
     error_code: ErrorCode,
     message: Option<&str>,
-) -> Vec<rpc::AlteredResource> {
-    let responses = names.map(|(resource_type, name)| rpc::AlteredResource {
+) -> Vec<rpc::AlterConfigsResourceResponse> {
+    let responses = names.map(|(resource_type, name)| rpc::AlterConfigsResourceResponse {
         error_code,
         error_message: message.map(str::to_owned),
         resource_type,
@@ -173,7 +173,7 @@ pub(super) fn describe_configs(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::DescribeConfigsResponse {
-    let results = request.resources.iter().map(|resource| rpc::DescribedResource {
+    let results = request.resources.iter().map(|resource| rpc::DescribeConfigsResult {
         error_code,
         error_message: message.map(str::to_owned),
         resource_type: resource.resource_type,
@@ -191,7 +191,7 @@ pub(super) fn create_acls(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::CreateAclsResponse {
-    let results = request.creations.iter().map(|_| rpc::CreatedAcl {
+    let results = request.creations.iter().map(|_| rpc::AclCreationResult {
         error_code,
         error_message: message.map(str::to_owned),
         ..Default::default()
@@ -207,7 +207,7 @@ pub(super) fn delete_acls(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::DeleteAclsResponse {
-    let filter_results = request.filters.iter().map(|_| rpc::FilteredAcls {
+    let filter_results = request.filters.iter().map(|_| rpc::DeleteAclsFilterResult {
         error_code,
         error_message: message.map(str::to_owned),
         ..Default::default()
@@ -223,7 +223,7 @@ pub(super) fn alter_client_quotas(
     error_code: ErrorCode,
     _message: Option<&str>,
 ) -> rpc::AlterClientQuotasResponse {
-    let entries = request.entries.iter().map(|entry| rpc::AlteredQuota {
+    let entries = request.entries.iter().map(|entry| rpc::AlterClientQuotasResult {
         error_code,
         entity: entry.entity.clone(),
         ..Default::default()
@@ -244,7 +244,7 @@ pub(super) fn alter_scram(
     let results = users
         .collect::<BTreeSet<_>>()
         .into_iter()
-        .map(|user| rpc::AlteredUser {
+        .map(|user| rpc::AlterUserScramCredentialsResult {
             user: user.clone(),
             error_code,
             error_message: message.map(str::to_owned),

@@ -45,11 +45,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per resource.
-        responses: Vec<AlteredResource>, since 0;
+        responses: Vec<AlterConfigsResourceResponse>, since 0;
     }
 
     /// The result for one resource.
-    AlteredResource (versions 0..=0) {
+    AlterConfigsResourceResponse (versions 0..=0) {
         /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The error message, if any.

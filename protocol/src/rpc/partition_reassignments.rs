@@ -47,19 +47,19 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
         /// The results by topic.
-        responses: Vec<ReassignedTopic>, since 0;
+        responses: Vec<ReassignableTopicResponse>, since 0;
     }
 
     /// Partitions of one topic.
-    ReassignedTopic (versions 0..=0) {
+    ReassignableTopicResponse (versions 0..=0) {
         /// The topic name.
         name: String, since 0;
         /// The results by partition.
-        partitions: Vec<ReassignedPartition>, since 0;
+        partitions: Vec<ReassignablePartitionResponse>, since 0;
     }
 
     /// The result for one partition.
-    ReassignedPartition (versions 0..=0) {
+    ReassignablePartitionResponse (versions 0..=0) {
         /// The partition index.
         partition_index: PartitionId, since 0;
         /// The partition-level error code.
@@ -75,11 +75,11 @@ crate::messages! {
         /// Timeout in milliseconds.
         timeout_ms: i32 = 60_000, since 0;
         /// The partitions to list, or `None` for all.
-        topics: Option<Vec<ListedTopic>>, since 0;
+        topics: Option<Vec<ListPartitionReassignmentsTopic>>, since 0;
     }
 
     /// Partitions of one topic.
-    ListedTopic (versions 0..=0) {
+    ListPartitionReassignmentsTopic (versions 0..=0) {
         /// The topic name.
         name: String, since 0;
         /// The partition indexes.

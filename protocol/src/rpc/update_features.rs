@@ -41,11 +41,11 @@ crate::messages! {
         /// The error message, if any.
         error_message: Option<String>, since 0;
         /// One result per feature.
-        results: Vec<UpdatedFeature>, since 0, until 1 or dropped;
+        results: Vec<UpdatableFeatureResult>, since 0, until 1 or dropped;
     }
 
     /// The result for one feature.
-    UpdatedFeature (versions 0..=0) {
+    UpdatableFeatureResult (versions 0..=0) {
         /// The feature name.
         feature: String, since 0;
         /// The error code.

@@ -46,11 +46,11 @@ crate::messages! {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// One result per user.
-        results: Vec<AlteredUser>, since 0;
+        results: Vec<AlterUserScramCredentialsResult>, since 0;
     }
 
     /// The result for one user.
-    AlteredUser (versions 0..=0) {
+    AlterUserScramCredentialsResult (versions 0..=0) {
         /// The user name.
         user: String, since 0;
         /// The error code.

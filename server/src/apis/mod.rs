@@ -325,7 +325,7 @@ mod tests {
     use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::Offset;
     use kraft_bridge_protocol::rpc::{
-        CreatableTopic, CreateTopicsRequest, DescribableResource, DescribeConfigsRequest,
+        CreatableTopic, CreateTopicsRequest, DescribeConfigsResource, DescribeConfigsRequest,
         ENDPOINT_TYPE_CONTROLLER,
     };
     use tokio::time::{sleep, timeout};
@@ -388,7 +388,7 @@ mod tests {
         replay(&apis.image);
         let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
         let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
-            resources: vec![DescribableResource {
+            resources: vec![DescribeConfigsResource {
                 resource_type: ConfigResource::Broker.code(),
                 ..Default::default()
             }],

@@ -14,7 +14,7 @@ use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_network::listener::RequestContext;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse,
-    UpdatedFeature,
+    UpdatableFeatureResult,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use kraft_bridge_raft::quorum::UpgradeError;
@@ -75,7 +75,7 @@ impl ControllerApis {
             if !validate_only && let Err(error) = self.upgrade_kraft_version(epoch, level, false).await? {
                 return Some(upgrade_failed(&error));
             }
-            response.results.push(UpdatedFeature {
+            response.results.push(UpdatableFeatureResult {
                 feature: KRAFT_VERSION.to_owned(),
                 ..Default::default()
             });

@@ -4,7 +4,7 @@ use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest,
     AlterableConfig, AlterableResource, AnyRequest, CreateAclsRequest, DeleteAclsRequest,
     DescribeAclsRequest, FeatureUpdate, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaChange,
-    QuotaEntityName, ReplacedConfig, ReplacedResource, ScramDeletion, ScramUpsertion, UpdateFeaturesRequest,
+    QuotaEntityName, AlterConfigsEntry, AlterConfigsResource, ScramDeletion, ScramUpsertion, UpdateFeaturesRequest,
 };
 use kraft_bridge_protocol::wire::Blob;
 
@@ -167,14 +167,14 @@ fn replace_configs(generator: &mut Generator<'_>) -> AlterConfigsRequest {
     let configs = if generator.chance(15) {
         Vec::new()
     } else {
-        vec![ReplacedConfig {
+        vec![AlterConfigsEntry {
             name: key.to_owned(),
             value: Some(value.to_owned()),
             ..Default::default()
         }]
     };
     AlterConfigsRequest {
-        resources: vec![ReplacedResource {
+        resources: vec![AlterConfigsResource {
             resource_type,
             resource_name,
             configs,

@@ -9,8 +9,8 @@ use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest,
     AlterableResource, AnyRequest, AnyResponse, Api, ApiVersionsRequest, CreatableTopic, CreateAclsRequest,
     CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic, DeleteAclsRequest, DeleteTopicsRequest,
-    DescribableResource, DescribeAclsRequest, DescribeConfigsRequest, GrowingTopic,
-    IncrementalAlterConfigsRequest, QuotaAlteration, QuotaEntityName, ReplacedResource, ScramDeletion,
+    DescribeConfigsResource, DescribeAclsRequest, DescribeConfigsRequest, CreatePartitionsTopic,
+    IncrementalAlterConfigsRequest, QuotaAlteration, QuotaEntityName, AlterConfigsResource, ScramDeletion,
 };
 
 use super::generator::BROKERS;
@@ -200,7 +200,7 @@ fn requests(release: &Release) -> Vec<AnyRequest> {
             ..Default::default()
         }),
         R::CreatePartitions(CreatePartitionsRequest {
-            topics: vec![GrowingTopic {
+            topics: vec![CreatePartitionsTopic {
                 name: topic(),
                 count: 2,
                 ..Default::default()
@@ -209,7 +209,7 @@ fn requests(release: &Release) -> Vec<AnyRequest> {
             ..Default::default()
         }),
         R::DescribeConfigs(DescribeConfigsRequest {
-            resources: resources(|resource_type, resource_name| DescribableResource {
+            resources: resources(|resource_type, resource_name| DescribeConfigsResource {
                 resource_type,
                 resource_name,
                 ..Default::default()
@@ -225,7 +225,7 @@ fn requests(release: &Release) -> Vec<AnyRequest> {
             ..Default::default()
         }),
         R::AlterConfigs(AlterConfigsRequest {
-            resources: resources(|resource_type, resource_name| ReplacedResource {
+            resources: resources(|resource_type, resource_name| AlterConfigsResource {
                 resource_type,
                 resource_name,
                 ..Default::default()

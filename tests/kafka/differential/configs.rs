@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_harness::pause;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, ConfigSynonym, DescribableResource, DescribeConfigsRequest, DescribedConfig,
+    AnyRequest, AnyResponse, ConfigSynonym, DescribeConfigsResource, DescribeConfigsRequest, DescribedConfig,
 };
 
 use super::side::{CONTROLLER, POLL_INTERVAL, Release, Side, versions};
@@ -27,7 +27,7 @@ pub(crate) fn compare(release: &Release, sides: &mut [Side; 2]) {
     resources.extend(["", "1", "x", &controller_id].map(|name| (BROKER, name.to_owned())));
     let mut mismatches = Vec::new();
     for (resource_type, resource_name) in resources {
-        let resource = DescribableResource {
+        let resource = DescribeConfigsResource {
             resource_type,
             resource_name,
             ..Default::default()
@@ -50,7 +50,7 @@ pub(crate) fn compare(release: &Release, sides: &mut [Side; 2]) {
         });
         let differences: Vec<String> = differences.collect();
         if !differences.is_empty() {
-            let DescribableResource {
+            let DescribeConfigsResource {
                 resource_type,
                 resource_name,
                 ..
@@ -70,7 +70,7 @@ pub(crate) fn compare(release: &Release, sides: &mut [Side; 2]) {
 }
 
 /// Returns a summary of each config by name, and the error code under the empty name.
-fn describe(release: &Release, side: &mut Side, resource: &DescribableResource) -> BTreeMap<String, String> {
+fn describe(release: &Release, side: &mut Side, resource: &DescribeConfigsResource) -> BTreeMap<String, String> {
     let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
         resources: vec![resource.clone()],
         include_synonyms: true,

@@ -7,8 +7,8 @@ use kraft_bridge_protocol::rpc::{
     AlterPartition, AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterPartitionTopic,
     AnyRequest, AssignReplicasToDirsRequest, AssignedDirectory, AssignedPartition, AssignedTopic,
     CreatableConfig, CreatablePartition, CreatableTopic, CreatePartitionsRequest, CreateTopicsRequest,
-    DeletableTopic, DeleteTopicsRequest, ElectLeadersRequest, GrowingTopic, InSyncReplica,
-    ListPartitionReassignmentsRequest, NewPartition, ReassignablePartition, ReassignableTopic,
+    DeletableTopic, DeleteTopicsRequest, ElectLeadersRequest, CreatePartitionsTopic, InSyncReplica,
+    ListPartitionReassignmentsRequest, CreatePartitionsAssignment, ReassignablePartition, ReassignableTopic,
     TopicPartitions,
 };
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId};
@@ -186,10 +186,10 @@ fn create_partitions(generator: &mut Generator<'_>) -> RequestBuilder {
         broker_ids.truncate(width);
     }
     let added = generator.pick(&[1, 1, 1, 1, 2, 0, -1]);
-    let growing = GrowingTopic {
+    let growing = CreatePartitionsTopic {
         name,
         count: i32::try_from(count).unwrap() + added,
-        assignments: Some(vec![NewPartition {
+        assignments: Some(vec![CreatePartitionsAssignment {
             broker_ids,
             ..Default::default()
         }]),

@@ -4,8 +4,8 @@ use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AddRaftVoterRequest, AlterableConfig, AlterableResource, AnyRequest, CreatableConfig,
     CreatablePartition, CreatableTopic, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
-    DeletableTopic, DeleteTopicsRequest, DescribableResource, DescribeClusterRequest, DescribeConfigsRequest,
-    FeatureUpdate, GrowingTopic, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
+    DeletableTopic, DeleteTopicsRequest, DescribeConfigsResource, DescribeClusterRequest, DescribeConfigsRequest,
+    FeatureUpdate, CreatePartitionsTopic, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
     UnregisterBrokerRequest, UpdateFeaturesRequest,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
@@ -125,7 +125,7 @@ pub(crate) fn delete(topics: impl IntoIterator<Item = (Option<String>, Uuid)>) -
 
 /// Returns a CreatePartitions request that only validates the new partition counts.
 pub(crate) fn grow(topics: &[(&str, i32)]) -> AnyRequest {
-    let topics = topics.iter().map(|(name, count)| GrowingTopic {
+    let topics = topics.iter().map(|(name, count)| CreatePartitionsTopic {
         name: (*name).to_owned(),
         count: *count,
         assignments: None,
@@ -223,7 +223,7 @@ fn configs(release: &Release) -> Vec<AnyRequest> {
         resources.extend(GROUP_CONFIGS.map(|configs| set(GROUP, "billing", configs)));
     }
     let described = [(TOPIC, "a b"), (BROKER, "1"), (BROKER, "x"), (CLIENT_METRICS, "")];
-    let described = described.map(|(resource_type, name)| DescribableResource {
+    let described = described.map(|(resource_type, name)| DescribeConfigsResource {
         resource_type,
         resource_name: name.to_owned(),
         ..Default::default()

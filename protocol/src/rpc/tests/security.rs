@@ -64,8 +64,8 @@ fn create_acls_matches_kafka() {
         |_| CreateAclsResponse {
             throttle_time_ms: 1,
             results: vec![
-                CreatedAcl::default(),
-                CreatedAcl {
+                AclCreationResult::default(),
+                AclCreationResult {
                     error_code: ErrorCode::InvalidRequest,
                     error_message: error_message(),
                     ..Default::default()
@@ -94,7 +94,7 @@ fn delete_acls_matches_kafka() {
         |version| DeleteAclsResponse {
             throttle_time_ms: 1,
             filter_results: vec![
-                FilteredAcls {
+                DeleteAclsFilterResult {
                     matching_acls: vec![DeletedAcl {
                         error_code: ErrorCode::UnknownServerError,
                         error_message: error_message(),
@@ -109,7 +109,7 @@ fn delete_acls_matches_kafka() {
                     }],
                     ..Default::default()
                 },
-                FilteredAcls {
+                DeleteAclsFilterResult {
                     error_code: ErrorCode::InvalidRequest,
                     error_message: error_message(),
                     ..Default::default()
@@ -207,7 +207,7 @@ fn alter_client_quotas_matches_kafka() {
         },
         |_| AlterClientQuotasResponse {
             throttle_time_ms: 1,
-            entries: vec![AlteredQuota {
+            entries: vec![AlterClientQuotasResult {
                 error_code: ErrorCode::InvalidRequest,
                 error_message: error_message(),
                 entity: vec![part("user", None)],
@@ -239,7 +239,7 @@ fn alter_user_scram_credentials_matches_kafka() {
         },
         |_| AlterUserScramCredentialsResponse {
             throttle_time_ms: 1,
-            results: vec![AlteredUser {
+            results: vec![AlterUserScramCredentialsResult {
                 user: "bob".to_owned(),
                 error_code: ErrorCode::ResourceNotFound,
                 error_message: error_message(),

@@ -39,14 +39,14 @@ fn created_topics(version: i16) -> CreateTopicsResponse {
         config_source: ConfigSource::Topic,
         ..Default::default()
     };
-    let mut rejected = CreatedTopic {
+    let mut rejected = CreatableTopicResult {
         name: "orders".to_owned(),
         topic_id: since(7, version, TOPIC),
         error_code: ErrorCode::TopicAlreadyExists,
         error_message: since(1, version, error_message()),
         ..Default::default()
     };
-    let mut created = CreatedTopic {
+    let mut created = CreatableTopicResult {
         name: "audit".to_owned(),
         ..Default::default()
     };
@@ -68,7 +68,7 @@ fn created_topics(version: i16) -> CreateTopicsResponse {
 fn delete_topics_matches_kafka() {
     assert_matches_kafka(delete_topics, |version| DeleteTopicsResponse {
         throttle_time_ms: since(1, version, 1),
-        responses: vec![DeletedTopic {
+        responses: vec![DeletableTopicResult {
             name: (version < 6).then(|| "orders".to_owned()),
             topic_id: since(6, version, TOPIC),
             error_code: ErrorCode::UnknownTopicId,
@@ -102,11 +102,11 @@ fn delete_topics(version: i16) -> DeleteTopicsRequest {
 
 #[test]
 fn create_partitions_matches_kafka() {
-    let assigned = NewPartition {
+    let assigned = CreatePartitionsAssignment {
         broker_ids: vec![NodeId(1), NodeId(2)],
         ..Default::default()
     };
-    let topic = |name: &str, count, assignments| GrowingTopic {
+    let topic = |name: &str, count, assignments| CreatePartitionsTopic {
         name: name.to_owned(),
         count,
         assignments,
@@ -124,7 +124,7 @@ fn create_partitions_matches_kafka() {
         },
         |_| CreatePartitionsResponse {
             throttle_time_ms: 1,
-            results: vec![GrownTopic {
+            results: vec![CreatePartitionsTopicResult {
                 name: "orders".to_owned(),
                 error_code: ErrorCode::InvalidPartitions,
                 error_message: error_message(),
@@ -157,9 +157,9 @@ fn alter_partition_reassignments_matches_kafka() {
             throttle_time_ms: 1,
             allow_replication_factor_change: version == 0,
             error_message: error_message(),
-            responses: vec![ReassignedTopic {
+            responses: vec![ReassignableTopicResponse {
                 name: "orders".to_owned(),
-                partitions: vec![ReassignedPartition {
+                partitions: vec![ReassignablePartitionResponse {
                     partition_index: PartitionId(1),
                     error_code: ErrorCode::NoReassignmentInProgress,
                     error_message: error_message(),
@@ -177,7 +177,7 @@ fn list_partition_reassignments_matches_kafka() {
     assert_matches_kafka(
         |_| ListPartitionReassignmentsRequest {
             timeout_ms: 1000,
-            topics: Some(vec![ListedTopic {
+            topics: Some(vec![ListPartitionReassignmentsTopic {
                 name: "orders".to_owned(),
                 partition_indexes: vec![PartitionId(1), PartitionId(2)],
                 ..Default::default()
@@ -223,7 +223,7 @@ fn incremental_alter_configs_matches_kafka() {
         },
         |_| IncrementalAlterConfigsResponse {
             throttle_time_ms: 1,
-            responses: vec![AlteredResource {
+            responses: vec![AlterConfigsResourceResponse {
                 error_code: ErrorCode::InvalidConfig,
                 error_message: error_message(),
                 resource_type: 4,
@@ -256,7 +256,7 @@ fn update_features_matches_kafka() {
             error_message: error_message(),
             results: match version {
                 2 => Vec::new(),
-                _ => vec![UpdatedFeature {
+                _ => vec![UpdatableFeatureResult {
                     feature: "metadata.version".to_owned(),
                     error_code: ErrorCode::InvalidUpdateVersion,
                     error_message: Some("not now".to_owned()),
@@ -270,14 +270,14 @@ fn update_features_matches_kafka() {
 
 #[test]
 fn alter_configs_matches_kafka() {
-    let config = |name: &str, value: Option<&str>| ReplacedConfig {
+    let config = |name: &str, value: Option<&str>| AlterConfigsEntry {
         name: name.to_owned(),
         value: value.map(str::to_owned),
         ..Default::default()
     };
     assert_matches_kafka(
         |_| AlterConfigsRequest {
-            resources: vec![ReplacedResource {
+            resources: vec![AlterConfigsResource {
                 resource_type: 4,
                 resource_name: "7".to_owned(),
                 configs: vec![config("k", Some("v")), config("n", None)],
@@ -288,7 +288,7 @@ fn alter_configs_matches_kafka() {
         },
         |_| AlterConfigsResponse {
             throttle_time_ms: 1,
-            responses: vec![AlteredResource {
+            responses: vec![AlterConfigsResourceResponse {
                 error_code: ErrorCode::InvalidConfig,
                 error_message: error_message(),
                 resource_type: 4,
@@ -302,7 +302,7 @@ fn alter_configs_matches_kafka() {
 
 #[test]
 fn describe_configs_matches_kafka() {
-    let resource = |resource_type, resource_name: &str, configuration_keys| DescribableResource {
+    let resource = |resource_type, resource_name: &str, configuration_keys| DescribeConfigsResource {
         resource_type,
         resource_name: resource_name.to_owned(),
         configuration_keys,
@@ -320,7 +320,7 @@ fn describe_configs_matches_kafka() {
         },
         |version| DescribeConfigsResponse {
             throttle_time_ms: 1,
-            results: vec![DescribedResource {
+            results: vec![DescribeConfigsResult {
                 error_code: ErrorCode::InvalidRequest,
                 error_message: error_message(),
                 resource_type: 4,
@@ -369,9 +369,9 @@ fn elect_leaders_matches_kafka() {
                 0 => ErrorCode::None,
                 _ => ErrorCode::InvalidRequest,
             },
-            replica_election_results: vec![ElectedTopic {
+            replica_election_results: vec![ReplicaElectionResult {
                 topic: "orders".to_owned(),
-                partition_result: vec![ElectedPartition {
+                partition_result: vec![PartitionElectionResult {
                     partition_id: PartitionId(1),
                     error_code: ErrorCode::ElectionNotNeeded,
                     error_message: error_message(),

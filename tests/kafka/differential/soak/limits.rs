@@ -7,8 +7,8 @@ use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
     AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
     AlterUserScramCredentialsRequest, AnyRequest, AnyResponse, DeleteAclsRequest, ElectLeadersRequest,
-    QuotaAlteration, QuotaChange, QuotaEntityName, ReassignablePartition, ReassignableTopic, ReplacedConfig,
-    ReplacedResource, ScramUpsertion, TopicPartitions,
+    QuotaAlteration, QuotaChange, QuotaEntityName, ReassignablePartition, ReassignableTopic, AlterConfigsEntry,
+    AlterConfigsResource, ScramUpsertion, TopicPartitions,
 };
 use kraft_bridge_protocol::wire::{Blob, Reader};
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};
@@ -247,10 +247,10 @@ fn elect(count: i32) -> AnyRequest {
 /// Returns a request that replaces the configs of the last `count` topics: one record removes a config, one
 /// adds another.
 fn replace(count: i32) -> AnyRequest {
-    let resources = (10_001 - count..10_001).map(|number| ReplacedResource {
+    let resources = (10_001 - count..10_001).map(|number| AlterConfigsResource {
         resource_type: TOPIC,
         resource_name: format!("t{number}"),
-        configs: vec![ReplacedConfig {
+        configs: vec![AlterConfigsEntry {
             name: "retention.ms".to_owned(),
             value: Some("1".to_owned()),
             ..Default::default()

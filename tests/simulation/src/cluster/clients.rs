@@ -7,7 +7,7 @@ use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::rpc::{
     AlterPartitionReassignmentsRequest, AlterableConfig, AlterableResource, AnyRequest, AnyResponse,
     CreatableTopic, CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest,
-    ElectLeadersRequest, ErrorCode, GrowingTopic, IncrementalAlterConfigsRequest, ReassignablePartition,
+    ElectLeadersRequest, ErrorCode, CreatePartitionsTopic, IncrementalAlterConfigsRequest, ReassignablePartition,
     ReassignableTopic, TopicPartitions,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId};
@@ -325,7 +325,7 @@ fn configure(name: &str, value: &str) -> AnyRequest {
 
 fn grow(name: &str, count: i32) -> AnyRequest {
     AnyRequest::CreatePartitions(CreatePartitionsRequest {
-        topics: vec![GrowingTopic {
+        topics: vec![CreatePartitionsTopic {
             name: name.to_owned(),
             count,
             ..Default::default()

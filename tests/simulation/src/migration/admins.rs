@@ -5,7 +5,7 @@ use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AlterClientQuotasRequest, AlterPartitionReassignmentsRequest, AlterableConfig,
     AlterableResource, AnyRequest, CreatableConfig, CreatableTopic, CreateAclsRequest,
     CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic, DeleteAclsRequest, DeleteTopicsRequest,
-    GrowingTopic, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaChange, QuotaEntityName,
+    CreatePartitionsTopic, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaChange, QuotaEntityName,
     ReassignablePartition, ReassignableTopic,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId};
@@ -100,7 +100,7 @@ fn configure(topic: &str, random: &mut Random) -> AnyRequest {
 fn grow(topic: &str, image: &MetadataImage) -> AnyRequest {
     let partitions = image.topics.get(topic).map_or(0, |topic| topic.partitions.len());
     AnyRequest::CreatePartitions(CreatePartitionsRequest {
-        topics: vec![GrowingTopic {
+        topics: vec![CreatePartitionsTopic {
             name: topic.to_owned(),
             count: i32::try_from(partitions + 1).expect("the number is small"),
             ..Default::default()
