@@ -23,7 +23,7 @@ use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::diff::{Kind, Scope, ScopeTracker};
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::parity::{CompareOptions, ZookeeperInput, compare, unexplained};
-use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble};
+use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble};
 use kraft_bridge_protocol::Timestamp;
 use tokio::runtime::Runtime;
 use zookeeper_client::Client;
@@ -46,7 +46,7 @@ fn prepare(partitions: &str) -> Result<(), Box<dyn Error>> {
 fn measure(jit_state: &str, servers: &str) -> Result<(), Box<dyn Error>> {
     println!("  the server's code is {jit_state}");
     let mut decoder = Decoder::new();
-    let mut ensemble = FollowedEnsemble::open(ConnectOptions::plain(servers.parse()?))?;
+    let mut ensemble = WatchedEnsemble::open(ConnectOptions::plain(servers.parse()?))?;
     let (summary, read_time) = timed(|| ensemble.read(&mut decoder));
     let summary = summary?;
     println!(
@@ -92,7 +92,7 @@ fn observed<'a>(decoder: &'a Decoder, summary: &'a CaptureSummary) -> ZookeeperI
 /// Changes one leader epoch at a time directly in ZooKeeper, and times each incremental pass.
 fn passes(
     servers: &str,
-    ensemble: &mut FollowedEnsemble,
+    ensemble: &mut WatchedEnsemble,
     decoder: &mut Decoder,
     replay: &Replay,
     options: &CompareOptions,

@@ -9,7 +9,7 @@ use crate::capture::{AclFilterSink, Capture, CaptureError, CaptureSummary};
 use crate::diff::{Scope, ScopeTracker};
 use crate::finding::{Code, Finding, Severity};
 use crate::legacy::Decoder;
-use crate::zk::{ConnectOptions, FollowedEnsemble};
+use crate::zk::{ConnectOptions, WatchedEnsemble};
 use crate::znode::ZnodeSink;
 
 /// Root znodes of the authorizer's ACLs.
@@ -25,9 +25,9 @@ pub struct ZkMetadata {
 
 /// Connections to the live ensembles.
 struct LiveEnsembles {
-    cluster: FollowedEnsemble,
+    cluster: WatchedEnsemble,
     /// The authorizer's ensemble, if ACLs are stored separately.
-    acls: Option<FollowedEnsemble>,
+    acls: Option<WatchedEnsemble>,
 }
 
 impl ZkMetadata {
@@ -80,8 +80,8 @@ impl ZkMetadata {
         read: impl FnOnce(&mut dyn Capture, &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError>,
     ) -> Result<ZkMetadata, CaptureError> {
         let mut live = LiveEnsembles {
-            cluster: FollowedEnsemble::open(cluster)?,
-            acls: acls.map(FollowedEnsemble::open).transpose()?,
+            cluster: WatchedEnsemble::open(cluster)?,
+            acls: acls.map(WatchedEnsemble::open).transpose()?,
         };
         let summary = read(&mut live, &mut decoder)?;
         Ok(ZkMetadata {
@@ -130,7 +130,7 @@ impl ZkMetadata {
     pub(crate) fn close(self) {
         if let Some(LiveEnsembles { cluster, acls }) = self.live {
             cluster.close();
-            acls.into_iter().for_each(FollowedEnsemble::close);
+            acls.into_iter().for_each(WatchedEnsemble::close);
         }
     }
 }

@@ -8,9 +8,9 @@ mod controller;
 #[cfg(any(feature = "live", test))]
 mod estimate;
 #[cfg(feature = "live")]
-mod follow;
+mod watcher;
 #[cfg(feature = "live")]
-mod followed;
+mod watched;
 #[cfg(feature = "live")]
 mod live;
 mod options;
@@ -41,9 +41,9 @@ pub use controller::{
     ReadFailure, VersionedData, WriteError, WriteFailure, ZnodeConflict,
 };
 #[cfg(feature = "live")]
-pub use follow::ZkFollower;
+pub use watcher::ZkWatcher;
 #[cfg(feature = "live")]
-pub use followed::FollowedEnsemble;
+pub use watched::WatchedEnsemble;
 #[cfg(feature = "live")]
 pub use live::LiveEnsemble;
 pub use options::{ConnectOptions, JUTE_MAXBUFFER, TlsOptions};

@@ -229,7 +229,7 @@ fn phase(features: &Features) -> MigrationPhase {
 #[cfg(test)]
 mod tests {
     use kraft_bridge_metadata::records::ZkMigrationStateRecord;
-    use kraft_bridge_migration::zk::{ConnectOptions, ZkFollower};
+    use kraft_bridge_migration::zk::{ConnectOptions, ZkWatcher};
     use kraft_bridge_protocol::Epoch;
 
     use super::*;
@@ -284,7 +284,7 @@ mod tests {
                     .any(|blocker| blocker.code == BlockerCode::ZookeeperUnreachable)
             })
         };
-        let connecting = tokio::spawn(ZkFollower::open(ConnectOptions {
+        let connecting = tokio::spawn(ZkWatcher::open(ConnectOptions {
             outage: api.outage.clone(),
             ..ConnectOptions::plain("127.0.0.1:1".parse().unwrap())
         }));

@@ -13,7 +13,7 @@ use kraft_bridge_migration::online::control_requests::{ClaimedImage, ProbeError}
 use kraft_bridge_migration::online::driver::{
     ControllerCommand, DriverConfig, MigrationHost, MigrationStepError,
 };
-use kraft_bridge_migration::zk::{EnsembleClient, ZkFollower};
+use kraft_bridge_migration::zk::{EnsembleClient, ZkWatcher};
 use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
@@ -25,24 +25,24 @@ use crate::loader::image_at;
 const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl MigrationHost for MigrationTask {
-    type Follower = ZkFollower;
+    type Watcher = ZkWatcher;
     type Ensemble = EnsembleClient;
 
     fn config(&self) -> &DriverConfig {
         &self.config
     }
 
-    async fn follow(&self) -> Result<ZkFollower, CaptureError> {
-        let follower = ZkFollower::open(self.zookeeper.clone()).await?;
+    async fn open_watcher(&self) -> Result<ZkWatcher, CaptureError> {
+        let watcher = ZkWatcher::open(self.zookeeper.clone()).await?;
         match self.migration_state() {
             // A broker is still the controller, unless a previous leader failed right after claiming
             // controller leadership.
             Some(ZkMigrationState::PreMigration) => {
-                follower
+                watcher
                     .with_initial_rate_limit(BACKGROUND_ZNODES_PER_SECOND)
                     .await
             }
-            _ => Ok(follower),
+            _ => Ok(watcher),
         }
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
 use kraft_bridge_migration::capture::{CaptureSummary, IncrementalCapture};
-use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, ZkFollower};
+use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble, ZkWatcher};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::strategy::ValueTree;
@@ -130,14 +130,14 @@ fn follow(version: &str) {
     let server = start(Product::Zookeeper, version, &ZookeeperOptions::default());
     let mut changes = Changes::new(&server);
     let proxy = Proxy::start(&server.zookeeper.address).unwrap();
-    let mut followed = FollowedEnsemble::open(through(&proxy)).unwrap();
+    let mut watched = WatchedEnsemble::open(through(&proxy)).unwrap();
     let no_paths = BTreeSet::new();
 
     let during = || {
         changes.make(20);
         proxy.cut();
     };
-    let (mut captured, summary) = read_while(200, during, |sink| followed.read(sink)).unwrap();
+    let (mut captured, summary) = read_while(200, during, |sink| watched.read(sink)).unwrap();
     assert_up_to_date(&captured, &summary, &server);
 
     for round in 0..12 {
@@ -148,7 +148,7 @@ fn follow(version: &str) {
             _ => {}
         }
         changes.make(15);
-        let summary = followed.catch_up(&no_paths, &mut captured).unwrap();
+        let summary = watched.catch_up(&no_paths, &mut captured).unwrap();
         assert_up_to_date(&captured, &summary, &server);
     }
 
@@ -157,13 +157,13 @@ fn follow(version: &str) {
     wait_for_session_expiry();
     changes.make(30);
     proxy.open();
-    let summary = followed.catch_up(&no_paths, &mut captured).unwrap();
+    let summary = watched.catch_up(&no_paths, &mut captured).unwrap();
     assert_up_to_date(&captured, &summary, &server);
 
     changes.make(30);
-    let summary = followed.catch_up(&no_paths, &mut captured).unwrap();
+    let summary = watched.catch_up(&no_paths, &mut captured).unwrap();
     assert_up_to_date(&captured, &summary, &server);
-    followed.close();
+    watched.close();
 }
 
 #[test]
@@ -182,24 +182,24 @@ fn deletion_of_own_unread_write_is_seen_after_lost_watch() {
     let writer = Writer::open(&server.zookeeper.address);
     let proxy = Proxy::start(&server.zookeeper.address).unwrap();
     let runtime = Runtime::new().unwrap();
-    let mut followed = runtime.block_on(ZkFollower::open(through(&proxy))).unwrap();
+    let mut watched = runtime.block_on(ZkWatcher::open(through(&proxy))).unwrap();
     let mut captured = RecordingSink::default();
-    runtime.block_on(followed.read(&mut captured)).unwrap();
+    runtime.block_on(watched.read(&mut captured)).unwrap();
 
     writer.create([("/written", b"".as_slice())]);
-    followed.record_write("/written");
+    watched.record_write("/written");
     proxy.cut();
     writer.delete("/written");
     let no_paths = BTreeSet::new();
     runtime
-        .block_on(followed.catch_up(&no_paths, &mut captured))
+        .block_on(watched.catch_up(&no_paths, &mut captured))
         .unwrap();
     assert!(
         captured.deleted.contains(&"/written".to_owned()),
         "{:?}",
         captured.deleted
     );
-    runtime.block_on(followed.close());
+    runtime.block_on(watched.close());
 }
 
 #[test]
@@ -207,15 +207,15 @@ fn own_writes_are_reread_only_if_others_wrote_too() {
     let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
     let runtime = Runtime::new().unwrap();
-    let mut followed = runtime
-        .block_on(ZkFollower::open(options(&server.zookeeper.address)))
+    let mut watched = runtime
+        .block_on(ZkWatcher::open(options(&server.zookeeper.address)))
         .unwrap();
     let mut catch_up = |written: &[&str]| {
-        written.iter().for_each(|path| followed.record_write(path));
+        written.iter().for_each(|path| watched.record_write(path));
         let mut captured = RecordingSink::default();
         let no_paths = BTreeSet::new();
         runtime
-            .block_on(followed.catch_up(&no_paths, &mut captured))
+            .block_on(watched.catch_up(&no_paths, &mut captured))
             .unwrap();
         captured
     };

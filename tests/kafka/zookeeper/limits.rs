@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use kraft_bridge_migration::zk::ZkFollower;
+use kraft_bridge_migration::zk::ZkWatcher;
 use tokio::runtime::Runtime;
 
 use super::common::{RecordingSink, Writer, assert_in_order, capture, options, start_newest};
@@ -67,9 +67,9 @@ fn initial_rate_limit_applies_only_before_claim() {
     let read = || {
         let (start, mut captured) = (Instant::now(), RecordingSink::default());
         let reading = async {
-            let follower = ZkFollower::open(options(&server.zookeeper.address)).await?;
-            let mut follower = follower.with_initial_rate_limit(400).await?;
-            follower.read(&mut captured).await
+            let watcher = ZkWatcher::open(options(&server.zookeeper.address)).await?;
+            let mut watcher = watcher.with_initial_rate_limit(400).await?;
+            watcher.read(&mut captured).await
         };
         let summary = Runtime::new().unwrap().block_on(reading).unwrap();
         assert!(summary.znodes > 800, "{summary:?}");

@@ -8,7 +8,7 @@ use std::time::Duration;
 use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind};
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::zk::{ConnectOptions, FollowedEnsemble, TlsOptions};
+use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble, TlsOptions};
 use kraft_bridge_protocol::Secret;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
@@ -161,18 +161,18 @@ fn new_session_reloads_key_stores() {
     let (pem, renewed) = (Pem::new("127.0.0.1"), Pem::new("127.0.0.1"));
     let (mut server, mut options) = pem.start("need");
     options.tls = tls(pem.material("authority.pem"), pem.material("client.pem"));
-    let mut followed = FollowedEnsemble::open(options).unwrap();
+    let mut watched = WatchedEnsemble::open(options).unwrap();
     let mut captured = RecordingSink::default();
-    followed.read(&mut captured).unwrap();
+    watched.read(&mut captured).unwrap();
 
     for store in ["authority.pem", "server.pem", "client.pem"] {
         std::fs::copy(renewed.file(store), pem.file(store)).unwrap();
     }
     Zookeeper::kill_and_restart(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
     Writer::open(&server.zookeeper.address).create([("/new", b"".as_slice())]);
-    followed.catch_up(&BTreeSet::new(), &mut captured).unwrap();
+    watched.catch_up(&BTreeSet::new(), &mut captured).unwrap();
     assert!(captured.znodes.contains_key("/new"));
-    followed.close();
+    watched.close();
 }
 
 /// Runs keytool on a PKCS#12 store in `dir`.

@@ -3,7 +3,7 @@
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
 use kraft_bridge_migration::capture::IncrementalCapture;
-use kraft_bridge_migration::zk::ZkFollower;
+use kraft_bridge_migration::zk::ZkWatcher;
 use kraft_bridge_migration::znode::ZkTransaction;
 use tokio::runtime::Runtime;
 use tokio::task::block_in_place;
@@ -18,7 +18,7 @@ const POINTS: usize = 6;
 /// A controller that holds the claim and follows the ensemble.
 struct FollowingController {
     controller: Controller,
-    follower: ZkFollower,
+    watcher: ZkWatcher,
     runtime: Runtime,
 }
 
@@ -27,15 +27,15 @@ impl FollowingController {
         let mut controller = Controller::open(&server.zookeeper.address, 17);
         controller.claim().unwrap();
         let runtime = Runtime::new().unwrap();
-        let mut follower = runtime
-            .block_on(ZkFollower::open(options(follower_address)))
+        let mut watcher = runtime
+            .block_on(ZkWatcher::open(options(follower_address)))
             .unwrap();
         runtime
-            .block_on(follower.read(&mut RecordingSink::default()))
+            .block_on(watcher.read(&mut RecordingSink::default()))
             .unwrap();
         FollowingController {
             controller,
-            follower,
+            watcher,
             runtime,
         }
     }
@@ -53,10 +53,10 @@ impl FollowingController {
             })
         };
         self.runtime
-            .block_on(self.follower.write_unwatched(&txns, write))
+            .block_on(self.watcher.write_unwatched(&txns, write))
             .unwrap();
         for operation in txns.iter().flatten() {
-            self.follower.record_write(operation.path());
+            self.watcher.record_write(operation.path());
         }
         self.catch_up()
     }
@@ -64,7 +64,7 @@ impl FollowingController {
     fn catch_up(&mut self) -> RecordingSink {
         let mut captured = RecordingSink::default();
         self.runtime
-            .block_on(IncrementalCapture::catch_up(&mut self.follower, &mut captured))
+            .block_on(IncrementalCapture::catch_up(&mut self.watcher, &mut captured))
             .unwrap();
         captured
     }

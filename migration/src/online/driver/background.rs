@@ -11,7 +11,7 @@ use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 /// An incremental reader of ZooKeeper that is idle, reading, or holding the changes it has read.
 pub(super) struct BackgroundReader<F> {
     /// `None` while a read is in progress.
-    follower: Option<F>,
+    watcher: Option<F>,
     reading: Option<ReadFuture<F>>,
     changes: Option<Result<Changes, CaptureError>>,
 }
@@ -19,9 +19,9 @@ pub(super) struct BackgroundReader<F> {
 type ReadFuture<F> = Pin<Box<dyn Future<Output = (F, Result<Changes, CaptureError>)>>>;
 
 impl<F: IncrementalCapture> BackgroundReader<F> {
-    pub(super) fn new(follower: F) -> BackgroundReader<F> {
+    pub(super) fn new(watcher: F) -> BackgroundReader<F> {
         BackgroundReader {
-            follower: Some(follower),
+            watcher: Some(watcher),
             reading: None,
             changes: None,
         }
@@ -35,21 +35,21 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
     /// Starts a read unless one is in progress. `written` has one path per write by this node. The paths in
     /// `force_read` are read even if they did not change.
     pub(super) fn begin(&mut self, written: &[String], force_read: &BTreeSet<String>) {
-        let Some(mut follower) = self.follower.take() else {
+        let Some(mut watcher) = self.watcher.take() else {
             return;
         };
-        written.iter().for_each(|path| follower.record_write(path));
-        force_read.iter().for_each(|path| follower.invalidate(path));
+        written.iter().for_each(|path| watcher.record_write(path));
+        force_read.iter().for_each(|path| watcher.invalidate(path));
         self.reading = Some(Box::pin(async move {
             let mut changes = Changes::default();
-            let read = follower.catch_up(&mut changes).await;
-            (follower, read.map(|()| changes))
+            let read = watcher.catch_up(&mut changes).await;
+            (watcher, read.map(|()| changes))
         }));
     }
 
     /// Returns the incremental reader unless a read is in progress.
-    pub(super) fn idle_follower(&mut self) -> Option<&mut F> {
-        self.follower.as_mut()
+    pub(super) fn idle_watcher(&mut self) -> Option<&mut F> {
+        self.watcher.as_mut()
     }
 
     /// Takes the result of the read if it has finished.
@@ -84,19 +84,19 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
 
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if let Some(reading) = &mut self.reading {
-            let Poll::Ready((follower, changes)) = reading.as_mut().poll(context) else {
+            let Poll::Ready((watcher, changes)) = reading.as_mut().poll(context) else {
                 return Poll::Pending;
             };
             self.reading = None;
-            (self.follower, self.changes) = (Some(follower), Some(changes));
+            (self.watcher, self.changes) = (Some(watcher), Some(changes));
         }
         Poll::Ready(())
     }
 
     pub(super) async fn close(self) {
         // A read in progress is dropped together with its session.
-        if let Some(follower) = self.follower {
-            follower.close().await;
+        if let Some(watcher) = self.watcher {
+            watcher.close().await;
         }
     }
 }

@@ -45,7 +45,7 @@ pub struct Overrides {
 /// The services that the migration driver needs from its node.
 pub trait MigrationHost {
     /// A session that reads from ZooKeeper.
-    type Follower: IncrementalCapture;
+    type Watcher: IncrementalCapture;
     /// A session that writes to ZooKeeper.
     type Ensemble: Ensemble;
 
@@ -57,7 +57,7 @@ pub trait MigrationHost {
     /// # Errors
     ///
     /// [`CaptureError`] if no server is reachable or authentication fails.
-    fn follow(&self) -> impl Future<Output = Result<Self::Follower, CaptureError>>;
+    fn open_watcher(&self) -> impl Future<Output = Result<Self::Watcher, CaptureError>>;
 
     /// Opens a session for writing.
     ///

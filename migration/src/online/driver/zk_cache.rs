@@ -96,7 +96,7 @@ impl ConflictingPaths {
 impl<F: IncrementalCapture> ZkCache<F> {
     /// Reads the whole tree and records which of the conflicting paths exist.
     pub(super) async fn read(
-        mut follower: F,
+        mut watcher: F,
         password_encoder: Option<PasswordEncoder>,
         conflicts: &ConflictingPaths,
     ) -> Result<ZkCache<F>, CaptureError> {
@@ -108,10 +108,10 @@ impl<F: IncrementalCapture> ZkCache<F> {
             conflicts,
             seen: &mut seen,
         };
-        follower.read(&mut recorder).await?;
+        watcher.read(&mut recorder).await?;
         Ok(ZkCache {
             findings: decoder.findings(),
-            background: BackgroundReader::new(follower),
+            background: BackgroundReader::new(watcher),
             state: CachedState {
                 decoder,
                 seen,
@@ -165,9 +165,9 @@ impl<F: IncrementalCapture> ZkCache<F> {
         let on_written = &mut |txns: &[ZkTransaction]| self.state.apply(txns);
         let mut remaining = txns;
         while let Some(bulk) = BulkPrefix::find(remaining) {
-            if let Some(follower) = self.background.idle_follower() {
+            if let Some(watcher) = self.background.idle_watcher() {
                 let write = async |txns: &[ZkTransaction]| session.apply_with(txns, None, on_written).await;
-                follower.write_unwatched(&remaining[..bulk.max], write).await?;
+                watcher.write_unwatched(&remaining[..bulk.max], write).await?;
                 remaining = &remaining[bulk.max..];
             } else {
                 // A read in progress needs the watch, and writes must not wait for the read.

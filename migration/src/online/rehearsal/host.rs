@@ -28,14 +28,14 @@ pub(super) struct RehearsalHost {
 }
 
 impl MigrationHost for RehearsalHost {
-    type Follower = MemoryReader;
+    type Watcher = MemoryReader;
     type Ensemble = MemoryWriter;
 
     fn config(&self) -> &DriverConfig {
         &self.config
     }
 
-    async fn follow(&self) -> Result<MemoryReader, CaptureError> {
+    async fn open_watcher(&self) -> Result<MemoryReader, CaptureError> {
         Ok(MemoryReader::new(Rc::clone(&self.zookeeper)))
     }
 

@@ -103,7 +103,7 @@ impl zk::Ensemble for Client {
 }
 
 /// Reads the whole tree once, then follows changes through a watch.
-pub(super) struct Follower {
+pub(super) struct Watcher {
     client: Client,
     /// The connection on which the watch was set. A watch does not outlive its connection.
     watched: Option<u64>,
@@ -113,9 +113,9 @@ pub(super) struct Follower {
     in_doubt: BTreeSet<String>,
 }
 
-impl Follower {
-    pub(super) fn new(client: Client) -> Follower {
-        Follower {
+impl Watcher {
+    pub(super) fn new(client: Client) -> Watcher {
+        Watcher {
             client,
             watched: None,
             known: BTreeMap::new(),
@@ -188,7 +188,7 @@ impl Follower {
     }
 }
 
-impl IncrementalCapture for Follower {
+impl IncrementalCapture for Watcher {
     async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
         self.catch_up(sink).await
     }

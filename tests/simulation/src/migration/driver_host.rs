@@ -20,7 +20,7 @@ use kraft_bridge_migration::online::driver::{
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch};
 
 use super::brokers::LISTENER;
-use super::client::{Client, Follower};
+use super::client::{Client, Watcher};
 use super::ensemble::{Ensemble, WriterId};
 use super::log::{Log, Replica};
 use super::slot::Slot;
@@ -91,16 +91,16 @@ impl SimHost {
 }
 
 impl MigrationHost for SimHost {
-    type Follower = Follower;
+    type Watcher = Watcher;
     type Ensemble = Client;
 
     fn config(&self) -> &DriverConfig {
         &self.config
     }
 
-    async fn follow(&self) -> Result<Follower, CaptureError> {
+    async fn open_watcher(&self) -> Result<Watcher, CaptureError> {
         let client = Client::open(Rc::clone(&self.ensemble), self.writer_id()).await?;
-        Ok(Follower::new(client))
+        Ok(Watcher::new(client))
     }
 
     async fn connect(&self) -> Result<Client, CaptureError> {

@@ -42,7 +42,7 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     pub(super) written: Option<OffsetAndEpoch>,
     /// Metadata that brokers may have received when this epoch, or the last release attempt, began.
     inherited: Arc<MetadataImage>,
-    cache: Option<ZkCache<H::Follower>>,
+    cache: Option<ZkCache<H::Watcher>>,
     phase: Phase<H::Ensemble>,
     shadow: ShadowCopies,
     /// True if every partition state znode has a version of at least its partition epoch, which a
@@ -158,7 +158,7 @@ impl<H: MigrationHost> LeadershipState<H> {
     async fn read(&mut self, host: &H) -> Result<(), DriverError> {
         self.refresh.last_started = host.now().elapsed;
         let password_encoder = host.config().password_encoder.clone();
-        let cache = ZkCache::read(host.follow().await?, password_encoder, &self.conflicts).await?;
+        let cache = ZkCache::read(host.open_watcher().await?, password_encoder, &self.conflicts).await?;
         self.cache = Some(cache);
         let is_copied = host.migration_state() != Some(ZkMigrationState::PreMigration);
         if !(mutant!(SkipsReconciliation) && is_copied) {

@@ -245,14 +245,14 @@ fn pre_migration() -> MetadataImage {
 struct Node(Rc<TestCluster>);
 
 impl MigrationHost for Node {
-    type Follower = StallingReader;
+    type Watcher = StallingReader;
     type Ensemble = CrashingWriter;
 
     fn config(&self) -> &DriverConfig {
         &self.0.config
     }
 
-    async fn follow(&self) -> Result<StallingReader, CaptureError> {
+    async fn open_watcher(&self) -> Result<StallingReader, CaptureError> {
         Ok(StallingReader(
             MemoryReader::new(Rc::clone(&self.0.zookeeper)),
             Rc::clone(&self.0),

@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 use zookeeper_client::EventType;
 
-use super::{WatchEvent, ZkFollower, drain_events};
+use super::{WatchEvent, ZkWatcher, drain_events};
 use crate::capture::CaptureError;
 use crate::zk::controller::MIGRATION;
 use crate::zk::walk::ReadResult;
@@ -25,7 +25,7 @@ const ZNODES_PER_WRITE_MAX: u64 = 32;
 /// Maximum time that a write waits for the read session.
 const READ_TIMEOUT: Duration = Duration::from_millis(500);
 
-impl ZkFollower {
+impl ZkWatcher {
     /// See [`crate::capture::IncrementalCapture::write_unwatched`].
     pub(super) async fn unwatched<E>(
         &mut self,

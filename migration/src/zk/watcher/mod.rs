@@ -32,7 +32,7 @@ use crate::znode::{SinkError, Stat, ZkTransaction, ZnodeSink, Zxid};
 /// A client session that watches an ensemble for changes. It is not a follower in ZooKeeper's sense.
 ///
 /// Its futures need a multi-threaded Tokio runtime, so that a slow sink cannot expire the session.
-pub struct ZkFollower {
+pub struct ZkWatcher {
     options: ConnectOptions,
     session: Session,
     /// Rate limit of the first read in znodes per second, if any.
@@ -74,16 +74,16 @@ impl Counters {
     }
 }
 
-impl ZkFollower {
+impl ZkWatcher {
     /// Opens a session.
     ///
     /// # Errors
     ///
     /// [`CaptureError`] if no server is reachable or authentication fails.
-    pub async fn open(options: ConnectOptions) -> Result<ZkFollower, CaptureError> {
+    pub async fn open(options: ConnectOptions) -> Result<ZkWatcher, CaptureError> {
         let session = Session::open(options.clone()).await?;
         let (outline, counters) = (Outline::default(), Counters::default());
-        Ok(ZkFollower {
+        Ok(ZkWatcher {
             initial_rate: options.znodes_per_second,
             options,
             session,
@@ -97,17 +97,17 @@ impl ZkFollower {
         })
     }
 
-    /// Limits [`ZkFollower::read`] to `znodes_per_second`, so that other clients are not starved. Later
+    /// Limits [`ZkWatcher::read`] to `znodes_per_second`, so that other clients are not starved. Later
     /// changes are read at full speed. So is the first read if a KRaft controller holds ZooKeeper controller
     /// leadership, because the brokers are then waiting for it.
     ///
     /// # Errors
     ///
-    /// See [`ZkFollower::read`].
+    /// See [`ZkWatcher::read`].
     pub async fn with_initial_rate_limit(
         mut self,
         znodes_per_second: u32,
-    ) -> Result<ZkFollower, CaptureError> {
+    ) -> Result<ZkWatcher, CaptureError> {
         if !self.is_led_by_quorum().await? {
             self.initial_rate = Some(znodes_per_second);
         }
@@ -141,7 +141,7 @@ impl ZkFollower {
     ///
     /// # Errors
     ///
-    /// See [`ZkFollower::read`].
+    /// See [`ZkWatcher::read`].
     pub async fn catch_up(
         &mut self,
         reread: &BTreeSet<String>,
@@ -274,13 +274,13 @@ impl ZkFollower {
     }
 }
 
-impl IncrementalCapture for ZkFollower {
+impl IncrementalCapture for ZkWatcher {
     async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        ZkFollower::read(self, sink).await.map(drop)
+        ZkWatcher::read(self, sink).await.map(drop)
     }
 
     async fn catch_up(&mut self, sink: &mut dyn ZnodeSink) -> Result<(), CaptureError> {
-        ZkFollower::catch_up(self, &BTreeSet::new(), sink).await.map(drop)
+        ZkWatcher::catch_up(self, &BTreeSet::new(), sink).await.map(drop)
     }
 
     fn record_write(&mut self, path: &str) {
@@ -301,7 +301,7 @@ impl IncrementalCapture for ZkFollower {
     }
 
     async fn close(self) {
-        ZkFollower::close(self).await;
+        ZkWatcher::close(self).await;
     }
 }
 

@@ -4,54 +4,54 @@ use std::collections::BTreeSet;
 
 use tokio::runtime::Runtime;
 
-use super::follow::ZkFollower;
+use super::watcher::ZkWatcher;
 use super::live::runtime;
 use super::options::ConnectOptions;
 use crate::capture::{CaptureError, CaptureSummary};
 use crate::znode::ZnodeSink;
 
 /// A blocking client that follows an ensemble's changes.
-pub struct FollowedEnsemble {
+pub struct WatchedEnsemble {
     runtime: Runtime,
-    follower: ZkFollower,
+    watcher: ZkWatcher,
 }
 
-impl FollowedEnsemble {
+impl WatchedEnsemble {
     /// Opens a session. Must not be called from an async runtime, because it creates its own.
     ///
     /// # Errors
     ///
     /// [`CaptureError`] if no server is reachable or authentication fails.
-    pub fn open(options: ConnectOptions) -> Result<FollowedEnsemble, CaptureError> {
+    pub fn open(options: ConnectOptions) -> Result<WatchedEnsemble, CaptureError> {
         let runtime = runtime(&options)?;
-        let follower = runtime.block_on(ZkFollower::open(options))?;
-        Ok(FollowedEnsemble { runtime, follower })
+        let watcher = runtime.block_on(ZkWatcher::open(options))?;
+        Ok(WatchedEnsemble { runtime, watcher })
     }
 
-    /// See [`ZkFollower::read`].
+    /// See [`ZkWatcher::read`].
     ///
     /// # Errors
     ///
-    /// Same as [`ZkFollower::read`].
+    /// Same as [`ZkWatcher::read`].
     pub fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
-        self.runtime.block_on(self.follower.read(sink))
+        self.runtime.block_on(self.watcher.read(sink))
     }
 
-    /// See [`ZkFollower::catch_up`].
+    /// See [`ZkWatcher::catch_up`].
     ///
     /// # Errors
     ///
-    /// Same as [`ZkFollower::catch_up`].
+    /// Same as [`ZkWatcher::catch_up`].
     pub fn catch_up(
         &mut self,
         reread: &BTreeSet<String>,
         sink: &mut dyn ZnodeSink,
     ) -> Result<CaptureSummary, CaptureError> {
-        self.runtime.block_on(self.follower.catch_up(reread, sink))
+        self.runtime.block_on(self.watcher.catch_up(reread, sink))
     }
 
     /// Closes the session, so that the servers need not wait for it to expire.
     pub fn close(self) {
-        self.runtime.block_on(self.follower.close());
+        self.runtime.block_on(self.watcher.close());
     }
 }
