@@ -13,9 +13,9 @@ use kraft_bridge_metadata::records::{
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AclFilter, CreateAclsRequest, CreateAclsResponse, AclCreationResult, DeleteAclsRequest,
-    DeleteAclsResponse, DeletedAcl, DescribeAclsRequest, DescribeAclsResponse, DescribedAcl,
-    DescribedAclResource, DeleteAclsFilterResult,
+    AclCreation, AclCreationResult, AclFilter, CreateAclsRequest, CreateAclsResponse, DeleteAclsFilterResult,
+    DeleteAclsRequest, DeleteAclsResponse, DeletedAcl, DescribeAclsRequest, DescribeAclsResponse,
+    DescribedAcl, DescribedAclResource,
 };
 
 use crate::decision::{ApiError, invalid_request};

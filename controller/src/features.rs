@@ -10,7 +10,7 @@ use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, FeatureLevelR
 use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse, UpdatableFeatureResult,
+    ErrorCode, FeatureUpdate, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
 };
 
 use crate::configs::MIN_INSYNC_REPLICAS;

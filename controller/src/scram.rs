@@ -13,8 +13,8 @@ use kraft_bridge_metadata::records::{
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_metadata::zookeeper::is_dot_segment;
 use kraft_bridge_protocol::rpc::{
-    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult, ErrorCode,
-    ScramDeletion, ScramUpsertion,
+    AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, AlterUserScramCredentialsResult,
+    ErrorCode, ScramDeletion, ScramUpsertion,
 };
 use kraft_bridge_protocol::wire::Blob;
 use sha2::{Sha256, Sha512};

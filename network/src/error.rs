@@ -52,7 +52,7 @@ pub enum ConnectionError {
     #[error("sent a malformed response: {0}")]
     Response(#[from] ResponseError),
     /// The request could not be encoded.
-    #[error("was not sent the request, which could not be encoded: {0}")]
+    #[error("did not receive the request, because encoding it failed: {0}")]
     Request(#[from] EncodeError),
     /// ApiVersions returned an error.
     #[error("responded to ApiVersions with {0}")]

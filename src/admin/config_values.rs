@@ -10,7 +10,7 @@ use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, DescribeConfigsResource, DescribeConfigsRequest, ErrorCode,
+    AnyRequest, AnyResponse, DescribeConfigsRequest, DescribeConfigsResource, ErrorCode,
 };
 use tokio::task::JoinSet;
 use tokio::time::timeout;

@@ -7,7 +7,7 @@ use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    DescribeConfigsResource, DescribeConfigsRequest, DescribeConfigsResult, EARLIEST_TIMESTAMP, ErrorCode,
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult, EARLIEST_TIMESTAMP, ErrorCode,
     LATEST_TIMESTAMP, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
     MetadataRequestTopic, MetadataResponse, OffsetFetchRequest, OffsetFetchRequestGroup,
     OffsetFetchRequestTopic, OffsetFetchResponseGroup, OffsetForLeaderEpochRequest, OffsetForLeaderPartition,

@@ -11,7 +11,7 @@ use std::time::Duration;
 use kraft_bridge_harness::{Process, free_port};
 use kraft_bridge_protocol::rpc::{
     AlterUserScramCredentialsRequest, AlterableConfig, AlterableResource, AnyRequest, AnyResponse,
-    CreateDelegationTokenRequest, DescribeConfigsResource, DescribeConfigsRequest, ErrorCode,
+    CreateDelegationTokenRequest, DescribeConfigsRequest, DescribeConfigsResource, ErrorCode,
     IncrementalAlterConfigsRequest, RenewDelegationTokenRequest, ScramUpsertion,
 };
 use kraft_bridge_protocol::wire::Blob;

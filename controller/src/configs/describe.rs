@@ -17,8 +17,8 @@ use kraft_bridge_metadata::records::{AclOperation, ConfigResource};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    ConfigSource, ConfigSynonym, ConfigType, DescribeConfigsResource, DescribeConfigsRequest,
-    DescribeConfigsResponse, DescribedConfig, DescribeConfigsResult, ErrorCode,
+    ConfigSource, ConfigSynonym, ConfigType, DescribeConfigsRequest, DescribeConfigsResource,
+    DescribeConfigsResponse, DescribeConfigsResult, DescribedConfig, ErrorCode,
 };
 
 use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, strip_listener_prefix};

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResponse, AlterConfigsResource};
+use kraft_bridge_protocol::rpc::{AlterConfigsRequest, AlterConfigsResource, AlterConfigsResponse};
 
 use super::resource::{Changes, alter_resources};
 use crate::decision::{ApiError, invalid_config};

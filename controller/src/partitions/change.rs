@@ -166,7 +166,8 @@ impl<'a> PartitionChangeBuilder<'a> {
         };
         let (replicas, isr) = (remaining(&self.replicas), remaining(&self.isr));
         let mut adding = self.adding.iter().filter(|id| !self.removing.contains(id));
-        let needs_all = self.metadata_version < MetadataVersion::KAFKA_4 || adding.clone().count() < self.removing.len();
+        let needs_all =
+            self.metadata_version < MetadataVersion::KAFKA_4 || adding.clone().count() < self.removing.len();
         let are_in_sync = if needs_all {
             replicas.iter().all(|id| isr.contains(id))
         } else {

@@ -5,7 +5,7 @@
 use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::PartitionChangeRecord;
 use kraft_bridge_protocol::rpc::{
-    ElectLeadersRequest, ElectLeadersResponse, PartitionElectionResult, ReplicaElectionResult, ErrorCode,
+    ElectLeadersRequest, ElectLeadersResponse, ErrorCode, PartitionElectionResult, ReplicaElectionResult,
 };
 use kraft_bridge_protocol::{PartitionId, Uuid};
 
@@ -39,14 +39,16 @@ pub(crate) fn elect(draft: &mut Draft<'_>, request: &ElectLeadersRequest) -> Ele
     if let Err(error) = check_size(draft, &requested, election) {
         return rejected(request, &error);
     }
-    let results = requested.into_iter().map(|(topic, partitions)| ReplicaElectionResult {
-        partition_result: partitions
-            .into_iter()
-            .map(|index| elect_one(draft, &topic, index, election))
-            .collect(),
-        topic,
-        ..Default::default()
-    });
+    let results = requested
+        .into_iter()
+        .map(|(topic, partitions)| ReplicaElectionResult {
+            partition_result: partitions
+                .into_iter()
+                .map(|index| elect_one(draft, &topic, index, election))
+                .collect(),
+            topic,
+            ..Default::default()
+        });
     ElectLeadersResponse {
         replica_election_results: results.collect(),
         ..Default::default()

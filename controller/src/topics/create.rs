@@ -14,7 +14,7 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{
-    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse, CreatableTopicResult, ErrorCode,
+    CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse, ErrorCode,
 };
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 

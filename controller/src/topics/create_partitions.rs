@@ -6,7 +6,8 @@ use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::rpc::{
-    CreatePartitionsRequest, CreatePartitionsResponse, ErrorCode, CreatePartitionsTopic, CreatePartitionsTopicResult,
+    CreatePartitionsRequest, CreatePartitionsResponse, CreatePartitionsTopic, CreatePartitionsTopicResult,
+    ErrorCode,
 };
 use kraft_bridge_protocol::{NodeIds, PartitionId};
 

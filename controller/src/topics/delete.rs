@@ -12,7 +12,7 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{
-    DeletableTopic, DeleteTopicsRequest, DeleteTopicsResponse, DeletableTopicResult, ErrorCode,
+    DeletableTopic, DeletableTopicResult, DeleteTopicsRequest, DeleteTopicsResponse, ErrorCode,
 };
 
 use crate::decision::{ApiError, invalid_request};

@@ -2,8 +2,8 @@
 
 use kraft_bridge_controller::describe_acls;
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AclFilter, AnyRequest, AnyResponse, CreateAclsRequest, DeleteAclsRequest,
-    DescribeAclsRequest, ErrorCode, DeleteAclsFilterResult,
+    AclCreation, AclFilter, AnyRequest, AnyResponse, CreateAclsRequest, DeleteAclsFilterResult,
+    DeleteAclsRequest, DescribeAclsRequest, ErrorCode,
 };
 
 use crate::fixture::{ALICE, ControllerFixture, LEVEL, registration};

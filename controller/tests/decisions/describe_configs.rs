@@ -9,8 +9,8 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    ConfigSource, ConfigType, DescribeConfigsResource, DescribeConfigsRequest, DescribedConfig,
-    DescribeConfigsResult, ErrorCode,
+    ConfigSource, ConfigType, DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
+    DescribedConfig, ErrorCode,
 };
 
 use crate::fixture::{LEVEL, NEWEST, Permissions};
@@ -31,7 +31,12 @@ fn config(resource_type: ConfigResource, resource_name: &str, name: &str, value:
 }
 
 /// Describes one resource in a cluster that has the topic `orders`.
-fn describe(configs: Vec<MetadataRecord>, file: &[(&str, &str)], kind: i8, name: &str) -> DescribeConfigsResult {
+fn describe(
+    configs: Vec<MetadataRecord>,
+    file: &[(&str, &str)],
+    kind: i8,
+    name: &str,
+) -> DescribeConfigsResult {
     describe_all(configs, file, vec![resource(kind, name)]).remove(0)
 }
 

@@ -4,8 +4,8 @@ use kraft_bridge_controller::ControllerSettings;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::batch::BatchBuilder;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, CreatableTopic, CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic,
-    DeleteTopicsRequest, ErrorCode, CreatePartitionsTopic, CreatePartitionsAssignment,
+    AnyRequest, AnyResponse, CreatableTopic, CreatePartitionsAssignment, CreatePartitionsRequest,
+    CreatePartitionsTopic, CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest, ErrorCode,
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
 

@@ -1015,7 +1015,7 @@ codes! {
     OffsetsNotRecorded = "offsets-not-recorded", Blocker(VERIFY_ONLY),
         summary: "a broker's offsets were not recorded",
         impact: "not checked",
-        fix: "add that broker's file from `kraft-bridge record-offsets`. It cannot be recorded after the \
+        fix: "add that broker's offsets file from `kraft-bridge record-offsets`. It cannot be recorded after the \
             broker has run in KRaft mode";
     ReplicaNotRecorded = "replica-not-recorded", Blocker(VERIFY_ONLY),
         summary: "a replica is missing from its broker's recorded offsets",

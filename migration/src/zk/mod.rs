@@ -8,10 +8,6 @@ mod controller;
 #[cfg(any(feature = "live", test))]
 mod estimate;
 #[cfg(feature = "live")]
-mod watcher;
-#[cfg(feature = "live")]
-mod watched;
-#[cfg(feature = "live")]
 mod live;
 mod options;
 mod outage;
@@ -33,6 +29,10 @@ mod tls;
 mod uri;
 #[cfg(any(feature = "live", test))]
 mod walk;
+#[cfg(feature = "live")]
+mod watched;
+#[cfg(feature = "live")]
+mod watcher;
 
 #[cfg(feature = "live")]
 pub use controller::EnsembleClient;
@@ -41,12 +41,12 @@ pub use controller::{
     ReadFailure, VersionedData, WriteError, WriteFailure, ZnodeConflict,
 };
 #[cfg(feature = "live")]
-pub use watcher::ZkWatcher;
-#[cfg(feature = "live")]
-pub use watched::WatchedEnsemble;
-#[cfg(feature = "live")]
 pub use live::LiveEnsemble;
 pub use options::{ConnectOptions, JUTE_MAXBUFFER, TlsOptions};
 pub use outage::{Outage, OutageGuard};
 pub use own_writes::OwnWrites;
 pub use uri::{EnsembleUri, EnsembleUriError, SCHEME};
+#[cfg(feature = "live")]
+pub use watched::WatchedEnsemble;
+#[cfg(feature = "live")]
+pub use watcher::ZkWatcher;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use tokio::runtime::Runtime;
 
-use super::watcher::ZkWatcher;
 use super::live::runtime;
 use super::options::ConnectOptions;
+use super::watcher::ZkWatcher;
 use crate::capture::{CaptureError, CaptureSummary};
 use crate::znode::ZnodeSink;
 

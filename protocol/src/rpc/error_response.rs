@@ -63,12 +63,15 @@ pub(super) fn create_partitions(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::CreatePartitionsResponse {
-    let results = request.topics.iter().map(|topic| rpc::CreatePartitionsTopicResult {
-        name: topic.name.clone(),
-        error_code,
-        error_message: message.map(str::to_owned),
-        ..Default::default()
-    });
+    let results = request
+        .topics
+        .iter()
+        .map(|topic| rpc::CreatePartitionsTopicResult {
+            name: topic.name.clone(),
+            error_code,
+            error_message: message.map(str::to_owned),
+            ..Default::default()
+        });
     rpc::CreatePartitionsResponse {
         results: results.collect(),
         ..Default::default()
@@ -83,11 +86,14 @@ pub(super) fn alter_reassignments(
     message: Option<&str>,
 ) -> rpc::AlterPartitionReassignmentsResponse {
     let responses = request.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|partition| rpc::ReassignablePartitionResponse {
-            partition_index: partition.partition_index,
-            error_code,
-            ..Default::default()
-        });
+        let partitions = topic
+            .partitions
+            .iter()
+            .map(|partition| rpc::ReassignablePartitionResponse {
+                partition_index: partition.partition_index,
+                error_code,
+                ..Default::default()
+            });
         rpc::ReassignableTopicResponse {
             name: topic.name.clone(),
             partitions: partitions.collect(),
@@ -109,11 +115,14 @@ pub(super) fn elect_leaders(
 ) -> rpc::ElectLeadersResponse {
     let topics = request.topic_partitions.iter().flatten();
     let results = topics.map(|topic| {
-        let partitions = topic.partitions.iter().map(|partition_id| rpc::PartitionElectionResult {
-            partition_id: *partition_id,
-            error_code,
-            ..Default::default()
-        });
+        let partitions = topic
+            .partitions
+            .iter()
+            .map(|partition_id| rpc::PartitionElectionResult {
+                partition_id: *partition_id,
+                error_code,
+                ..Default::default()
+            });
         rpc::ReplicaElectionResult {
             topic: topic.topic.clone(),
             partition_result: partitions.collect(),
@@ -173,13 +182,16 @@ pub(super) fn describe_configs(
     error_code: ErrorCode,
     message: Option<&str>,
 ) -> rpc::DescribeConfigsResponse {
-    let results = request.resources.iter().map(|resource| rpc::DescribeConfigsResult {
-        error_code,
-        error_message: message.map(str::to_owned),
-        resource_type: resource.resource_type,
-        resource_name: resource.resource_name.clone(),
-        ..Default::default()
-    });
+    let results = request
+        .resources
+        .iter()
+        .map(|resource| rpc::DescribeConfigsResult {
+            error_code,
+            error_message: message.map(str::to_owned),
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name.clone(),
+            ..Default::default()
+        });
     rpc::DescribeConfigsResponse {
         results: results.collect(),
         ..Default::default()
@@ -241,15 +253,16 @@ pub(super) fn alter_scram(
 ) -> rpc::AlterUserScramCredentialsResponse {
     let deleted = request.deletions.iter().map(|entry| &entry.name);
     let users = deleted.chain(request.upsertions.iter().map(|entry| &entry.name));
-    let results = users
-        .collect::<BTreeSet<_>>()
-        .into_iter()
-        .map(|user| rpc::AlterUserScramCredentialsResult {
-            user: user.clone(),
-            error_code,
-            error_message: message.map(str::to_owned),
-            ..Default::default()
-        });
+    let results =
+        users
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .map(|user| rpc::AlterUserScramCredentialsResult {
+                user: user.clone(),
+                error_code,
+                error_message: message.map(str::to_owned),
+                ..Default::default()
+            });
     rpc::AlterUserScramCredentialsResponse {
         results: results.collect(),
         ..Default::default()

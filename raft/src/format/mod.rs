@@ -262,7 +262,7 @@ fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch
         &partition.join(file_names::PARTITION_METADATA),
         metadata.as_bytes(),
     )?;
-    let form = match &node.voters {
+    let format = match &node.voters {
         VoterSet::Static(voters) => QuorumStateFormat::StaticVoters(voters.clone()),
         VoterSet::Dynamic(_) | VoterSet::Unknown => QuorumStateFormat::DynamicVoters {
             voted_directory: Uuid::ZERO,
@@ -272,7 +272,7 @@ fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch
         leader_epoch: id.epoch,
         leader: None,
         voted: None,
-        form,
+        format,
     };
     write_new(
         &partition.join(file_names::QUORUM_STATE),

@@ -232,7 +232,7 @@ pub struct LeaderAndEpoch {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum AppendError {
     /// This node is not the leader of the given epoch.
-    #[error("this node is not the leader of that epoch")]
+    #[error("this node is no longer the leader")]
     NotLeader,
     /// Too much data is uncommitted. Retry later.
     #[error("too many uncommitted bytes")]

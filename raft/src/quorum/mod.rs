@@ -91,7 +91,7 @@ impl RecoveredState {
             return true;
         }
         let sets = self.voters.since(Offset(i64::MIN));
-        let configured_before = match self.quorum_state.as_ref().map(|state| &state.form) {
+        let configured_before = match self.quorum_state.as_ref().map(|state| &state.format) {
             Some(QuorumStateFormat::StaticVoters(ids)) => ids.as_slice(),
             _ => &[],
         };

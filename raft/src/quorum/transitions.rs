@@ -33,7 +33,7 @@ impl Raft {
         self.epoch = state.leader_epoch;
         self.voted = state.voted.map(|id| ReplicaKey {
             id,
-            directory: match state.form {
+            directory: match state.format {
                 QuorumStateFormat::DynamicVoters { voted_directory } => voted_directory,
                 QuorumStateFormat::StaticVoters(_) => Uuid::ZERO,
             },
@@ -267,7 +267,7 @@ impl Raft {
         // A leader's self-vote is implied. A vote for another node is kept, because the leader may be
         // forgotten before the epoch ends.
         let voted = self.voted.filter(|_| leader != Some(local_id));
-        let form = match self.voters.kraft_version() {
+        let format = match self.voters.kraft_version() {
             0 => QuorumStateFormat::StaticVoters(self.voters.current().ids().collect()),
             _ => QuorumStateFormat::DynamicVoters {
                 voted_directory: voted.map_or(Uuid::ZERO, |voted| voted.directory),
@@ -277,7 +277,7 @@ impl Raft {
             leader_epoch: self.epoch,
             leader,
             voted: voted.map(|voted| voted.id),
-            form,
+            format,
         };
         if self.persisted.as_ref() != Some(&state) {
             self.persisted = Some(state.clone());

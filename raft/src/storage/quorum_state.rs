@@ -19,7 +19,7 @@ pub struct QuorumState {
     /// Candidate that the node voted for in that epoch.
     pub voted: Option<NodeId>,
     /// File version and the fields specific to it.
-    pub form: QuorumStateFormat,
+    pub format: QuorumStateFormat,
 }
 
 /// The two versions of the file.
@@ -76,7 +76,7 @@ impl QuorumState {
         }
         let value: Value =
             serde_json::from_str(line).map_err(|error| QuorumStateError::Syntax(error.to_string()))?;
-        let form = match value["data_version"].as_i64() {
+        let format = match value["data_version"].as_i64() {
             Some(0) => QuorumStateFormat::StaticVoters(voters(&value["currentVoters"])?),
             Some(1) => QuorumStateFormat::DynamicVoters {
                 voted_directory: value["votedDirectoryId"]
@@ -91,7 +91,7 @@ impl QuorumState {
             leader_epoch: Epoch(int(&value["leaderEpoch"]).ok_or(QuorumStateError::Key("leaderEpoch"))?),
             leader: node(&value["leaderId"]).ok_or(QuorumStateError::Key("leaderId"))?,
             voted: node(&value["votedId"]).ok_or(QuorumStateError::Key("votedId"))?,
-            form,
+            format,
         })
     }
 
@@ -106,7 +106,7 @@ impl QuorumState {
         let leader = self.leader.unwrap_or(NodeId(-1));
         let voted = self.voted.unwrap_or(NodeId(-1));
         let epoch = self.leader_epoch;
-        match &self.form {
+        match &self.format {
             QuorumStateFormat::StaticVoters(voters) => {
                 let voters: Vec<Value> = voters.iter().map(|voter| json!({ "voterId": voter })).collect();
                 let voters = Value::from(voters);
@@ -152,7 +152,7 @@ mod tests {
 
     #[test]
     fn both_versions_match_apache_kafka() {
-        for (text, form) in [
+        for (text, format) in [
             (
                 r#"{"clusterId":"","leaderId":-1,"leaderEpoch":1,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":3000}],"data_version":0}"#,
                 QuorumStateFormat::StaticVoters(vec![NodeId(3000)]),
@@ -168,7 +168,7 @@ mod tests {
                 leader_epoch: Epoch(1),
                 leader: None,
                 voted: None,
-                form,
+                format,
             };
             assert_eq!(state.encode(), text);
             assert_eq!(QuorumState::decode(text), Ok(state));
@@ -181,7 +181,7 @@ mod tests {
             leader_epoch: Epoch(7),
             leader: Some(NodeId(2)),
             voted: None,
-            form: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2)]),
+            format: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2)]),
         };
         let twice = state.encode_twice();
         assert_eq!(QuorumState::decode(&twice), Ok(state));

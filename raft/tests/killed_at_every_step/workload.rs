@@ -142,7 +142,7 @@ pub(crate) fn voted(epoch: i32, candidate: i32) -> QuorumState {
         leader_epoch: Epoch(epoch),
         leader: None,
         voted: Some(NodeId(candidate)),
-        form: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
+        format: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
     }
 }
 

@@ -325,7 +325,7 @@ mod tests {
     use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::Offset;
     use kraft_bridge_protocol::rpc::{
-        CreatableTopic, CreateTopicsRequest, DescribeConfigsResource, DescribeConfigsRequest,
+        CreatableTopic, CreateTopicsRequest, DescribeConfigsRequest, DescribeConfigsResource,
         ENDPOINT_TYPE_CONTROLLER,
     };
     use tokio::time::{sleep, timeout};

@@ -13,8 +13,8 @@ use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage, supported_le
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_network::listener::RequestContext;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, ErrorCode, FeatureUpdate, UpdateFeaturesRequest, UpdateFeaturesResponse,
-    UpdatableFeatureResult,
+    AnyRequest, AnyResponse, ErrorCode, FeatureUpdate, UpdatableFeatureResult, UpdateFeaturesRequest,
+    UpdateFeaturesResponse,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use kraft_bridge_raft::quorum::UpgradeError;

@@ -17,7 +17,7 @@ pub(super) fn dump_quorum_state(path: &Path, lines: &mut LineWriter) -> anyhow::
     let name = || path.display().to_string();
     let content = fs::read_to_string(path).with_context(name)?;
     let state = QuorumState::decode(&content).with_context(name)?;
-    let (version, current_voters, voted_directory_id) = match state.form {
+    let (version, current_voters, voted_directory_id) = match state.format {
         QuorumStateFormat::StaticVoters(voters) => (0, Some(voters), None),
         QuorumStateFormat::DynamicVoters { voted_directory } => (1, None, Some(voted_directory)),
     };

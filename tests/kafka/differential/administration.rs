@@ -1,10 +1,10 @@
 //! Generates admin requests for configs, SCRAM users, quotas, ACLs and features.
 
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest,
-    AlterableConfig, AlterableResource, AnyRequest, CreateAclsRequest, DeleteAclsRequest,
-    DescribeAclsRequest, FeatureUpdate, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaChange,
-    QuotaEntityName, AlterConfigsEntry, AlterConfigsResource, ScramDeletion, ScramUpsertion, UpdateFeaturesRequest,
+    AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsEntry, AlterConfigsRequest,
+    AlterConfigsResource, AlterUserScramCredentialsRequest, AlterableConfig, AlterableResource, AnyRequest,
+    CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest, FeatureUpdate, IncrementalAlterConfigsRequest,
+    QuotaAlteration, QuotaChange, QuotaEntityName, ScramDeletion, ScramUpsertion, UpdateFeaturesRequest,
 };
 use kraft_bridge_protocol::wire::Blob;
 

@@ -6,11 +6,11 @@ use kraft_bridge_harness::pause;
 use kraft_bridge_harness::versions::controller_api_versions;
 use kraft_bridge_protocol::BrokerEpoch;
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterUserScramCredentialsRequest,
-    AlterableResource, AnyRequest, AnyResponse, Api, ApiVersionsRequest, CreatableTopic, CreateAclsRequest,
-    CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic, DeleteAclsRequest, DeleteTopicsRequest,
-    DescribeConfigsResource, DescribeAclsRequest, DescribeConfigsRequest, CreatePartitionsTopic,
-    IncrementalAlterConfigsRequest, QuotaAlteration, QuotaEntityName, AlterConfigsResource, ScramDeletion,
+    AclCreation, AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterConfigsResource,
+    AlterUserScramCredentialsRequest, AlterableResource, AnyRequest, AnyResponse, Api, ApiVersionsRequest,
+    CreatableTopic, CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsTopic, CreateTopicsRequest,
+    DeletableTopic, DeleteAclsRequest, DeleteTopicsRequest, DescribeAclsRequest, DescribeConfigsRequest,
+    DescribeConfigsResource, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaEntityName, ScramDeletion,
 };
 
 use super::generator::BROKERS;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_harness::pause;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, ConfigSynonym, DescribeConfigsResource, DescribeConfigsRequest, DescribedConfig,
+    AnyRequest, AnyResponse, ConfigSynonym, DescribeConfigsRequest, DescribeConfigsResource, DescribedConfig,
 };
 
 use super::side::{CONTROLLER, POLL_INTERVAL, Release, Side, versions};
@@ -70,7 +70,11 @@ pub(crate) fn compare(release: &Release, sides: &mut [Side; 2]) {
 }
 
 /// Returns a summary of each config by name, and the error code under the empty name.
-fn describe(release: &Release, side: &mut Side, resource: &DescribeConfigsResource) -> BTreeMap<String, String> {
+fn describe(
+    release: &Release,
+    side: &mut Side,
+    resource: &DescribeConfigsResource,
+) -> BTreeMap<String, String> {
     let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
         resources: vec![resource.clone()],
         include_synonyms: true,

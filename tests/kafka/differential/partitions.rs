@@ -6,9 +6,9 @@ use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_protocol::rpc::{
     AlterPartition, AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterPartitionTopic,
     AnyRequest, AssignReplicasToDirsRequest, AssignedDirectory, AssignedPartition, AssignedTopic,
-    CreatableConfig, CreatablePartition, CreatableTopic, CreatePartitionsRequest, CreateTopicsRequest,
-    DeletableTopic, DeleteTopicsRequest, ElectLeadersRequest, CreatePartitionsTopic, InSyncReplica,
-    ListPartitionReassignmentsRequest, CreatePartitionsAssignment, ReassignablePartition, ReassignableTopic,
+    CreatableConfig, CreatablePartition, CreatableTopic, CreatePartitionsAssignment, CreatePartitionsRequest,
+    CreatePartitionsTopic, CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest, ElectLeadersRequest,
+    InSyncReplica, ListPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
     TopicPartitions,
 };
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId};

@@ -3,9 +3,9 @@
 use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AddRaftVoterRequest, AlterableConfig, AlterableResource, AnyRequest, CreatableConfig,
-    CreatablePartition, CreatableTopic, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
-    DeletableTopic, DeleteTopicsRequest, DescribeConfigsResource, DescribeClusterRequest, DescribeConfigsRequest,
-    FeatureUpdate, CreatePartitionsTopic, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
+    CreatablePartition, CreatableTopic, CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsTopic,
+    CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest,
+    DescribeConfigsResource, FeatureUpdate, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
     UnregisterBrokerRequest, UpdateFeaturesRequest,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};

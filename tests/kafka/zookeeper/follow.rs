@@ -167,12 +167,12 @@ fn follow(version: &str) {
 }
 
 #[test]
-fn follower_survives_disconnects_and_session_expiry() {
+fn watcher_survives_disconnects_and_session_expiry() {
     follow("3.9.4");
 }
 
 #[test]
-fn follower_works_without_recursive_watch() {
+fn watcher_works_without_recursive_watch() {
     follow("3.4.14");
 }
 

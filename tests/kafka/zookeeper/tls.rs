@@ -8,7 +8,7 @@ use std::time::Duration;
 use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind};
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble, TlsOptions};
+use kraft_bridge_migration::zk::{ConnectOptions, TlsOptions, WatchedEnsemble};
 use kraft_bridge_protocol::Secret;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 

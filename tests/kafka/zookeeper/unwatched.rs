@@ -16,24 +16,24 @@ const TOPICS: usize = 400;
 const POINTS: usize = 6;
 
 /// A controller that holds the claim and follows the ensemble.
-struct FollowingController {
+struct WatchingController {
     controller: Controller,
     watcher: ZkWatcher,
     runtime: Runtime,
 }
 
-impl FollowingController {
-    fn open(server: &Server, follower_address: &str) -> FollowingController {
+impl WatchingController {
+    fn open(server: &Server, watcher_address: &str) -> WatchingController {
         let mut controller = Controller::open(&server.zookeeper.address, 17);
         controller.claim().unwrap();
         let runtime = Runtime::new().unwrap();
         let mut watcher = runtime
-            .block_on(ZkWatcher::open(options(follower_address)))
+            .block_on(ZkWatcher::open(options(watcher_address)))
             .unwrap();
         runtime
             .block_on(watcher.read(&mut RecordingSink::default()))
             .unwrap();
-        FollowingController {
+        WatchingController {
             controller,
             watcher,
             runtime,
@@ -90,7 +90,7 @@ fn packets_sent(server: &Server) -> usize {
 fn bulk_writes_are_not_read_back_but_other_writes_are() {
     for (product, version) in [(Product::Kafka, KAFKA_3_9), (Product::Zookeeper, "3.9.4")] {
         let (server, other) = cluster(product, version);
-        let mut controller = FollowingController::open(&server, &server.zookeeper.address);
+        let mut controller = WatchingController::open(&server, &server.zookeeper.address);
         other.set("/theirs", b"before");
         let before = packets_sent(&server);
 
@@ -107,7 +107,7 @@ fn bulk_writes_are_not_read_back_but_other_writes_are() {
 fn concurrent_write_is_seen_at_any_point_despite_disconnect() {
     let (server, other) = cluster(Product::Zookeeper, "3.9.4");
     let proxy = Proxy::start(&server.zookeeper.address).unwrap();
-    let mut controller = FollowingController::open(&server, &proxy.address);
+    let mut controller = WatchingController::open(&server, &proxy.address);
     for (is_cut, point) in itertools::iproduct!([false, true], 0..POINTS) {
         let name = format!("{is_cut}-{point}");
         let captured = controller.create(&name, |now| {

@@ -258,7 +258,9 @@ impl<E: Ensemble> ControllerSession<E> {
                 MultiResult::Failed(failure) | MultiResult::Rejected(failure) => {
                     return Err(multi.error(failure));
                 }
-                MultiResult::Fenced | MultiResult::Overtaken => return Err(WriteError::Fenced),
+                MultiResult::Fenced | MultiResult::MigrationVersionMismatch => {
+                    return Err(WriteError::Fenced);
+                }
                 MultiResult::Lost(problem) => return Err(WriteError::OutcomeUnknown { problem }),
             }
         }

@@ -82,7 +82,7 @@ fn classify(outcome: MultiOutcome, writes_marker: bool) -> MultiResult {
             );
             match failure.index {
                 0 if is_stale => MultiResult::Fenced,
-                1 if is_stale && writes_marker => MultiResult::Overtaken,
+                1 if is_stale && writes_marker => MultiResult::MigrationVersionMismatch,
                 _ => MultiResult::Failed(failure),
             }
         }

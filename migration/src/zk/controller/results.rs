@@ -14,7 +14,7 @@ pub(super) enum MultiResult {
     /// Not applied: another client wrote `/controller_epoch`.
     Fenced,
     /// Not applied: `/migration` is not at the version that the earlier multis would leave.
-    Overtaken,
+    MigrationVersionMismatch,
     /// Not applied because one of its writes failed. All earlier multis were applied.
     Failed(WriteFailure),
     /// Not applied: the request was rejected before execution.
@@ -25,14 +25,14 @@ pub(super) enum MultiResult {
 
 /// Bounds on the number of applied multis at the start of a sequence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Tally {
+pub(super) struct AppliedBounds {
     at_least: usize,
     at_most: usize,
     is_uncertain: bool,
 }
 
-impl Tally {
-    pub(super) fn new(results: &[MultiResult]) -> Tally {
+impl AppliedBounds {
+    pub(super) fn new(results: &[MultiResult]) -> AppliedBounds {
         let last_applied = results
             .iter()
             .rposition(|result| matches!(result, MultiResult::Applied));
@@ -46,8 +46,9 @@ impl Tally {
         let is_lost = results
             .iter()
             .any(|result| matches!(result, MultiResult::Lost(_)));
-        let is_foreign = at_least > at_most || matches!(results.get(at_least), Some(MultiResult::Overtaken));
-        Tally {
+        let is_foreign = at_least > at_most
+            || matches!(results.get(at_least), Some(MultiResult::MigrationVersionMismatch));
+        AppliedBounds {
             at_least,
             at_most,
             is_uncertain: is_lost || is_foreign,
@@ -79,7 +80,7 @@ mod tests {
     use crate::zk::{FailureCause, ZnodeConflict};
 
     /// One letter per result: applied, lost, overtaken, failed, rejected.
-    fn tally(letters: &str) -> Tally {
+    fn tally(letters: &str) -> AppliedBounds {
         let failure = || WriteFailure {
             index: 2,
             cause: FailureCause::Conflict(ZnodeConflict::NoNode),
@@ -89,13 +90,13 @@ mod tests {
             .map(|letter| match letter {
                 'a' => MultiResult::Applied,
                 'l' => MultiResult::Lost("cut".to_owned()),
-                'o' => MultiResult::Overtaken,
+                'o' => MultiResult::MigrationVersionMismatch,
                 'f' => MultiResult::Failed(failure()),
                 'r' => MultiResult::Rejected(failure()),
                 other => panic!("{other}"),
             })
             .collect();
-        Tally::new(&results)
+        AppliedBounds::new(&results)
     }
 
     #[test]

@@ -8,7 +8,7 @@ use super::claim::{Guard, QuorumLeader, Versioned};
 use super::error::WriteError;
 use super::multi::Multi;
 use super::packing::{bytes, pack};
-use super::results::{MultiResult, Tally};
+use super::results::{AppliedBounds, MultiResult};
 use super::{Attempts, ControllerSession, Ensemble, FinalState};
 use crate::legacy::MigrationZnode;
 use crate::znode::ZkTransaction;
@@ -133,7 +133,7 @@ impl<E: Ensemble> ControllerSession<E> {
         if results.iter().any(|result| matches!(result, MultiResult::Fenced)) {
             return Err(WriteError::Fenced);
         }
-        let tally = Tally::new(results);
+        let tally = AppliedBounds::new(results);
         if let Some(applied) = tally.settled() {
             claim.advance(&batches[..applied]);
             return Ok(applied);

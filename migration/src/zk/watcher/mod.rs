@@ -29,7 +29,7 @@ use crate::capture::{CaptureError, CaptureSummary, IncrementalCapture};
 use crate::legacy::ControllerZnode;
 use crate::znode::{SinkError, Stat, ZkTransaction, ZnodeSink, Zxid};
 
-/// A client session that watches an ensemble for changes. It is not a follower in ZooKeeper's sense.
+/// A client session that watches an ensemble for changes.
 ///
 /// Its futures need a multi-threaded Tokio runtime, so that a slow sink cannot expire the session.
 pub struct ZkWatcher {

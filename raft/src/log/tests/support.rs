@@ -165,6 +165,6 @@ pub(super) fn voted(epoch: i32, voted: i32) -> QuorumState {
         leader_epoch: Epoch(epoch),
         leader: None,
         voted: Some(NodeId(voted)),
-        form: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
+        format: QuorumStateFormat::StaticVoters(vec![NodeId(1), NodeId(2), NodeId(3)]),
     }
 }

@@ -20,7 +20,7 @@ use crate::quorum::{Raft, Voter, VoterSet};
 #[derive(Clone, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub enum UpgradeError {
     /// This node is not the leader of the given epoch.
-    #[error("this node is not the leader of that epoch")]
+    #[error("this node is no longer the leader")]
     NotLeader,
     /// The epoch has no committed record yet, or a voter change is in progress. Retry later.
     #[error(

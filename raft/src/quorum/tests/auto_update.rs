@@ -256,7 +256,7 @@ fn quorum_state_format_follows_kraft_version() {
     for id in [1, 2] {
         let state = cluster.node(id).log().quorum_state().unwrap();
         assert!(
-            matches!(state.form, QuorumStateFormat::DynamicVoters { .. }),
+            matches!(state.format, QuorumStateFormat::DynamicVoters { .. }),
             "node {id}: {state:?}"
         );
     }

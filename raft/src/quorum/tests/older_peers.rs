@@ -32,7 +32,7 @@ impl Follower {
             leader_epoch: EPOCH,
             leader: Some(NodeId(2)),
             voted: None,
-            form: QuorumStateFormat::StaticVoters(Vec::new()),
+            format: QuorumStateFormat::StaticVoters(Vec::new()),
         };
         let recovered = RecoveredState {
             log: LogOutline::default(),

@@ -89,7 +89,7 @@ fn upgrade_appends_version_and_voters_in_one_batch() {
         assert_eq!(*voters, dynamic_voters(&[1, 2, 3]).record());
         let state = cluster.node(id).log().quorum_state().unwrap();
         assert!(
-            matches!(state.form, QuorumStateFormat::DynamicVoters { .. }),
+            matches!(state.format, QuorumStateFormat::DynamicVoters { .. }),
             "node {id}: {state:?}"
         );
         assert_eq!(cluster.node(id).raft().high_watermark(), Offset(3), "node {id}");
@@ -209,7 +209,7 @@ fn uncommitted_upgrade_is_reverted_by_truncation() {
     assert_eq!((raft.voters().kraft_version(), raft.is_voter()), (0, true));
     let state = cluster.node(first).log().quorum_state().unwrap();
     assert!(
-        matches!(state.form, QuorumStateFormat::StaticVoters(_)),
+        matches!(state.format, QuorumStateFormat::StaticVoters(_)),
         "{state:?}"
     );
 }

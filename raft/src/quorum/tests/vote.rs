@@ -110,7 +110,7 @@ fn defeated_candidate_persists_a_vote_for_the_winner() {
         leader_epoch: epoch,
         leader: None,
         voted: Some(NodeId(1)),
-        form: QuorumStateFormat::DynamicVoters {
+        format: QuorumStateFormat::DynamicVoters {
             voted_directory: replica(1).directory,
         },
     };
@@ -126,7 +126,7 @@ fn static_quorum_state_lists_the_voters() {
 
     assert_eq!(state.voted, Some(NodeId(2)));
     assert_eq!(
-        state.form,
+        state.format,
         QuorumStateFormat::StaticVoters(voters(&[1, 2, 3]).ids().collect())
     );
 }

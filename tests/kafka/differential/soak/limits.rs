@@ -5,10 +5,10 @@ use std::ops::Range;
 
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
-    AclFilter, AlterClientQuotasRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
-    AlterUserScramCredentialsRequest, AnyRequest, AnyResponse, DeleteAclsRequest, ElectLeadersRequest,
-    QuotaAlteration, QuotaChange, QuotaEntityName, ReassignablePartition, ReassignableTopic, AlterConfigsEntry,
-    AlterConfigsResource, ScramUpsertion, TopicPartitions,
+    AclFilter, AlterClientQuotasRequest, AlterConfigsEntry, AlterConfigsRequest, AlterConfigsResource,
+    AlterPartitionReassignmentsRequest, AlterUserScramCredentialsRequest, AnyRequest, AnyResponse,
+    DeleteAclsRequest, ElectLeadersRequest, QuotaAlteration, QuotaChange, QuotaEntityName,
+    ReassignablePartition, ReassignableTopic, ScramUpsertion, TopicPartitions,
 };
 use kraft_bridge_protocol::wire::{Blob, Reader};
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};

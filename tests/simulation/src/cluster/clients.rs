@@ -6,9 +6,9 @@ use std::time::Duration;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::rpc::{
     AlterPartitionReassignmentsRequest, AlterableConfig, AlterableResource, AnyRequest, AnyResponse,
-    CreatableTopic, CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest,
-    ElectLeadersRequest, ErrorCode, CreatePartitionsTopic, IncrementalAlterConfigsRequest, ReassignablePartition,
-    ReassignableTopic, TopicPartitions,
+    CreatableTopic, CreatePartitionsRequest, CreatePartitionsTopic, CreateTopicsRequest, DeletableTopic,
+    DeleteTopicsRequest, ElectLeadersRequest, ErrorCode, IncrementalAlterConfigsRequest,
+    ReassignablePartition, ReassignableTopic, TopicPartitions,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId};
 

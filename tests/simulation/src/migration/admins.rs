@@ -4,8 +4,8 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AclFilter, AlterClientQuotasRequest, AlterPartitionReassignmentsRequest, AlterableConfig,
     AlterableResource, AnyRequest, CreatableConfig, CreatableTopic, CreateAclsRequest,
-    CreatePartitionsRequest, CreateTopicsRequest, DeletableTopic, DeleteAclsRequest, DeleteTopicsRequest,
-    CreatePartitionsTopic, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaChange, QuotaEntityName,
+    CreatePartitionsRequest, CreatePartitionsTopic, CreateTopicsRequest, DeletableTopic, DeleteAclsRequest,
+    DeleteTopicsRequest, IncrementalAlterConfigsRequest, QuotaAlteration, QuotaChange, QuotaEntityName,
     ReassignablePartition, ReassignableTopic,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId};
