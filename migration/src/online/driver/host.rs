@@ -63,7 +63,7 @@ pub trait MigrationHost {
     ///
     /// # Errors
     ///
-    /// See [`MigrationHost::follow`].
+    /// See [`MigrationHost::open_watcher`].
     fn connect(&self) -> impl Future<Output = Result<Self::Ensemble, CaptureError>>;
 
     /// Calls `f` with the committed image and its end offset. Returns `None` if nothing is committed yet.
