@@ -31,7 +31,7 @@ pub enum ConfigError {
         prefix: String,
         /// The key.
         key: &'static str,
-        /// How to set the key.
+        /// Advice on setting the key.
         hint: String,
     },
     /// A value is malformed or conflicts with another.

@@ -18,7 +18,7 @@ pub const CLUSTER_NAME: &str = "kafka-cluster";
 pub struct ResourcePattern {
     /// Kind of resource.
     pub resource_type: ResourceType,
-    /// How `name` matches.
+    /// The matching rule for `name`.
     pub pattern_type: PatternType,
     /// Resource name or prefix, unescaped.
     pub name: String,

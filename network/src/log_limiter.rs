@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::clock::Clock;
 
-/// How long messages for a key are suppressed after one was logged.
+/// Period for which messages for a key are suppressed after one was logged.
 const SUPPRESS_INTERVAL: Duration = Duration::from_secs(10);
 /// Maximum number of tracked keys. All further keys share one entry.
 const KEYS_MAX: usize = 1024;

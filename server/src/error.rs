@@ -145,7 +145,7 @@ pub enum BootstrapError {
     Invalid {
         /// Path of the file.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the problem.
         problem: String,
     },
 }

@@ -12,7 +12,7 @@ use terminal_size::{Height, Width};
 /// Width of a terminal that does not report its size.
 const WIDTH_DEFAULT: usize = 100;
 
-/// How text is laid out on an output stream.
+/// The text layout of an output stream.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terminal {
     /// Width in columns. `None` disables wrapping, so that `grep` finds whole messages in a file or pipe.

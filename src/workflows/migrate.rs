@@ -25,7 +25,7 @@ use crate::accept::{Acceptance, accept, count_blockers};
 use crate::offline::{OutputDir, RecordTally, check_configs, controllers, read_back, verify_written};
 use crate::output::progress;
 
-/// Where [`migrate`] writes the metadata.
+/// The destination of the metadata that [`migrate`] writes.
 #[derive(Clone, Debug)]
 pub enum Destination {
     /// The log directories that these controller configuration files name; one file per controller.

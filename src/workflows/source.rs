@@ -27,7 +27,7 @@ use kraft_bridge_protocol::Timestamp;
 use crate::clock;
 use crate::output::progress::Progress;
 
-/// Where to read a ZooKeeper-mode cluster. Each field is the command-line option of the same name.
+/// The source of a ZooKeeper-mode cluster. Each field is the command-line option of the same name.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// `zk://host:2181/chroot`, or the path of a broker's `*.properties` file, a ZooKeeper data directory, a

@@ -28,7 +28,7 @@ pub struct VerifyOptions {
     pub only: Vec<Kind>,
     /// File of known differences to ignore.
     pub ignore: Option<PathBuf>,
-    /// How long a difference must persist to be confirmed, if ZooKeeper or KRaft is live.
+    /// Time that a difference must persist to be confirmed, if ZooKeeper or KRaft is live.
     pub settle: Duration,
     /// `None` to compare only the metadata.
     pub data_check: Option<DataCheckOptions>,

@@ -47,7 +47,7 @@ pub struct StoreKeys {
     pub password: &'static str,
 }
 
-/// How to determine the store type if it is not configured.
+/// The rule for the store type if it is not configured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DefaultStoreType {
     /// From the file extension, like the ZooKeeper client.

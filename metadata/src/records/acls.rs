@@ -14,7 +14,7 @@ codes! {
         User = 7,
     }
 
-    /// How an ACL's resource name is matched.
+    /// The matching rule for an ACL's resource name.
     PatternType: i8 {
         /// The exact name, or every name for `*`.
         Literal = 3,
@@ -60,7 +60,7 @@ messages! {
         resource_type: ResourceType = ResourceType::Topic, since 0;
         /// Name or prefix.
         resource_name: String, since 0;
-        /// How the name matches.
+        /// The matching rule for the name.
         pattern_type: PatternType = PatternType::Literal, since 0;
         /// `User:alice`.
         principal: String, since 0;

@@ -61,7 +61,7 @@ pub struct Diff<'a> {
     pub wanted: &'a Projection<'a>,
     /// The KRaft side's cluster id, if it is known.
     pub kraft_cluster_id: Option<&'a str>,
-    /// How the KRaft state relates to the ZooKeeper state.
+    /// The relation between the KRaft and ZooKeeper states.
     pub relation: Relation,
     /// Current time, used to check expiry.
     pub now: Timestamp,

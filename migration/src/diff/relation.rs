@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// How the KRaft state relates to the ZooKeeper state. Determines which differences are expected.
+/// The relation between the KRaft and ZooKeeper states. Determines which differences are expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Relation {

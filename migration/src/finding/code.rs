@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::{Code, Finding, Severity};
 
-/// How `--accept` can override a blocker.
+/// The way in which `--accept` can override a blocker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Accept {
     /// By its code.
@@ -42,7 +42,7 @@ pub struct CodeInfo {
     pub summary: &'static str,
     /// The consequence, or how the migration handles the problem.
     pub impact: &'static str,
-    /// What the operator should do; empty if no action is needed.
+    /// The action for the operator; empty if no action is needed.
     pub fix: &'static str,
     /// Special cases, shown only in `docs/findings.md`; may be empty.
     pub note: &'static str,

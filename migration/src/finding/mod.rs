@@ -45,7 +45,7 @@ pub struct Finding {
     pub problem: String,
     /// The consequence of the problem, or how the migration handles it.
     pub impact: &'static str,
-    /// What the operator should do; empty if no action is needed.
+    /// The action for the operator; empty if no action is needed.
     pub fix: Cow<'static, str>,
 }
 

@@ -58,7 +58,7 @@ pub struct KraftInput<'a> {
 pub struct ParitySummary {
     /// Overall result.
     pub verdict: Verdict,
-    /// What could not be compared, and why.
+    /// Items that could not be compared, with the reasons.
     pub not_compared: Vec<Notice>,
 }
 

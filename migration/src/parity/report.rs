@@ -186,7 +186,7 @@ pub struct ParityReport {
     pub time: String,
     /// Overall result.
     pub verdict: Verdict,
-    /// How the KRaft state relates to the ZooKeeper state.
+    /// The relation between the KRaft and ZooKeeper states.
     pub relation: Relation,
     /// The ZooKeeper side.
     pub zookeeper: ZookeeperSide,
@@ -208,7 +208,7 @@ pub struct ParityReport {
     /// Result of the data check; `None` if messages were not checked.
     #[serde(default)]
     pub data: Option<DataCheck>,
-    /// What could not be compared, and why.
+    /// Items that could not be compared, with the reasons.
     pub not_compared: Vec<Notice>,
     /// Anomalies that are not differences.
     pub notices: Vec<Notice>,

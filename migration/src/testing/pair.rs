@@ -26,7 +26,7 @@ use crate::translate::{Translation, encode};
 /// Time of the comparison, in milliseconds since the Unix epoch.
 pub const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
-/// How the KRaft side was created.
+/// The origin of the KRaft state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum KraftOrigin {
     /// Copied once by an offline migration to this release.

@@ -40,7 +40,7 @@ const MULTI_READ_PATHS: usize = 128;
 const REQUEST_BYTES: usize = 128 * 1024;
 /// Maximum bytes of data buffered while an earlier znode is still outstanding.
 const BUFFERED_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// How long a session may be disconnected before a new one is opened.
+/// Maximum time that a session may be disconnected before a new one is opened.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Initial timeout for opening a session; it doubles after each timeout. A starting server accepts requests
 /// that it never responds to.

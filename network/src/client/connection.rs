@@ -93,7 +93,7 @@ pub struct ClientConnection {
     correlation_id: i32,
     /// The ApiVersions response received when the connection was opened.
     api_versions: ApiVersionsResponse,
-    /// When to authenticate again, or `None` if sessions do not expire (`connections.max.reauth.ms`).
+    /// Deadline for re-authentication, or `None` if sessions do not expire (`connections.max.reauth.ms`).
     reauth_deadline: Option<Instant>,
 }
 

@@ -30,7 +30,8 @@ use crate::tls::subject;
 
 /// Timeout for a graceful shutdown of the stream.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long a request waits for the ACLs to load. Shorter than the peers' request timeout, so that the reason
+/// Time that a request waits for the ACLs to load. Shorter than the peers' request timeout, so that the
+/// reason
 /// gets logged.
 const ACL_WAIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum logged length of a client-supplied mechanism name. Valid SASL names are no longer.

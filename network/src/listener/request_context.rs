@@ -75,7 +75,7 @@ impl ClientIdentity {
     }
 }
 
-/// How requests are authorized.
+/// The authorization mode for requests.
 #[derive(Clone, Default)]
 pub enum Authorization {
     /// No authorizer is configured, so everything is allowed.

@@ -63,7 +63,7 @@ pub struct NodeFormat {
     pub bootstrap: Vec<Vec<u8>>,
 }
 
-/// Where the voters of the quorum are listed.
+/// The source of the quorum's voter set.
 #[derive(Clone, Debug, PartialEq)]
 pub enum VoterSet {
     /// In each node's configuration (`kraft.version` 0).

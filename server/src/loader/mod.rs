@@ -39,7 +39,7 @@ use crate::raft::{CommittedChunk, RaftContext, RaftHandle, RaftStatus, RaftWatch
 use crate::startup::settings::{self, SnapshotSettings};
 use crate::workers::{ThreadExit, start_thread};
 
-/// How long a follower lets committed records accumulate before replaying them. No request waits for its
+/// Time that a follower lets committed records accumulate before replaying them. No request waits for its
 /// image, and each replay wakes threads that compete with other processes on the host.
 const FOLLOWER_REPLAY_DELAY: Duration = Duration::from_millis(5);
 

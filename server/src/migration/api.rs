@@ -22,7 +22,7 @@ use crate::controller::event_loop::{ControllerHandle, MigrationStep};
 use crate::loader::SharedImage;
 use crate::raft::RaftStatus;
 
-/// How long to wait for ZooKeeper to catch up before finalizing or rolling back.
+/// Time to wait for ZooKeeper to catch up before finalizing or rolling back.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// This node's progress in the migration.

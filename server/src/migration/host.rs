@@ -21,7 +21,7 @@ use super::{BACKGROUND_ZNODES_PER_SECOND, MigrationTask};
 use crate::controller::event_loop::MigrationStep;
 use crate::loader::image_at;
 
-/// How long to wait for brokers to acknowledge control requests before releasing controller leadership.
+/// Time to wait for brokers to acknowledge control requests before releasing controller leadership.
 const ACK_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl MigrationHost for MigrationTask {

@@ -29,11 +29,11 @@ use super::BACKGROUND_ZNODES_PER_SECOND;
 use super::api::MigrationTaskProgress;
 use crate::loader::SharedImage;
 
-/// How long a difference must persist to be confirmed.
+/// Time that a difference must persist to be confirmed.
 const CONFIRMATION_DELAY: Duration = Duration::from_secs(10);
 /// Minimum interval between checks. The interval is also at least five times the last check's duration.
 const CHECK_INTERVAL_MIN: Duration = Duration::from_secs(20);
-/// How long a successful check stays valid.
+/// Validity period of a successful check.
 const PARITY_AGE_MAX: Duration = Duration::from_hours(1);
 
 /// The results of the parity checks so far.
@@ -41,7 +41,7 @@ const PARITY_AGE_MAX: Duration = Duration::from_hours(1);
 pub(crate) struct ParityState {
     /// Clock started at the beginning of the last successful check.
     last_equal: Option<Clock>,
-    /// Why the latest check did not succeed, or `None` if it did.
+    /// The reason why the latest check failed, or `None` if it succeeded.
     problem: Option<String>,
 }
 

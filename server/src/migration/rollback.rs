@@ -17,7 +17,7 @@ use tokio::time::timeout;
 use super::api::{MigrationApi, MigrationTaskProgress};
 use crate::controller::event_loop::MigrationStep;
 
-/// How long the request waits for controller leadership to be released. The rollback continues afterwards.
+/// Time that the request waits for controller leadership to be released. The rollback continues afterwards.
 const ROLLBACK_TIMEOUT: Duration = Duration::from_secs(15);
 
 impl MigrationApi {

@@ -33,9 +33,9 @@ use super::status::RaftStatus;
 
 /// Capacity of the event queue. Senders wait when it is full.
 const QUEUE_CAPACITY: usize = 1024;
-/// How often old segments and snapshots are deleted.
+/// Interval between deletions of old segments and snapshots.
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(60);
-/// How long a stopping node waits for the other voters to acknowledge its resignation.
+/// Time that a stopping node waits for the other voters to acknowledge its resignation.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An input to the Raft driver.

@@ -25,7 +25,7 @@ pub struct ShadowStatus {
     pub release: Release,
     /// True if the copy is in sync and the controllers wait only for the brokers.
     pub is_ready: bool,
-    /// What the controllers are waiting for.
+    /// The conditions that the controllers are waiting for.
     pub waiting_for: Vec<String>,
 }
 

@@ -16,7 +16,7 @@ pub const STALE_QUOTA_CLIENT: &str = "leaver";
 /// A timed sequence of metadata changes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Churn {
-    /// How long to make changes.
+    /// Duration of the changes.
     pub duration: Duration,
     /// Minimum number of changes, even if they take longer than `duration`.
     pub changes_min: usize,

@@ -16,7 +16,7 @@ use crate::properties::Properties;
 /// `listener.security.protocol.map` of brokers and controllers.
 pub(crate) const PROTOCOLS: &str = "CLIENTS:SASL_PLAINTEXT,SECURE:SSL,CONTROLLER:PLAINTEXT";
 
-/// How the voters are configured.
+/// The kind of voter configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Voters {
     /// `controller.quorum.voters`

@@ -25,7 +25,7 @@ pub const ENCODER_SECRET: &str = "made-up-encoder-secret";
 /// Timeout for the sessions of stopped brokers to expire: three times their session timeout.
 const SESSION_EXPIRY_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// How brokers shut down.
+/// The shutdown mode of the brokers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shutdown {
     /// The default: each broker moves its leaderships and leaves the ISRs, so only the last one stays in

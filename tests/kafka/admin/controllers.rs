@@ -14,7 +14,7 @@ const DIRECTORIES: [&str; 3] = [
     "ISIjJCUmJygpKissLS4vMA",
 ];
 
-/// How the voters are configured.
+/// The kind of voter configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Voters {
     /// In the configuration files.

@@ -40,7 +40,7 @@ pub(crate) const V4_3: Release = Release {
     name: "4.3",
 };
 
-/// How the voters are configured.
+/// The kind of voter configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Voters {
     /// In the configuration files (kraft.version 0).

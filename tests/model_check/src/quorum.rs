@@ -22,7 +22,7 @@ pub struct Quorum {
     history: Rc<(History, u64)>,
     /// The in-flight messages, sorted and deduplicated.
     pub network: Vec<Message>,
-    /// How much of each bound has been used.
+    /// The used part of each bound.
     pub usage: BoundsUsage,
 }
 

@@ -4,7 +4,7 @@ use std::collections::hash_map::Entry;
 
 use crate::digest::Table;
 
-/// How often each bounded event has occurred.
+/// The number of occurrences of each bounded event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BoundsUsage {
     /// Elections or pre-votes started.

@@ -14,7 +14,7 @@ use crate::ledger::AppendStatus;
 use crate::snapshots::read_snapshot;
 use crate::world::{Event, PendingFlush, World};
 
-/// How a process is terminated.
+/// The kind of process termination.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Termination {
     /// The process is killed. All its writes survive, synced or not.

@@ -47,7 +47,7 @@ pub(crate) const MAGIC: [u8; 8] = *b"KBCAPTUR";
 const FORMAT_VERSION: u32 = 1;
 const HEADER_BYTES: usize = 49;
 
-/// How secrets are stored in a capture file.
+/// The storage mode of secrets in a capture file.
 #[derive(Clone, Copy)]
 pub enum SecretsMode<'a> {
     /// Secrets are stored unencrypted.

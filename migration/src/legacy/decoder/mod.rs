@@ -31,7 +31,7 @@ pub struct Decoder {
     passwords: Passwords,
 }
 
-/// How encrypted passwords in broker configs are handled.
+/// The handling of encrypted passwords in broker configs.
 #[derive(Debug, Default)]
 enum Passwords {
     /// Keep them as stored.

@@ -41,7 +41,7 @@ pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
 
 use super::blocker::Blocker;
 
-/// How often ZooKeeper is polled while the driver is waiting or in sync.
+/// Interval between polls of ZooKeeper while the driver is waiting or in sync.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Delay before a failed step is retried.
 const RETRY_BACKOFF: Duration = Duration::from_secs(1);

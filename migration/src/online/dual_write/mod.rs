@@ -130,6 +130,6 @@ struct Planner<'a> {
     observed: &'a LegacyCluster,
     wanted: &'a Projection<'a>,
     options: &'a PlanOptions,
-    /// Which znodes exist after the transactions planned so far, where the model does not show it.
+    /// The znodes that exist after the transactions planned so far, where the model does not show it.
     seen: SeenZnodes,
 }

@@ -5,7 +5,8 @@ use kraft_bridge_protocol::Timestamp;
 use super::Planner;
 use crate::znode::{ZkTransaction, ZnodeOp};
 
-/// How long a starting broker may need a notification, in milliseconds: from its first read of a config until
+/// Time that a starting broker may need a notification, in milliseconds: from its first read of a config
+/// until
 /// its watch is set.
 const NOTIFICATION_RETENTION_MS: i64 = 15 * 60 * 1000;
 

@@ -37,7 +37,7 @@ pub struct MigrationStatus {
     /// Seconds since the last successful full parity check; `None` if there was none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parity_age_seconds: Option<i64>,
-    /// Why parity is not currently established during dual write.
+    /// The reason why parity is not currently established during dual write.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parity_problem: Option<String>,
     /// Whether the operation is possible.

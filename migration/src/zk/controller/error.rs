@@ -82,7 +82,7 @@ pub enum WriteError {
     Unreachable(#[from] CaptureError),
 }
 
-/// How the tree differs from what a write assumed.
+/// The difference between the tree and a write's assumptions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ZnodeConflict {
     /// The znode to create already exists.

@@ -26,7 +26,7 @@ use crate::stream::read_frame;
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for events that are expected immediately.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long to wait for events that must not happen.
+/// Time to wait for events that must not happen.
 const QUIET_PERIOD: Duration = Duration::from_millis(50);
 
 /// A connection pool, its disconnect notifications and a scripted peer.

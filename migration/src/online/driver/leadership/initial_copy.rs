@@ -34,16 +34,16 @@ const QUIESCENCE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Tracks changes in ZooKeeper after leadership is claimed. Times are on the monotonic clock.
 pub(super) struct Quiescence {
-    /// When the new controller was announced to the brokers.
+    /// The time at which the new controller was announced to the brokers.
     started: Duration,
-    /// When the last change was seen.
+    /// The time at which the last change was seen.
     last_change: Duration,
 }
 
 /// The schedule and outcome of the shadow copies.
 #[derive(Default)]
 pub(super) struct ShadowCopies {
-    /// When the next copy is due, on the monotonic clock.
+    /// The time at which the next copy is due, on the monotonic clock.
     next: Duration,
     /// The error of the last copy, if it failed.
     error: Option<MigrationStepError>,

@@ -23,7 +23,7 @@ pub(super) enum Phase<E: Ensemble> {
 pub(super) struct Claimed<E: Ensemble> {
     pub(super) session: ControllerSession<E>,
     pub(super) claim: LeadershipClaim,
-    /// When the claim started, on the monotonic clock.
+    /// The start time of the claim, on the monotonic clock.
     pub(super) started: Duration,
     /// Set while the initial copy waits for ZooKeeper to become quiescent.
     pub(super) quiescence: Option<Quiescence>,
