@@ -2,7 +2,7 @@
 //! migration. Also covers manual rollback after the quorum has lost its log.
 
 use std::collections::BTreeSet;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::churn::with_cli_tools;
@@ -185,14 +185,12 @@ fn assert_topics_of_every_phase_exist(cluster: &DualWrite) {
 
 /// Pauses ZooKeeper during the rollback, so that it can only complete after every controller was killed.
 fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
+    // A blocker that is still present when ZooKeeper pauses would prevent the rollback from starting.
+    wait_until(cluster, |json| json["blockers"] == json!([]));
     cluster.legacy.zookeeper.pause().unwrap();
     let mut rollback = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
     rollback.args(["rollback", "--apply", &quorum(cluster)]);
-    let mut rollback = rollback
-        .stdout(Stdio::null())
-        .stderr(Stdio::null())
-        .spawn()
-        .unwrap();
+    let mut rollback = rollback.spawn().unwrap();
     wait_until(cluster, |json| json["state"] == "RollingBack");
     rollback.kill().unwrap();
     rollback.wait().unwrap();
