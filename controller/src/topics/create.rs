@@ -49,10 +49,7 @@ pub(crate) fn create(
             ErrorCode::PolicyViolation,
             "Excessively large number of partitions per request.",
         );
-        return CreateTopicsResponse {
-            topics: error_results(request, &error),
-            ..Default::default()
-        };
+        return request.error_response(&error);
     }
     let mut placement = ReplicaPlacer::new(draft.image.brokers.values(), random);
     let mut plans = Vec::with_capacity(entries.len());
@@ -68,7 +65,7 @@ pub(crate) fn create(
         .iter()
         .filter_map(|(topic, plan)| Some(plan.as_ref().ok()?.size(&topic.name)));
     let topics = match draft.reserve(sizes) {
-        Err(error) => error_results(request, &error),
+        Err(error) => request.error_response(&error).topics,
         Ok(()) => plans
             .into_iter()
             .map(|(topic, plan)| match plan {
@@ -99,11 +96,6 @@ fn partition_count(draft: &Draft<'_>, topic: &CreatableTopic) -> usize {
         count => count,
     };
     usize::try_from(count).unwrap_or(0)
-}
-
-fn error_results(request: &CreateTopicsRequest, error: &ApiError) -> Vec<CreatableTopicResult> {
-    let topics = request.topics.iter();
-    topics.map(|topic| error_result(topic, error.clone())).collect()
 }
 
 /// Returns the result for a topic that was not created.

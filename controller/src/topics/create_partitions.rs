@@ -43,10 +43,7 @@ pub(crate) fn create_partitions(
             ErrorCode::PolicyViolation,
             "Excessively large number of additional partitions per request.",
         );
-        return CreatePartitionsResponse {
-            results: error_results(request, &error),
-            ..Default::default()
-        };
+        return request.error_response(&error);
     }
     let mut plans = Vec::with_capacity(entries.len());
     for (topic, status) in entries {
@@ -59,7 +56,7 @@ pub(crate) fn create_partitions(
     let partitions = plans.iter().filter_map(|(_, plan)| plan.as_ref().ok()).flatten();
     let sizes = partitions.map(|replicas| partition_size(replicas));
     let results = match draft.reserve(sizes) {
-        Err(error) => error_results(request, &error),
+        Err(error) => request.error_response(&error).results,
         Ok(()) => plans
             .into_iter()
             .map(|(topic, plan)| match plan {
@@ -81,11 +78,6 @@ pub(crate) fn create_partitions(
         results,
         ..Default::default()
     }
-}
-
-fn error_results(request: &CreatePartitionsRequest, error: &ApiError) -> Vec<CreatePartitionsTopicResult> {
-    let topics = request.topics.iter();
-    topics.map(|topic| error_result(topic, error.clone())).collect()
 }
 
 fn error_result(topic: &CreatePartitionsTopic, error: ApiError) -> CreatePartitionsTopicResult {

@@ -194,56 +194,57 @@ macro_rules! apis {
             error_code: ErrorCode,
             message: Option<&str>,
         ) -> AnyResponse {
+            let error = ApiError { code: error_code, message: message.map(str::to_owned) };
             match request {
                 $( AnyRequest::$name(_body) => {
-                    AnyResponse::$name(apis!(@error $error, $request, _body, error_code, message))
+                    AnyResponse::$name(apis!(@error $error, $request, _body, error))
                 } )*
             }
         }
     };
 
-    (@error code, $request:ident, $body:ident, $code:ident, $message:ident) => {{
+    (@error code, $request:ident, $body:ident, $error:ident) => {{
         type Response = <$request as Request>::Response;
-        Response { error_code: $code, ..Default::default() }
+        Response { error_code: $error.code, ..Default::default() }
     }};
-    (@error code_and_message, $request:ident, $body:ident, $code:ident, $message:ident) => {{
+    (@error code_and_message, $request:ident, $body:ident, $error:ident) => {{
         type Response = <$request as Request>::Response;
-        Response { error_code: $code, error_message: $message.map(str::to_owned), ..Default::default() }
+        Response { error_code: $error.code, error_message: $error.message, ..Default::default() }
     }};
-    (@error $function:ident, $request:ident, $body:ident, $code:ident, $message:ident) => {
-        error_response::$function($body, $code, $message)
+    (@error per_resource, $request:ident, $body:ident, $error:ident) => {
+        $body.error_response(&$error)
     };
 }
 
 // `fwd` is `Api::is_forwardable`. The error response is `code` (a top-level error code), `code_and_message`,
-// or the name of a function in `error_response.rs` that sets the error on each resource.
+// or `per_resource` (the request's method in `error_response.rs` sets the error on each resource).
 apis! {
     known {
         // API (request)                                                 handler     fwd    error response
         Fetch (FetchRequest)                                             Raft,       false, code;
         SaslHandshake (SaslHandshakeRequest)                             Listener,   false, code;
         ApiVersions (ApiVersionsRequest)                                 Listener,   false, code;
-        CreateTopics (CreateTopicsRequest)                               Controller, true,  create_topics;
-        DeleteTopics (DeleteTopicsRequest)                               Controller, true,  delete_topics;
+        CreateTopics (CreateTopicsRequest)                               Controller, true,  per_resource;
+        DeleteTopics (DeleteTopicsRequest)                               Controller, true,  per_resource;
         DescribeAcls (DescribeAclsRequest)                               Server,     false, code_and_message;
-        CreateAcls (CreateAclsRequest)                                   Controller, true,  create_acls;
-        DeleteAcls (DeleteAclsRequest)                                   Controller, true,  delete_acls;
-        DescribeConfigs (DescribeConfigsRequest)                         Server,     false, describe_configs;
-        AlterConfigs (AlterConfigsRequest)                               Controller, true,  alter_configs;
+        CreateAcls (CreateAclsRequest)                                   Controller, true,  per_resource;
+        DeleteAcls (DeleteAclsRequest)                                   Controller, true,  per_resource;
+        DescribeConfigs (DescribeConfigsRequest)                         Server,     false, per_resource;
+        AlterConfigs (AlterConfigsRequest)                               Controller, true,  per_resource;
         SaslAuthenticate (SaslAuthenticateRequest)                       Listener,   false, code;
-        CreatePartitions (CreatePartitionsRequest)                       Controller, true,  create_partitions;
+        CreatePartitions (CreatePartitionsRequest)                       Controller, true,  per_resource;
         CreateDelegationToken (CreateDelegationTokenRequest)             Controller, true,  code;
         RenewDelegationToken (RenewDelegationTokenRequest)               Controller, true,  code;
         ExpireDelegationToken (ExpireDelegationTokenRequest)             Controller, true,  code;
-        ElectLeaders (ElectLeadersRequest)                               Controller, true,  elect_leaders;
-        IncrementalAlterConfigs (IncrementalAlterConfigsRequest)         Controller, true,  incremental_alter_configs;
+        ElectLeaders (ElectLeadersRequest)                               Controller, true,  per_resource;
+        IncrementalAlterConfigs (IncrementalAlterConfigsRequest)         Controller, true,  per_resource;
         Vote (VoteRequest)                                               Raft,       false, code;
         BeginQuorumEpoch (BeginQuorumEpochRequest)                       Raft,       false, code;
         EndQuorumEpoch (EndQuorumEpochRequest)                           Raft,       false, code;
         DescribeQuorum (DescribeQuorumRequest)                           Raft,       true,  code;
-        AlterClientQuotas (AlterClientQuotasRequest)                     Controller, true,  alter_client_quotas;
-        AlterUserScramCredentials (AlterUserScramCredentialsRequest)     Controller, true,  alter_scram;
-        AlterPartitionReassignments (AlterPartitionReassignmentsRequest) Controller, true,  alter_reassignments;
+        AlterClientQuotas (AlterClientQuotasRequest)                     Controller, true,  per_resource;
+        AlterUserScramCredentials (AlterUserScramCredentialsRequest)     Controller, true,  per_resource;
+        AlterPartitionReassignments (AlterPartitionReassignmentsRequest) Controller, true,  per_resource;
         ListPartitionReassignments (ListPartitionReassignmentsRequest)   Server,     true,  code_and_message;
         AlterPartition (AlterPartitionRequest)                           Controller, false, code;
         UpdateFeatures (UpdateFeaturesRequest)                           Controller, true,  code_and_message;

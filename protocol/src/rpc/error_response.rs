@@ -1,175 +1,188 @@
 //! Builds error responses, with the error code in every position that the API defines for one.
 //!
-//! The API table generates the responses that have only a top-level error, and names the functions here for
+//! The API table generates the responses that have only a top-level error, and calls the methods here for
 //! the others.
 
 use std::collections::BTreeSet;
 
 use super::{AnyRequest, AnyResponse, ErrorCode, error_response_with_message};
+use crate::wire::STRING_BYTES_MAX;
 use crate::{Uuid, rpc};
+
+/// The error code and message of a request, or of one of its entries.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ApiError {
+    /// The error code.
+    pub code: ErrorCode,
+    /// The explanation for the client. If it is `None`, the client shows the default text of the code.
+    pub message: Option<String>,
+}
+
+impl ApiError {
+    /// Creates an error with a message. The message may quote the request, so it is truncated to fit in a
+    /// response.
+    pub fn new(code: ErrorCode, message: impl Into<String>) -> ApiError {
+        let mut message: String = message.into();
+        message.truncate(message.floor_char_boundary(STRING_BYTES_MAX));
+        ApiError {
+            code,
+            message: Some(message),
+        }
+    }
+}
+
+impl From<ErrorCode> for ApiError {
+    fn from(code: ErrorCode) -> ApiError {
+        ApiError { code, message: None }
+    }
+}
 
 /// Builds the response to a request that failed entirely, with the same error for each resource.
 pub fn error_response(request: &AnyRequest, error_code: ErrorCode) -> AnyResponse {
     error_response_with_message(request, error_code, None)
 }
 
-pub(super) fn create_topics(
-    request: &rpc::CreateTopicsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::CreateTopicsResponse {
-    let topics = request.topics.iter().map(|topic| rpc::CreatableTopicResult {
-        name: topic.name.clone(),
-        error_code,
-        error_message: message.map(str::to_owned),
-        ..Default::default()
-    });
-    rpc::CreateTopicsResponse {
-        topics: topics.collect(),
-        ..Default::default()
-    }
-}
-
-pub(super) fn delete_topics(
-    request: &rpc::DeleteTopicsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::DeleteTopicsResponse {
-    let by_name = request
-        .topic_names
-        .iter()
-        .map(|name| (Some(name.clone()), Uuid::ZERO));
-    let by_either = request
-        .topics
-        .iter()
-        .map(|topic| (topic.name.clone(), topic.topic_id));
-    let responses = by_name
-        .chain(by_either)
-        .map(|(name, topic_id)| rpc::DeletableTopicResult {
-            name,
-            topic_id,
-            error_code,
-            error_message: message.map(str::to_owned),
+impl rpc::CreateTopicsRequest {
+    /// Builds the response that has `error` for each topic.
+    pub fn error_response(&self, error: &ApiError) -> rpc::CreateTopicsResponse {
+        let topics = self.topics.iter().map(|topic| rpc::CreatableTopicResult {
+            name: topic.name.clone(),
+            error_code: error.code,
+            error_message: error.message.clone(),
             ..Default::default()
         });
-    rpc::DeleteTopicsResponse {
-        responses: responses.collect(),
-        ..Default::default()
+        rpc::CreateTopicsResponse {
+            topics: topics.collect(),
+            ..Default::default()
+        }
     }
 }
 
-pub(super) fn create_partitions(
-    request: &rpc::CreatePartitionsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::CreatePartitionsResponse {
-    let results = request
-        .topics
-        .iter()
-        .map(|topic| rpc::CreatePartitionsTopicResult {
+impl rpc::DeleteTopicsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::DeleteTopicsResponse {
+        let by_name = self
+            .topic_names
+            .iter()
+            .map(|name| (Some(name.clone()), Uuid::ZERO));
+        let by_either = self
+            .topics
+            .iter()
+            .map(|topic| (topic.name.clone(), topic.topic_id));
+        let responses = by_name
+            .chain(by_either)
+            .map(|(name, topic_id)| rpc::DeletableTopicResult {
+                name,
+                topic_id,
+                error_code: error.code,
+                error_message: error.message.clone(),
+                ..Default::default()
+            });
+        rpc::DeleteTopicsResponse {
+            responses: responses.collect(),
+            ..Default::default()
+        }
+    }
+}
+
+impl rpc::CreatePartitionsRequest {
+    /// Builds the response that has `error` for each topic.
+    pub fn error_response(&self, error: &ApiError) -> rpc::CreatePartitionsResponse {
+        let results = self.topics.iter().map(|topic| rpc::CreatePartitionsTopicResult {
             name: topic.name.clone(),
-            error_code,
-            error_message: message.map(str::to_owned),
+            error_code: error.code,
+            error_message: error.message.clone(),
             ..Default::default()
         });
-    rpc::CreatePartitionsResponse {
-        results: results.collect(),
-        ..Default::default()
-    }
-}
-
-/// Lists every partition: the Java client raises `UnknownServerException` if one is missing, whatever the
-/// top-level error is.
-pub(super) fn alter_reassignments(
-    request: &rpc::AlterPartitionReassignmentsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::AlterPartitionReassignmentsResponse {
-    let responses = request.topics.iter().map(|topic| {
-        let partitions = topic
-            .partitions
-            .iter()
-            .map(|partition| rpc::ReassignablePartitionResponse {
-                partition_index: partition.partition_index,
-                error_code,
-                ..Default::default()
-            });
-        rpc::ReassignableTopicResponse {
-            name: topic.name.clone(),
-            partitions: partitions.collect(),
+        rpc::CreatePartitionsResponse {
+            results: results.collect(),
             ..Default::default()
         }
-    });
-    rpc::AlterPartitionReassignmentsResponse {
-        error_code,
-        error_message: message.map(str::to_owned),
-        responses: responses.collect(),
-        ..Default::default()
     }
 }
 
-pub(super) fn elect_leaders(
-    request: &rpc::ElectLeadersRequest,
-    error_code: ErrorCode,
-    _message: Option<&str>,
-) -> rpc::ElectLeadersResponse {
-    let topics = request.topic_partitions.iter().flatten();
-    let results = topics.map(|topic| {
-        let partitions = topic
-            .partitions
-            .iter()
-            .map(|partition_id| rpc::PartitionElectionResult {
-                partition_id: *partition_id,
-                error_code,
+impl rpc::AlterPartitionReassignmentsRequest {
+    /// Lists every partition: the Java client raises `UnknownServerException` if one is missing, whatever the
+    /// top-level error is.
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::AlterPartitionReassignmentsResponse {
+        let responses = self.topics.iter().map(|topic| {
+            let partitions = topic
+                .partitions
+                .iter()
+                .map(|partition| rpc::ReassignablePartitionResponse {
+                    partition_index: partition.partition_index,
+                    error_code: error.code,
+                    ..Default::default()
+                });
+            rpc::ReassignableTopicResponse {
+                name: topic.name.clone(),
+                partitions: partitions.collect(),
                 ..Default::default()
-            });
-        rpc::ReplicaElectionResult {
-            topic: topic.topic.clone(),
-            partition_result: partitions.collect(),
+            }
+        });
+        rpc::AlterPartitionReassignmentsResponse {
+            error_code: error.code,
+            error_message: error.message.clone(),
+            responses: responses.collect(),
             ..Default::default()
         }
-    });
-    rpc::ElectLeadersResponse {
-        error_code,
-        replica_election_results: results.collect(),
-        ..Default::default()
     }
 }
 
-pub(super) fn incremental_alter_configs(
-    request: &rpc::IncrementalAlterConfigsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::IncrementalAlterConfigsResponse {
-    let resources = request.resources.iter();
-    let names = resources.map(|resource| (resource.resource_type, &resource.resource_name));
-    rpc::IncrementalAlterConfigsResponse {
-        responses: altered_resources(names, error_code, message),
-        ..Default::default()
+impl rpc::ElectLeadersRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::ElectLeadersResponse {
+        let topics = self.topic_partitions.iter().flatten();
+        let results = topics.map(|topic| {
+            let partitions = topic
+                .partitions
+                .iter()
+                .map(|partition_id| rpc::PartitionElectionResult {
+                    partition_id: *partition_id,
+                    error_code: error.code,
+                    ..Default::default()
+                });
+            rpc::ReplicaElectionResult {
+                topic: topic.topic.clone(),
+                partition_result: partitions.collect(),
+                ..Default::default()
+            }
+        });
+        rpc::ElectLeadersResponse {
+            error_code: error.code,
+            replica_election_results: results.collect(),
+            ..Default::default()
+        }
     }
 }
 
-pub(super) fn alter_configs(
-    request: &rpc::AlterConfigsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::AlterConfigsResponse {
-    let resources = request.resources.iter();
-    let names = resources.map(|resource| (resource.resource_type, &resource.resource_name));
-    rpc::AlterConfigsResponse {
-        responses: altered_resources(names, error_code, message),
-        ..Default::default()
+impl rpc::IncrementalAlterConfigsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::IncrementalAlterConfigsResponse {
+        let resources = self.resources.iter();
+        let names = resources.map(|resource| (resource.resource_type, &resource.resource_name));
+        rpc::IncrementalAlterConfigsResponse {
+            responses: altered_resources(names, error),
+            ..Default::default()
+        }
+    }
+}
+
+impl rpc::AlterConfigsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::AlterConfigsResponse {
+        let resources = self.resources.iter();
+        let names = resources.map(|resource| (resource.resource_type, &resource.resource_name));
+        rpc::AlterConfigsResponse {
+            responses: altered_resources(names, error),
+            ..Default::default()
+        }
     }
 }
 
 fn altered_resources<'a>(
     names: impl Iterator<Item = (i8, &'a String)>,
-    error_code: ErrorCode,
-    message: Option<&str>,
+    error: &ApiError,
 ) -> Vec<rpc::AlterConfigsResourceResponse> {
     let responses = names.map(|(resource_type, name)| rpc::AlterConfigsResourceResponse {
-        error_code,
-        error_message: message.map(str::to_owned),
+        error_code: error.code,
+        error_message: error.message.clone(),
         resource_type,
         resource_name: name.clone(),
         ..Default::default()
@@ -177,95 +190,82 @@ fn altered_resources<'a>(
     responses.collect()
 }
 
-pub(super) fn describe_configs(
-    request: &rpc::DescribeConfigsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::DescribeConfigsResponse {
-    let results = request
-        .resources
-        .iter()
-        .map(|resource| rpc::DescribeConfigsResult {
-            error_code,
-            error_message: message.map(str::to_owned),
+impl rpc::DescribeConfigsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::DescribeConfigsResponse {
+        let results = self.resources.iter().map(|resource| rpc::DescribeConfigsResult {
+            error_code: error.code,
+            error_message: error.message.clone(),
             resource_type: resource.resource_type,
             resource_name: resource.resource_name.clone(),
             ..Default::default()
         });
-    rpc::DescribeConfigsResponse {
-        results: results.collect(),
-        ..Default::default()
+        rpc::DescribeConfigsResponse {
+            results: results.collect(),
+            ..Default::default()
+        }
     }
 }
 
-pub(super) fn create_acls(
-    request: &rpc::CreateAclsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::CreateAclsResponse {
-    let results = request.creations.iter().map(|_| rpc::AclCreationResult {
-        error_code,
-        error_message: message.map(str::to_owned),
-        ..Default::default()
-    });
-    rpc::CreateAclsResponse {
-        results: results.collect(),
-        ..Default::default()
+impl rpc::CreateAclsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::CreateAclsResponse {
+        let results = self.creations.iter().map(|_| rpc::AclCreationResult {
+            error_code: error.code,
+            error_message: error.message.clone(),
+            ..Default::default()
+        });
+        rpc::CreateAclsResponse {
+            results: results.collect(),
+            ..Default::default()
+        }
     }
 }
 
-pub(super) fn delete_acls(
-    request: &rpc::DeleteAclsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::DeleteAclsResponse {
-    let filter_results = request.filters.iter().map(|_| rpc::DeleteAclsFilterResult {
-        error_code,
-        error_message: message.map(str::to_owned),
-        ..Default::default()
-    });
-    rpc::DeleteAclsResponse {
-        filter_results: filter_results.collect(),
-        ..Default::default()
+impl rpc::DeleteAclsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::DeleteAclsResponse {
+        let filter_results = self.filters.iter().map(|_| rpc::DeleteAclsFilterResult {
+            error_code: error.code,
+            error_message: error.message.clone(),
+            ..Default::default()
+        });
+        rpc::DeleteAclsResponse {
+            filter_results: filter_results.collect(),
+            ..Default::default()
+        }
     }
 }
 
-pub(super) fn alter_client_quotas(
-    request: &rpc::AlterClientQuotasRequest,
-    error_code: ErrorCode,
-    _message: Option<&str>,
-) -> rpc::AlterClientQuotasResponse {
-    let entries = request.entries.iter().map(|entry| rpc::AlterClientQuotasResult {
-        error_code,
-        entity: entry.entity.clone(),
-        ..Default::default()
-    });
-    rpc::AlterClientQuotasResponse {
-        entries: entries.collect(),
-        ..Default::default()
+impl rpc::AlterClientQuotasRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::AlterClientQuotasResponse {
+        let entries = self.entries.iter().map(|entry| rpc::AlterClientQuotasResult {
+            error_code: error.code,
+            entity: entry.entity.clone(),
+            ..Default::default()
+        });
+        rpc::AlterClientQuotasResponse {
+            entries: entries.collect(),
+            ..Default::default()
+        }
     }
 }
 
-pub(super) fn alter_scram(
-    request: &rpc::AlterUserScramCredentialsRequest,
-    error_code: ErrorCode,
-    message: Option<&str>,
-) -> rpc::AlterUserScramCredentialsResponse {
-    let deleted = request.deletions.iter().map(|entry| &entry.name);
-    let users = deleted.chain(request.upsertions.iter().map(|entry| &entry.name));
-    let results =
-        users
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .map(|user| rpc::AlterUserScramCredentialsResult {
-                user: user.clone(),
-                error_code,
-                error_message: message.map(str::to_owned),
-                ..Default::default()
-            });
-    rpc::AlterUserScramCredentialsResponse {
-        results: results.collect(),
-        ..Default::default()
+impl rpc::AlterUserScramCredentialsRequest {
+    pub(super) fn error_response(&self, error: &ApiError) -> rpc::AlterUserScramCredentialsResponse {
+        let deleted = self.deletions.iter().map(|entry| &entry.name);
+        let users = deleted.chain(self.upsertions.iter().map(|entry| &entry.name));
+        let results =
+            users
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .map(|user| rpc::AlterUserScramCredentialsResult {
+                    user: user.clone(),
+                    error_code: error.code,
+                    error_message: error.message.clone(),
+                    ..Default::default()
+                });
+        rpc::AlterUserScramCredentialsResponse {
+            results: results.collect(),
+            ..Default::default()
+        }
     }
 }
 

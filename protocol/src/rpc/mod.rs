@@ -75,7 +75,7 @@ pub use describe_configs::*;
 pub use describe_quorum::*;
 pub use elect_leaders::*;
 pub use envelope::*;
-pub use error_response::error_response;
+pub use error_response::{ApiError, error_response};
 pub use errors::ErrorCode;
 pub use fetch::*;
 pub use fetch_snapshot::*;
