@@ -9,7 +9,7 @@ use kraft_bridge_metadata::records::{
 };
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::batch::BatchBuilder;
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, error_response};
 use kraft_bridge_protocol::{Now, Offset};
 
 use crate::brokers::{self, Sessions};
@@ -141,22 +141,25 @@ impl Controller {
         let quota = &mut quota;
         let mut draft = Draft::new(&self.settings, &mut self.state);
         let (sessions, dirs, random) = (&mut self.sessions, &mut self.dirs, &mut self.random);
+        let rejected = |error_code| error_response(request, error_code);
         let response = match request {
-            Q::BrokerRegistration(body) => {
-                A::BrokerRegistration(brokers::register(&mut draft, (sessions, dirs), now.elapsed, body))
-            }
-            Q::BrokerHeartbeat(body) => {
-                A::BrokerHeartbeat(brokers::heartbeat(&mut draft, sessions, now.elapsed, body))
-            }
+            Q::BrokerRegistration(body) => brokers::register(&mut draft, (sessions, dirs), now.elapsed, body)
+                .map_or_else(rejected, A::BrokerRegistration),
+            Q::BrokerHeartbeat(body) => brokers::heartbeat(&mut draft, sessions, now.elapsed, body)
+                .map_or_else(rejected, A::BrokerHeartbeat),
             Q::UnregisterBroker(body) => A::UnregisterBroker(brokers::unregister(&mut draft, sessions, body)),
             Q::ControllerRegistration(body) => {
                 A::ControllerRegistration(controllers::register(&mut draft, body))
             }
-            Q::AlterPartition(body) => A::AlterPartition(partitions::alter(&mut draft, body)),
-            Q::AssignReplicasToDirs(body) => {
-                A::AssignReplicasToDirs(partitions::assign(&mut draft, dirs, body))
+            Q::AlterPartition(body) => {
+                partitions::alter(&mut draft, body).map_or_else(rejected, A::AlterPartition)
             }
-            Q::AllocateProducerIds(body) => A::AllocateProducerIds(producer_ids::allocate(&mut draft, body)),
+            Q::AssignReplicasToDirs(body) => {
+                partitions::assign(&mut draft, dirs, body).map_or_else(rejected, A::AssignReplicasToDirs)
+            }
+            Q::AllocateProducerIds(body) => {
+                producer_ids::allocate(&mut draft, body).map_or_else(rejected, A::AllocateProducerIds)
+            }
             Q::CreateTopics(body) => {
                 A::CreateTopics(topics::create(&mut draft, requester, quota, random, body))
             }

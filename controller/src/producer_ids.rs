@@ -14,29 +14,22 @@ const BLOCK_SIZE: i32 = 1000;
 pub(crate) fn allocate(
     draft: &mut Draft<'_>,
     request: &AllocateProducerIdsRequest,
-) -> AllocateProducerIdsResponse {
-    let error_response = |error_code| AllocateProducerIdsResponse {
-        error_code,
-        ..Default::default()
-    };
-    if let Err(error_code) = check_epoch(draft, request.broker_id, request.broker_epoch) {
-        return error_response(error_code);
-    }
+) -> Result<AllocateProducerIdsResponse, ErrorCode> {
+    check_epoch(draft, request.broker_id, request.broker_epoch)?;
     let last = draft.image.producer_ids.as_ref();
     let start = last.map_or(ProducerId(0), |last| last.next_producer_id);
     let size = BLOCK_SIZE - i32::from(mutant!(OverlapsProducerIds));
-    let Some(next) = start.0.checked_add(i64::from(size)) else {
-        return error_response(ErrorCode::UnknownServerError);
-    };
+    let next = start.0.checked_add(i64::from(size));
+    let next = next.ok_or(ErrorCode::UnknownServerError)?;
     draft.push(ProducerIdsRecord {
         broker_id: Some(request.broker_id),
         broker_epoch: request.broker_epoch,
         next_producer_id: ProducerId(next),
         ..Default::default()
     });
-    AllocateProducerIdsResponse {
+    Ok(AllocateProducerIdsResponse {
         producer_id_start: start,
         producer_id_len: BLOCK_SIZE,
         ..Default::default()
-    }
+    })
 }

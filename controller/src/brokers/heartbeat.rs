@@ -8,7 +8,7 @@ use std::time::Duration;
 use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage};
 use kraft_bridge_metadata::records::{BrokerRegistrationChangeRecord, ControlledShutdownChange};
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_protocol::rpc::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
+use kraft_bridge_protocol::rpc::{BrokerHeartbeatRequest, BrokerHeartbeatResponse, ErrorCode};
 use kraft_bridge_protocol::{NodeId, Offset, Uuid};
 
 use super::{Sessions, check_epoch, fence, unfence};
@@ -31,14 +31,9 @@ pub(crate) fn heartbeat(
     sessions: &mut Sessions,
     now: Duration,
     request: &BrokerHeartbeatRequest,
-) -> BrokerHeartbeatResponse {
+) -> Result<BrokerHeartbeatResponse, ErrorCode> {
     let id = request.broker_id;
-    if let Err(error_code) = check_epoch(draft, id, request.broker_epoch) {
-        return BrokerHeartbeatResponse {
-            error_code,
-            ..Default::default()
-        };
-    }
+    check_epoch(draft, id, request.broker_epoch)?;
     let offset = request.current_metadata_offset;
     let session = sessions.touch(id, request.broker_epoch, offset, now);
     let state = state(&draft.image.brokers[&id]);
@@ -49,12 +44,12 @@ pub(crate) fn heartbeat(
     let next = next_state(draft, sessions, state, request);
     transition(draft, sessions, id, state, next);
     update_directories(draft, request);
-    BrokerHeartbeatResponse {
+    Ok(BrokerHeartbeatResponse {
         is_caught_up: is_caught_up(request),
         is_fenced: matches!(next, State::Fenced | State::ShutdownNow),
         should_shut_down: next == State::ShutdownNow,
         ..Default::default()
-    }
+    })
 }
 
 /// Returns the response to an active broker's heartbeat if it changes no metadata, and `None` otherwise. The

@@ -23,25 +23,11 @@ pub(crate) fn register(
     (sessions, dirs): (&mut Sessions, &mut DirectoryTracker),
     now: Duration,
     request: &BrokerRegistrationRequest,
-) -> BrokerRegistrationResponse {
-    match try_register(draft, (sessions, dirs), now, request) {
-        Ok(broker_epoch) => BrokerRegistrationResponse {
-            broker_epoch,
-            ..Default::default()
-        },
-        Err(error_code) => BrokerRegistrationResponse {
-            error_code,
-            ..Default::default()
-        },
-    }
-}
-
-fn try_register(
-    draft: &mut Draft<'_>,
-    (sessions, dirs): (&mut Sessions, &mut DirectoryTracker),
-    now: Duration,
-    request: &BrokerRegistrationRequest,
-) -> Result<BrokerEpoch, ErrorCode> {
+) -> Result<BrokerRegistrationResponse, ErrorCode> {
+    let registered = |broker_epoch| BrokerRegistrationResponse {
+        broker_epoch,
+        ..Default::default()
+    };
     if request.cluster_id != draft.settings.cluster_id {
         return Err(ErrorCode::InconsistentClusterId);
     }
@@ -62,7 +48,7 @@ fn try_register(
             in_controlled_shutdown: previous.in_controlled_shutdown,
             ..record
         });
-        return Ok(previous.broker_epoch);
+        return Ok(registered(previous.broker_epoch));
     }
     if let Some(previous) = &previous
         && !previous.fenced
@@ -79,7 +65,7 @@ fn try_register(
     draft.push(record);
     sessions.end(id);
     sessions.touch(id, epoch, Offset(-1), now);
-    Ok(epoch)
+    Ok(registered(epoch))
 }
 
 /// Removes a restarted broker from ISRs and ELRs where it may have lost records, and tracks the replicas that

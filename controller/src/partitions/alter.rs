@@ -15,13 +15,11 @@ use crate::brokers::check_epoch;
 use crate::draft::Draft;
 
 /// Handles AlterPartition.
-pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterPartitionRequest) -> AlterPartitionResponse {
-    if let Err(error_code) = check_epoch(draft, request.broker_id, request.broker_epoch) {
-        return AlterPartitionResponse {
-            error_code,
-            ..Default::default()
-        };
-    }
+pub(crate) fn alter(
+    draft: &mut Draft<'_>,
+    request: &AlterPartitionRequest,
+) -> Result<AlterPartitionResponse, ErrorCode> {
+    check_epoch(draft, request.broker_id, request.broker_epoch)?;
     let mut topics = Vec::with_capacity(request.topics.len());
     for topic in &request.topics {
         let partitions = topic.partitions.iter().map(|partition| {
@@ -38,10 +36,10 @@ pub(crate) fn alter(draft: &mut Draft<'_>, request: &AlterPartitionRequest) -> A
             ..Default::default()
         });
     }
-    AlterPartitionResponse {
+    Ok(AlterPartitionResponse {
         topics,
         ..Default::default()
-    }
+    })
 }
 
 fn alter_one(

@@ -38,13 +38,11 @@ pub(crate) fn assign(
     draft: &mut Draft<'_>,
     dirs: &DirectoryTracker,
     request: &AssignReplicasToDirsRequest,
-) -> AssignReplicasToDirsResponse {
-    if let Err(error_code) = check_assign(draft, request) {
-        return AssignReplicasToDirsResponse {
-            error_code,
-            ..Default::default()
-        };
+) -> Result<AssignReplicasToDirsResponse, ErrorCode> {
+    if draft.metadata_version() < MetadataVersion::DIRECTORIES {
+        return Err(ErrorCode::UnsupportedVersion);
     }
+    check_epoch(draft, request.broker_id, request.broker_epoch)?;
     let mut directories = Vec::with_capacity(request.directories.len());
     for directory in &request.directories {
         let mut topics = Vec::with_capacity(directory.topics.len());
@@ -71,17 +69,10 @@ pub(crate) fn assign(
             ..Default::default()
         });
     }
-    AssignReplicasToDirsResponse {
+    Ok(AssignReplicasToDirsResponse {
         directories,
         ..Default::default()
-    }
-}
-
-fn check_assign(draft: &Draft<'_>, request: &AssignReplicasToDirsRequest) -> Result<(), ErrorCode> {
-    if draft.metadata_version() < MetadataVersion::DIRECTORIES {
-        return Err(ErrorCode::UnsupportedVersion);
-    }
-    check_epoch(draft, request.broker_id, request.broker_epoch)
+    })
 }
 
 fn assign_one(

@@ -23,9 +23,8 @@ use kraft_bridge_network::listener::{
 };
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
-    APIS, AnyRequest, AnyResponse, Api, ApiVersion, DescribeAclsRequest, DescribeAclsResponse,
-    DescribeClusterRequest, DescribeClusterResponse, EnvelopeRequest, EnvelopeResponse, ErrorCode,
-    FinalizedFeature, Handler, error_response_with_message,
+    APIS, AnyRequest, AnyResponse, Api, ApiVersion, DescribeClusterRequest, DescribeClusterResponse,
+    EnvelopeRequest, EnvelopeResponse, ErrorCode, FinalizedFeature, Handler, error_response_with_message,
 };
 pub(crate) use listeners::start;
 use parking_lot::RwLockReadGuard;
@@ -101,17 +100,6 @@ impl ControllerApis {
             .await;
     }
 
-    fn describe_acls(&self, request: &DescribeAclsRequest) -> DescribeAclsResponse {
-        if self.authorizer().is_some() {
-            return describe_acls(&self.committed_image(), request);
-        }
-        DescribeAclsResponse {
-            error_code: ErrorCode::SecurityDisabled,
-            error_message: Some("No Authorizer is configured on the broker".to_owned()),
-            ..Default::default()
-        }
-    }
-
     /// Returns the response to a heartbeat that changes nothing, without waiting behind slow requests. The
     /// heartbeat is still queued for the controller.
     fn fast_heartbeat_response(&self, request: &AnyRequest) -> Option<AnyResponse> {
@@ -183,9 +171,14 @@ impl ControllerApis {
             AnyRequest::OnlineMigration(request) => {
                 AnyResponse::OnlineMigration(self.migration.handle(&request).await)
             }
-            AnyRequest::DescribeAcls(request) => {
+            AnyRequest::DescribeAcls(ref body) => {
                 self.catch_up().await;
-                AnyResponse::DescribeAcls(self.describe_acls(&request))
+                if self.authorizer().is_some() {
+                    AnyResponse::DescribeAcls(describe_acls(&self.committed_image(), body))
+                } else {
+                    let message = Some("No Authorizer is configured on the broker");
+                    error_response_with_message(&request, ErrorCode::SecurityDisabled, message)
+                }
             }
             AnyRequest::Fetch(request) => self.fetch(context, request).await?,
             request => self.send_to_raft(context, request).await?,
