@@ -108,11 +108,7 @@ fn try_update(
     if !request.validate_only {
         let enables_elr = requested.get(ELR_FEATURE) == Some(&1) && finalized_level(draft, ELR_FEATURE) == 0;
         for (name, feature_level) in requested {
-            draft.push(FeatureLevelRecord {
-                name: name.to_owned(),
-                feature_level,
-                ..Default::default()
-            });
+            draft.push(FeatureLevelRecord::new(name, feature_level));
         }
         if enables_elr {
             normalize_min_insync_replicas(draft);

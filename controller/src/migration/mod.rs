@@ -145,7 +145,7 @@ impl Controller {
             append_missing(draft, partial)?;
             partitions::reconcile(draft);
             // Written last: until this record is in the log, ZooKeeper remains the source of truth.
-            draft.push(state_record(ZkMigrationState::Migration));
+            draft.push(ZkMigrationStateRecord::new(ZkMigrationState::Migration));
             Ok(())
         })
     }
@@ -203,11 +203,11 @@ pub(crate) fn check(
 /// Writes the initial migration state to a new log, as Kafka 3.9 does. Kafka 4.x writes none.
 pub(crate) fn begin(draft: &mut Draft<'_>) {
     if draft.settings.migration_enabled {
-        draft.push(state_record(ZkMigrationState::PreMigration));
+        draft.push(ZkMigrationStateRecord::new(ZkMigrationState::PreMigration));
     } else if (MetadataVersion::ZOOKEEPER_BROKERS..=*MIGRATION_VERSIONS.end())
         .contains(&draft.metadata_version())
     {
-        draft.push(state_record(ZkMigrationState::None));
+        draft.push(ZkMigrationStateRecord::new(ZkMigrationState::None));
     }
 }
 
@@ -296,20 +296,13 @@ fn finalize(draft: &mut Draft<'_>) -> Result<(), FinalizeError> {
     if !zk_brokers.is_empty() {
         return Err(FinalizeError::ZkBrokers(zk_brokers));
     }
-    draft.push(state_record(ZkMigrationState::PostMigration));
+    draft.push(ZkMigrationStateRecord::new(ZkMigrationState::PostMigration));
     Ok(())
 }
 
 /// Returns the migration state, or `NONE` if the log has no state record.
 pub(crate) fn state(image: &MetadataImage) -> ZkMigrationState {
     image.features.migration_state.unwrap_or(ZkMigrationState::None)
-}
-
-pub(crate) fn state_record(zk_migration_state: ZkMigrationState) -> ZkMigrationStateRecord {
-    ZkMigrationStateRecord {
-        zk_migration_state,
-        ..Default::default()
-    }
 }
 
 /// The mode that a broker runs in.

@@ -10,11 +10,11 @@
 //! no such step: under KIP-866 the operator stops the controllers and deletes znodes manually.
 
 use kraft_bridge_metadata::image::Features;
-use kraft_bridge_metadata::records::ZkMigrationState;
+use kraft_bridge_metadata::records::{ZkMigrationState, ZkMigrationStateRecord};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::batch::BatchBuilder;
 
-use super::{Mode, brokers_in_mode, is_in_progress, join_ids, state, state_record};
+use super::{Mode, brokers_in_mode, is_in_progress, join_ids, state};
 use crate::controller::Controller;
 use crate::draft::Draft;
 
@@ -77,6 +77,6 @@ fn complete_rollback(draft: &mut Draft<'_>) -> Result<(), RollbackError> {
     if !draft.image.features.is_rolling_back() {
         return Err(RollbackError::State(state(draft.image)));
     }
-    draft.push(state_record(ZkMigrationState::None));
+    draft.push(ZkMigrationStateRecord::new(ZkMigrationState::None));
     Ok(())
 }

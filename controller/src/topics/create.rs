@@ -309,11 +309,7 @@ fn unused_id(draft: &Draft<'_>, random: &mut fastrand::Rng) -> Uuid {
 }
 
 fn write(draft: &mut Draft<'_>, topic: &CreatableTopic, topic_id: Uuid, plan: Plan) {
-    draft.push(TopicRecord {
-        name: topic.name.clone(),
-        topic_id,
-        ..Default::default()
-    });
+    draft.push(TopicRecord::new(&topic.name, topic_id));
     for (name, value) in plan.configs {
         let config = ConfigRecord::new(ConfigResource::Topic, &topic.name, &name, Some(value));
         draft.push(config);

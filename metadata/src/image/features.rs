@@ -51,11 +51,7 @@ impl Features {
 
     /// Returns the record that makes [`Features::is_rolling_back`] true.
     pub fn rollback_record() -> FeatureLevelRecord {
-        FeatureLevelRecord {
-            name: ROLLBACK_FEATURE.to_owned(),
-            feature_level: 1,
-            ..Default::default()
-        }
+        FeatureLevelRecord::new(ROLLBACK_FEATURE, 1)
     }
 
     /// Returns `metadata.version` first, because later records depend on it, then the other features by name.
@@ -66,22 +62,9 @@ impl Features {
             .clone()
             .filter(is_first)
             .chain(names.filter(move |name| !is_first(name)));
-        let levels = names.map(|name| {
-            FeatureLevelRecord {
-                name: name.to_owned(),
-                feature_level: self.levels[name],
-                ..Default::default()
-            }
-            .into()
-        });
-        let state = self.migration_state.map(|zk_migration_state| {
-            ZkMigrationStateRecord {
-                zk_migration_state,
-                ..Default::default()
-            }
-            .into()
-        });
-        levels.chain(state)
+        let levels = names.map(|name| FeatureLevelRecord::new(name, self.levels[name]).into());
+        let state = self.migration_state.map(ZkMigrationStateRecord::new);
+        levels.chain(state.map(MetadataRecord::from))
     }
 
     pub(super) fn set_level(&mut self, record: FeatureLevelRecord) {

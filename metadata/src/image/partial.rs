@@ -122,12 +122,7 @@ impl PartialImage {
         let existing = before.filter(|topic| self.keeps(topic));
         if let Some(topic) = self.desired.topics.get(name) {
             if existing.is_none() {
-                let created = TopicRecord {
-                    name: name.to_owned(),
-                    topic_id: topic.id,
-                    ..Default::default()
-                };
-                records.push(created.into());
+                records.push(TopicRecord::new(name, topic.id).into());
             }
             for (index, partition) in &topic.partitions {
                 if existing.and_then(|existing| existing.partitions.get(index)) != Some(partition) {

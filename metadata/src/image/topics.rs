@@ -209,11 +209,7 @@ impl Topics {
     /// Returns each topic's record, followed by its partition records.
     pub(super) fn records(&self, metadata_version: MetadataVersion) -> impl Iterator<Item = MetadataRecord> {
         self.iter().flat_map(move |(name, topic)| {
-            let record = TopicRecord {
-                name: name.to_owned(),
-                topic_id: topic.id,
-                ..Default::default()
-            };
+            let record = TopicRecord::new(name, topic.id);
             let partitions = topic.partitions.iter();
             let partitions =
                 partitions.map(move |(id, partition)| partition.record(topic.id, *id, metadata_version));

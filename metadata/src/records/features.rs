@@ -13,3 +13,14 @@ messages! {
         feature_level: i16, since 0;
     }
 }
+
+impl FeatureLevelRecord {
+    /// Creates a record that sets the level of a feature.
+    pub fn new(name: &str, feature_level: i16) -> Self {
+        FeatureLevelRecord {
+            name: name.to_owned(),
+            feature_level,
+            ..Default::default()
+        }
+    }
+}

@@ -30,3 +30,13 @@ messages! {
     /// Source: `NoOpRecord.json`, Kafka 4.3.
     NoOpRecord (key 20, versions 0..=0) {}
 }
+
+impl ZkMigrationStateRecord {
+    /// Creates a record that sets the migration state.
+    pub fn new(zk_migration_state: ZkMigrationState) -> Self {
+        ZkMigrationStateRecord {
+            zk_migration_state,
+            ..Default::default()
+        }
+    }
+}

@@ -152,3 +152,14 @@ messages! {
         topic_name: String, since 0;
     }
 }
+
+impl TopicRecord {
+    /// Creates a record that adds a topic without partitions.
+    pub fn new(name: &str, topic_id: Uuid) -> Self {
+        TopicRecord {
+            name: name.to_owned(),
+            topic_id,
+            ..Default::default()
+        }
+    }
+}

@@ -54,12 +54,7 @@ pub(crate) fn read(dir: &Path) -> Result<Vec<MetadataRecord>, BootstrapError> {
 }
 
 fn latest_metadata_version() -> MetadataRecord {
-    let record = FeatureLevelRecord {
-        name: METADATA_VERSION.to_owned(),
-        feature_level: Release::NEWEST.metadata_version().0,
-        ..Default::default()
-    };
-    record.into()
+    FeatureLevelRecord::new(METADATA_VERSION, Release::NEWEST.metadata_version().0).into()
 }
 
 #[cfg(test)]
