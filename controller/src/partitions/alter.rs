@@ -48,29 +48,27 @@ fn alter_one(
     topic_id: Uuid,
     requested: &AlterPartition,
 ) -> Result<AlteredPartition, ErrorCode> {
-    let name = draft
-        .image
-        .topics
-        .name(topic_id)
-        .ok_or(ErrorCode::UnknownTopicId)?;
-    let name = name.to_owned();
-    let current = partition(draft, &name, requested)?;
+    let (topics, index) = (&draft.image.topics, requested.partition_index);
+    let name = topics.name(topic_id).ok_or(ErrorCode::UnknownTopicId)?;
+    let current = topics.partition(topic_id, index);
+    let current = current.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let isr = members(requested);
-    let recovery = recovery(requested)?;
+    let recovery =
+        LeaderRecovery::from_code(requested.leader_recovery_state).ok_or(ErrorCode::InvalidRequest)?;
     check_epochs(current, leader, requested)?;
     check_isr(current, leader, &isr, recovery)?;
     check_members(draft, &isr)?;
 
     let ids = isr.iter().map(|member| member.broker_id).collect();
-    let change =
-        PartitionChangeBuilder::new(draft, topic_id, requested.partition_index, draft.election(&name));
+    let change = PartitionChangeBuilder::new(draft, topic_id, index, draft.election(name));
     let change = change
         .expect("the partition was looked up above")
         .with_isr(ids, recovery);
     if let Some(record) = change.build() {
         draft.push(record);
     }
-    let updated = partition(draft, &name, requested)?;
+    let updated = draft.image.topics.partition(topic_id, index);
+    let updated = updated.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     // Completing a reassignment may move the leadership. The change is written regardless.
     if updated.leader != Some(leader) {
         return Err(ErrorCode::NewLeaderElected);
@@ -86,16 +84,6 @@ fn alter_one(
     })
 }
 
-fn partition<'a>(
-    draft: &'a Draft<'_>,
-    name: &str,
-    requested: &AlterPartition,
-) -> Result<&'a Partition, ErrorCode> {
-    let topic = draft.image.topics.get(name);
-    let partition = topic.and_then(|topic| topic.partitions.get(&requested.partition_index));
-    partition.ok_or(ErrorCode::UnknownTopicOrPartition)
-}
-
 /// Returns the requested ISR. Before version 3 it has no broker epochs.
 fn members(requested: &AlterPartition) -> Vec<InSyncReplica> {
     let without_epoch = requested.new_isr.iter().map(|broker_id| InSyncReplica {
@@ -105,10 +93,6 @@ fn members(requested: &AlterPartition) -> Vec<InSyncReplica> {
     without_epoch
         .chain(requested.new_isr_with_epochs.iter().cloned())
         .collect()
-}
-
-fn recovery(requested: &AlterPartition) -> Result<LeaderRecovery, ErrorCode> {
-    LeaderRecovery::from_code(requested.leader_recovery_state).ok_or(ErrorCode::InvalidRequest)
 }
 
 /// An epoch ahead of this controller's means that a newer controller exists (KAFKA-14154).

@@ -9,7 +9,6 @@ use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::{ClearElrRecord, PartitionChangeRecord};
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
 
-use super::lost_directories::is_in_directory;
 use super::{Election, PartitionChangeBuilder};
 use crate::draft::Draft;
 
@@ -40,7 +39,7 @@ pub(crate) fn remove_unclean(draft: &mut Draft<'_>, broker: NodeId) {
 /// Like [`remove_unclean`], but only for replicas in a directory that satisfies `is_gone`.
 pub(crate) fn remove_from_lost_dirs(draft: &mut Draft<'_>, broker: NodeId, is_gone: &dyn Fn(Uuid) -> bool) {
     remove_unclean_from(draft, broker, |partition| {
-        is_in_isr_or_elr(partition, broker) && is_in_directory(partition, broker, is_gone)
+        is_in_isr_or_elr(partition, broker) && partition.directory(broker).is_some_and(is_gone)
     });
 }
 
@@ -116,9 +115,8 @@ fn update(
 /// Migrated partitions may reflect an older set of live brokers, and their leaders do not resend unchanged
 /// ISRs.
 pub(crate) fn reconcile(draft: &mut Draft<'_>) {
-    let topics = draft.image.topics.iter();
-    let partitions = topics.flat_map(|(_, topic)| topic.partitions.values());
-    let in_sync = partitions.flat_map(|partition| partition.isr.iter().copied());
+    let partitions = draft.image.topics.partitions();
+    let in_sync = partitions.flat_map(|(_, _, partition)| partition.isr.iter().copied());
     let inactive: BTreeSet<NodeId> = in_sync.filter(|id| !draft.is_active(*id)).collect();
     let mut inactive: Vec<NodeId> = inactive.into_iter().collect();
     // The last broker removed stays in the ISR, so remove registered ones last: they may return.
@@ -133,10 +131,8 @@ pub(crate) fn reconcile(draft: &mut Draft<'_>) {
 
 /// Returns true if the broker leads any partition.
 pub(crate) fn leads_any(draft: &Draft<'_>, broker: NodeId) -> bool {
-    let topics = draft.image.topics.iter();
-    topics
-        .flat_map(|(_, topic)| topic.partitions.values())
-        .any(|partition| partition.leader == Some(broker))
+    let mut partitions = draft.image.topics.partitions();
+    partitions.any(|(_, _, partition)| partition.leader == Some(broker))
 }
 
 /// Returns the matching partitions, each with its topic's election type.

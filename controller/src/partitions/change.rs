@@ -309,10 +309,9 @@ impl<'a> PartitionChangeBuilder<'a> {
         if self.min_isr.is_some() {
             self.choose_last_known(record.leader, leader);
         }
-        let old = self.current.eligible.as_deref();
         let changed = |list: &NodeIds, old: &[NodeId]| (**list != *old).then(|| list.clone());
-        record.eligible_leader_replicas = changed(&self.eligible, old.map_or(&[], |lists| &lists.replicas));
-        record.last_known_elr = changed(&self.last_known, old.map_or(&[], |lists| &lists.last_known));
+        record.eligible_leader_replicas = changed(&self.eligible, self.current.eligible_leader_replicas());
+        record.last_known_elr = changed(&self.last_known, self.current.last_known_elr());
     }
 
     fn choose_last_known(&mut self, change: NewLeader, leader: Option<NodeId>) {
@@ -333,10 +332,7 @@ impl<'a> PartitionChangeBuilder<'a> {
     /// Returns the directory of a broker's replica, if known.
     fn directory(&self, id: NodeId) -> Option<Uuid> {
         let moved = self.moved.filter(|(broker, _)| *broker == id);
-        let known = || {
-            let index = self.current.replicas.iter().position(|replica| *replica == id)?;
-            self.current.directories.get(index).copied()
-        };
+        let known = || self.current.directory(id);
         moved.map(|(_, directory)| directory).or_else(known)
     }
 

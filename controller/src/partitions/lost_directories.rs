@@ -86,17 +86,11 @@ fn replaced(
     image: &MetadataImage,
     is_gone: &dyn Fn(&Partition, NodeId, Uuid) -> bool,
 ) -> impl Iterator<Item = ((Uuid, PartitionId), Replaced)> {
-    let topics = image.topics.iter();
-    let partitions = topics.flat_map(|(_, topic)| {
-        let partitions = topic.partitions.iter();
-        partitions.map(|(partition_id, partition)| ((topic.id, *partition_id), partition))
-    });
-    partitions.filter_map(move |(id, partition)| {
+    let partitions = image.topics.partitions();
+    partitions.filter_map(move |(topic, index, partition)| {
         let broker = sole_candidate(partition)?;
-        is_in_directory(partition, broker, &|directory| {
-            is_gone(partition, broker, directory)
-        })
-        .then_some((id, (broker, partition.leader_epoch)))
+        is_gone(partition, broker, partition.directory(broker)?)
+            .then_some(((topic.id, index), (broker, partition.leader_epoch)))
     })
 }
 
@@ -105,24 +99,12 @@ fn sole_candidate(partition: &Partition) -> Option<NodeId> {
     if partition.leader.is_some() {
         return None;
     }
-    let last_known = partition
-        .eligible
-        .as_ref()
-        .map_or(&[][..], |lists| &lists.last_known);
+    let last_known = partition.last_known_elr();
     let mut lists = [&partition.isr, partition.eligible_leader_replicas(), last_known].into_iter();
     match lists.find(|list| !list.is_empty())? {
         [only] => Some(*only),
         _ => None,
     }
-}
-
-/// Returns true if the directory of the broker's replica satisfies `is_gone`.
-pub(super) fn is_in_directory(partition: &Partition, broker: NodeId, is_gone: &dyn Fn(Uuid) -> bool) -> bool {
-    let mut replicas = partition.replicas.iter().zip(partition.directories.iter());
-    let directory = replicas
-        .find(|(id, _)| **id == broker)
-        .map(|(_, directory)| *directory);
-    directory.is_some_and(is_gone)
 }
 
 /// Elects another live replica, if any, instead of the one that `broker` has recreated in `directory`.
@@ -133,12 +115,7 @@ pub(super) fn elect_other(
     directory: Uuid,
     (topic_id, partition_id): (Uuid, PartitionId),
 ) -> Option<PartitionChangeRecord> {
-    let partition = draft
-        .image
-        .topics
-        .get_by_id(topic_id)?
-        .partitions
-        .get(&partition_id)?;
+    let partition = draft.image.topics.partition(topic_id, partition_id)?;
     // If there has been a leader since, the replica may be in sync again.
     if dirs.replaced.get(&(topic_id, partition_id)) != Some(&(broker, partition.leader_epoch)) {
         return None;

@@ -78,12 +78,24 @@ impl Partition {
         self.eligible.as_ref().map_or(&[], |eligible| &eligible.replicas)
     }
 
+    /// Returns the last known eligible leader replicas.
+    pub fn last_known_elr(&self) -> &[NodeId] {
+        self.eligible
+            .as_ref()
+            .map_or(&[], |eligible| &eligible.last_known)
+    }
+
+    /// Returns the log directory of the broker's replica. `None` if it has no replica, or if the partition
+    /// has no directories.
+    pub fn directory(&self, broker: NodeId) -> Option<Uuid> {
+        let index = self.replicas.iter().position(|replica| *replica == broker)?;
+        self.directories.get(index).copied()
+    }
+
     /// Returns true if the replica is in the ISR or the ELR, or is the last known leader.
     pub fn is_leader_candidate(&self, id: NodeId) -> bool {
-        let eligible = self.eligible.as_deref();
-        let is_listed =
-            |lists: &EligibleLeaders| lists.replicas.contains(&id) || lists.last_known.contains(&id);
-        self.isr.contains(&id) || eligible.is_some_and(is_listed)
+        let lists = [&self.isr, self.eligible_leader_replicas(), self.last_known_elr()];
+        lists.iter().any(|list| list.contains(&id))
     }
 
     /// Returns the number of replicas after any ongoing reassignment completes.
@@ -131,26 +143,8 @@ impl Partition {
         self.directories = if known { directories.into() } else { Box::default() };
     }
 
-    fn set_reassignment(&mut self, change: impl FnOnce(&mut Reassignment)) {
-        let mut lists = self
-            .reassignment
-            .take()
-            .map_or_else(Reassignment::default, |lists| *lists);
-        change(&mut lists);
-        self.reassignment = (lists != Reassignment::default()).then(|| Box::new(lists));
-    }
-
     fn next_epoch(&mut self) {
         self.partition_epoch = PartitionEpoch(self.partition_epoch.0.saturating_add(1));
-    }
-
-    fn set_eligible(&mut self, change: impl FnOnce(&mut EligibleLeaders)) {
-        let mut lists = self
-            .eligible
-            .take()
-            .map_or_else(EligibleLeaders::default, |lists| *lists);
-        change(&mut lists);
-        self.eligible = (lists != EligibleLeaders::default()).then(|| Box::new(lists));
     }
 }
 
@@ -170,6 +164,19 @@ impl Topics {
     /// Returns the topic with this id.
     pub fn get_by_id(&self, id: Uuid) -> Option<&Topic> {
         self.by_id.get(id)
+    }
+
+    /// Returns a partition by topic id and index.
+    pub fn partition(&self, id: Uuid, index: PartitionId) -> Option<&Partition> {
+        self.get_by_id(id)?.partitions.get(&index)
+    }
+
+    /// Returns all partitions, ordered by topic name and index.
+    pub fn partitions(&self) -> impl Iterator<Item = (&Topic, PartitionId, &Partition)> {
+        self.iter().flat_map(|(_, topic)| {
+            let partitions = topic.partitions.iter();
+            partitions.map(move |(index, partition)| (topic, *index, partition))
+        })
     }
 
     fn existing(&self, id: Uuid) -> &Topic {
@@ -327,6 +334,13 @@ impl Topic {
     }
 }
 
+/// Changes lists that are allocated only while one of them is not empty.
+fn update_lists<T: Default + PartialEq>(stored: &mut Option<Box<T>>, change: impl FnOnce(&mut T)) {
+    let mut lists = stored.take().map_or_else(T::default, |lists| *lists);
+    change(&mut lists);
+    *stored = (lists != T::default()).then(|| Box::new(lists));
+}
+
 fn check_directories(
     id: Uuid,
     partition: PartitionId,
@@ -357,11 +371,11 @@ fn partition(record: PartitionRecord) -> Partition {
         eligible: None,
     };
     partition.set_directories(record.directories);
-    partition.set_reassignment(|lists| {
+    update_lists(&mut partition.reassignment, |lists| {
         lists.adding = record.adding_replicas;
         lists.removing = record.removing_replicas;
     });
-    partition.set_eligible(|lists| {
+    update_lists(&mut partition.eligible, |lists| {
         lists.replicas = record.eligible_leader_replicas.unwrap_or_default();
         lists.last_known = record.last_known_elr.unwrap_or_default();
     });
@@ -385,11 +399,11 @@ fn apply(partition: &mut Partition, record: PartitionChangeRecord) {
         partition.leader = leader;
         partition.leader_epoch = LeaderEpoch(partition.leader_epoch.0.saturating_add(1));
     }
-    partition.set_reassignment(|lists| {
+    update_lists(&mut partition.reassignment, |lists| {
         replace(&mut lists.adding, record.adding_replicas);
         replace(&mut lists.removing, record.removing_replicas);
     });
-    partition.set_eligible(|lists| {
+    update_lists(&mut partition.eligible, |lists| {
         replace(&mut lists.replicas, record.eligible_leader_replicas);
         replace(&mut lists.last_known, record.last_known_elr);
     });

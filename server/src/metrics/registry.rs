@@ -129,9 +129,10 @@ impl Metrics {
             brokers.filter(|broker| broker.fenced == fenced).count()
         };
         let partitions = |is_counted: fn(&Partition) -> bool| {
-            let topics = image.topics.iter();
-            let partitions = topics.flat_map(|(_, topic)| topic.partitions.values());
-            partitions.filter(|partition| is_counted(partition)).count()
+            let partitions = image.topics.partitions();
+            partitions
+                .filter(|(_, _, partition)| is_counted(partition))
+                .count()
         };
 
         add("activebrokercount", "Number of unfenced brokers", brokers(false));
