@@ -113,24 +113,16 @@ fn delete(draft: &Draft<'_>, deletion: &ScramDeletion) -> Result<MetadataRecord,
 fn upsert(draft: &Draft<'_>, upsertion: &ScramUpsertion) -> Result<MetadataRecord, ApiError> {
     let mechanism = check(draft, &upsertion.name, upsertion.mechanism)?;
     if draft.can_roll_back() && is_dot_segment(&upsertion.name) {
-        return Err(ApiError::new(
-            ErrorCode::UnacceptableCredential,
-            INVALID_ZNODE_NAME,
-        ));
+        return Err(unacceptable(INVALID_ZNODE_NAME));
     }
-    if !ITERATIONS.contains(&upsertion.iterations) {
-        let message = if upsertion.iterations < *ITERATIONS.start() {
-            "Too few iterations"
-        } else {
-            "Too many iterations"
-        };
-        return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
+    if upsertion.iterations < *ITERATIONS.start() {
+        return Err(unacceptable("Too few iterations"));
+    }
+    if upsertion.iterations > *ITERATIONS.end() {
+        return Err(unacceptable("Too many iterations"));
     }
     if upsertion.salt.0.len() > SALT_BYTES_MAX {
-        return Err(ApiError::new(
-            ErrorCode::UnacceptableCredential,
-            "The salt is too long",
-        ));
+        return Err(unacceptable("The salt is too long"));
     }
     let (stored_key, server_key) = match mechanism {
         ScramMechanism::Sha256 => derive_keys::<Sha256>(&upsertion.salted_password.0),
@@ -157,13 +149,14 @@ fn check(draft: &Draft<'_>, user: &str, mechanism: i8) -> Result<ScramMechanism,
         ));
     }
     if user.is_empty() {
-        return Err(ApiError::new(
-            ErrorCode::UnacceptableCredential,
-            "Username must not be empty",
-        ));
+        return Err(unacceptable("Username must not be empty"));
     }
     ScramMechanism::from_code(mechanism)
         .ok_or_else(|| ApiError::new(ErrorCode::UnsupportedSaslMechanism, "Unknown SCRAM mechanism"))
+}
+
+fn unacceptable(message: &str) -> ApiError {
+    ApiError::new(ErrorCode::UnacceptableCredential, message)
 }
 
 /// Derives the stored key and the server key.

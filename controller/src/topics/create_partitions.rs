@@ -109,25 +109,15 @@ fn plan(
         .get(&topic.name)
         .ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let current = existing.partitions.len();
-    let reject = |code, reason: String| Err(ApiError::new(code, reason));
     let additional = match usize::try_from(topic.count) {
-        Ok(count) if count > current => count - current,
-        Ok(count) if count == current => {
-            return reject(
-                ErrorCode::InvalidPartitions,
-                format!("Topic already has {current} partition(s)."),
-            );
-        }
-        _ => {
-            return reject(
-                ErrorCode::InvalidPartitions,
-                format!(
-                    "The topic {} currently has {current} partition(s); {} would not be an increase.",
-                    topic.name, topic.count
-                ),
-            );
-        }
+        Ok(count) if count > current => Ok(count - current),
+        Ok(count) if count == current => Err(format!("Topic already has {current} partition(s).")),
+        _ => Err(format!(
+            "The topic {} currently has {current} partition(s); {} would not be an increase.",
+            topic.name, topic.count
+        )),
     };
+    let additional = additional.map_err(|reason| ApiError::new(ErrorCode::InvalidPartitions, reason))?;
     let first = existing.partitions.values().next();
     let factor = first.map_or(1, Partition::replication_factor);
     let Some(assignments) = topic.assignments.as_ref().filter(|list| !list.is_empty()) else {
@@ -139,14 +129,14 @@ fn plan(
         return Ok((0..additional).map(|_| placement.next(replicas)).collect());
     };
     if assignments.len() != additional {
-        return reject(
+        return Err(ApiError::new(
             ErrorCode::InvalidReplicaAssignment,
             format!(
                 "Attempted to add {additional} additional partition(s), but only {} assignment(s) were \
                  specified.",
                 assignments.len()
             ),
-        );
+        ));
     }
     for (assigned, index) in assignments.iter().zip(current..) {
         let index = PartitionId(i32::try_from(index).expect("the index is below the requested count"));
