@@ -12,7 +12,7 @@ use kraft_bridge_config::keystore::{KeyMaterial, load_trust_store, system_ca_cer
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{WebPkiServerVerifier, verify_server_name};
 use tokio_rustls::rustls::crypto::{
-    CryptoProvider, aws_lc_rs, verify_tls12_signature, verify_tls13_signature,
+    WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls12_signature, verify_tls13_signature,
 };
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -34,7 +34,7 @@ pub(crate) struct TrustStore {
     certificates: Vec<CertificateDer<'static>>,
     /// Subjects of all certificates, sent as a hint for choosing a client certificate.
     subjects: Vec<DistinguishedName>,
-    provider: CryptoProvider,
+    algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl TrustStore {
@@ -67,7 +67,7 @@ impl TrustStore {
                 authorities: Arc::new(authorities),
                 certificates,
                 subjects: all.subjects(),
-                provider: aws_lc_rs::default_provider(),
+                algorithms: aws_lc_rs::default_provider().signature_verification_algorithms,
             }),
         }
     }
@@ -75,7 +75,7 @@ impl TrustStore {
     /// Returns a verifier for servers. `skip_hostname_check` disables hostname verification, like an empty
     /// `ssl.endpoint.identification.algorithm`.
     pub(crate) fn server_verifier(self, skip_hostname_check: bool) -> Arc<dyn ServerCertVerifier> {
-        let provider = Arc::new(self.provider.clone());
+        let provider = Arc::new(aws_lc_rs::default_provider());
         let builder = WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
         Arc::new(ServerVerifier {
             // The builder fails if the store contains no CA.
@@ -87,7 +87,7 @@ impl TrustStore {
 
     /// Returns a verifier for clients, which must present a certificate if `is_required`.
     pub(crate) fn client_verifier(self, is_required: bool) -> Arc<dyn ClientCertVerifier> {
-        let provider = Arc::new(self.provider.clone());
+        let provider = Arc::new(aws_lc_rs::default_provider());
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
         Arc::new(ClientVerifier {
             authorities: builder.build().ok(),
@@ -156,8 +156,7 @@ impl ServerCertVerifier for ServerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.trust.provider.signature_verification_algorithms;
-        verify_tls12_signature(message, certificate, signed, algorithms)
+        verify_tls12_signature(message, certificate, signed, &self.trust.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -166,13 +165,11 @@ impl ServerCertVerifier for ServerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.trust.provider.signature_verification_algorithms;
-        verify_tls13_signature(message, certificate, signed, algorithms)
+        verify_tls13_signature(message, certificate, signed, &self.trust.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        let algorithms = &self.trust.provider.signature_verification_algorithms;
-        algorithms.supported_schemes()
+        self.trust.algorithms.supported_schemes()
     }
 }
 
@@ -211,8 +208,7 @@ impl ClientCertVerifier for ClientVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.trust.provider.signature_verification_algorithms;
-        verify_tls12_signature(message, certificate, signed, algorithms)
+        verify_tls12_signature(message, certificate, signed, &self.trust.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -221,13 +217,11 @@ impl ClientCertVerifier for ClientVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let algorithms = &self.trust.provider.signature_verification_algorithms;
-        verify_tls13_signature(message, certificate, signed, algorithms)
+        verify_tls13_signature(message, certificate, signed, &self.trust.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        let algorithms = &self.trust.provider.signature_verification_algorithms;
-        algorithms.supported_schemes()
+        self.trust.algorithms.supported_schemes()
     }
 }
 
