@@ -151,12 +151,8 @@ impl Listeners {
 
 impl fmt::Display for Listener {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let host = self.host.as_deref().unwrap_or("");
-        if host.contains(':') {
-            write!(f, "{}://[{host}]:{}", self.name, self.port)
-        } else {
-            write!(f, "{}://{host}:{}", self.name, self.port)
-        }
+        let (host, port) = (self.host.clone().unwrap_or_default(), self.port);
+        write!(f, "{}://{}", self.name, Endpoint { host, port })
     }
 }
 
@@ -246,7 +242,8 @@ fn security_map(
         map.insert(name.to_uppercase(), protocol);
     }
     if map.is_empty() {
-        map.extend(PROTOCOLS.map(|(name, protocol)| (name.to_owned(), protocol)));
+        let protocols = SecurityProtocol::ALL.iter().copied();
+        map.extend(protocols.map(|protocol| (protocol_name(protocol).to_owned(), protocol)));
         let secured = |name: &String| matches!(name.as_str(), "SSL" | "SASL_SSL" | "SASL_PLAINTEXT");
         let mut names = controller_names
             .iter()
@@ -269,12 +266,15 @@ fn protocol_advice(listener: &str, hint: &str) -> String {
     }
 }
 
-const PROTOCOLS: [(&str, SecurityProtocol); 4] = [
-    ("PLAINTEXT", SecurityProtocol::Plaintext),
-    ("SSL", SecurityProtocol::Ssl),
-    ("SASL_PLAINTEXT", SecurityProtocol::SaslPlaintext),
-    ("SASL_SSL", SecurityProtocol::SaslSsl),
-];
+/// Returns the name of a protocol in configuration files.
+pub(super) fn protocol_name(protocol: SecurityProtocol) -> &'static str {
+    match protocol {
+        SecurityProtocol::Plaintext => "PLAINTEXT",
+        SecurityProtocol::Ssl => "SSL",
+        SecurityProtocol::SaslPlaintext => "SASL_PLAINTEXT",
+        SecurityProtocol::SaslSsl => "SASL_SSL",
+    }
+}
 
 /// Returns whether a security protocol uses TLS, and whether it uses SASL.
 pub(super) fn uses_tls_and_sasl(protocol: SecurityProtocol) -> (bool, bool) {
@@ -287,10 +287,8 @@ pub(super) fn uses_tls_and_sasl(protocol: SecurityProtocol) -> (bool, bool) {
 
 /// Parses a security protocol name, ignoring case.
 pub(super) fn parse_protocol(name: &str) -> Option<SecurityProtocol> {
-    let known = PROTOCOLS
-        .iter()
-        .find(|(known, _)| known.eq_ignore_ascii_case(name));
-    known.map(|(_, protocol)| *protocol)
+    let mut protocols = SecurityProtocol::ALL.iter().copied();
+    protocols.find(|protocol| protocol_name(*protocol).eq_ignore_ascii_case(name))
 }
 
 /// Returns Apache Kafka's name for the security protocol that a listener is named after; `None` for any other

@@ -16,6 +16,7 @@ use std::time::Duration;
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::client::{JAAS, MECHANISM, PROTOCOL, milliseconds};
+use crate::listeners::protocol_name;
 use crate::{ClientConfig, ConfigError, KafkaConfig, listener_prefix};
 
 const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
@@ -58,7 +59,7 @@ impl KafkaConfig {
         let mechanism = self.properties.string(mechanism_key)?.unwrap_or_default();
         let jaas_key = format!("{}.{JAAS}", mechanism.to_lowercase());
 
-        let derived = [(PROTOCOL, protocol(security)), (MECHANISM, mechanism)];
+        let derived = [(PROTOCOL, protocol_name(security)), (MECHANISM, mechanism)];
         let listener_values = self
             .properties
             .with_prefix(&prefix)
@@ -70,15 +71,6 @@ impl KafkaConfig {
         let values = cleared.into_iter().chain(derived).chain(listener_values);
         ClientConfig::decode(&self.properties.with_overrides(values))
             .map_err(|error| with_source_key(error, mechanism_key, &format!("{prefix}{jaas_key}")))
-    }
-}
-
-fn protocol(protocol: SecurityProtocol) -> &'static str {
-    match protocol {
-        SecurityProtocol::Plaintext => "PLAINTEXT",
-        SecurityProtocol::Ssl => "SSL",
-        SecurityProtocol::SaslPlaintext => "SASL_PLAINTEXT",
-        SecurityProtocol::SaslSsl => "SASL_SSL",
     }
 }
 
