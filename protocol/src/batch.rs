@@ -86,7 +86,7 @@ pub struct BatchBuilder {
 }
 
 /// The variable fields of a batch header.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BatchHeader {
     /// Offset of the first record.
     pub base_offset: Offset,
@@ -150,12 +150,7 @@ impl BatchBuilder {
     pub fn values(&self) -> impl Iterator<Item = &[u8]> {
         let records = Records {
             reader: Reader::new(&self.bytes[HEADER_LENGTH..]),
-            header: BatchHeader {
-                base_offset: Offset(0),
-                epoch: Epoch(0),
-                timestamp: Timestamp(0),
-                control: false,
-            },
+            header: BatchHeader::default(),
             count: self.count,
             index: 0,
         };

@@ -90,7 +90,7 @@ pub struct Now {
 /// The end of a log: the epoch of its last record and the offset of the next record.
 ///
 /// Ordered by epoch, then by offset, which is how elections compare logs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OffsetAndEpoch {
     // Derived `Ord` compares fields in this order.
     /// Epoch of the last record before `offset`.

@@ -20,7 +20,7 @@ use kraft_bridge_migration::parity::{
 use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_network::{clock, random_bytes};
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
+use kraft_bridge_protocol::OffsetAndEpoch;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -170,15 +170,11 @@ struct LocalLog<'a> {
 impl<'a> LocalLog<'a> {
     fn new(image: &'a SharedImage, cluster_id: &'a str) -> Self {
         let loaded = image.read();
-        let start = OffsetAndEpoch {
-            epoch: Epoch(0),
-            offset: Offset(0),
-        };
         LocalLog {
             image,
             cluster_id,
             replay: loaded.replay.clone(),
-            end: loaded.end.unwrap_or(start),
+            end: loaded.end.unwrap_or_default(),
         }
     }
 }
