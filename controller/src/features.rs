@@ -37,31 +37,25 @@ pub(crate) fn update(
     quorum: &QuorumMembers,
     request: &UpdateFeaturesRequest,
 ) -> UpdateFeaturesResponse {
-    let error = try_update(draft, quorum, request).err();
-    let results = match error {
-        // Per-feature results are returned only if there is no top-level error.
-        Some(_) => Vec::new(),
-        None => request
-            .feature_updates
-            .iter()
-            .map(|update| UpdatableFeatureResult {
-                feature: update.feature.clone(),
-                ..Default::default()
-            })
-            .collect(),
-    };
+    // Per-feature results are returned only if there is no top-level error.
+    if let Err(ApiError { code, mut message }) = try_update(draft, quorum, request) {
+        if draft.metadata_version() >= MetadataVersion::KAFKA_4 {
+            let prefix = "The update failed for all features since the following feature had an error";
+            message = message.map(|reason| format!("{prefix}: {reason}"));
+        }
+        return UpdateFeaturesResponse {
+            error_code: code,
+            error_message: message,
+            ..Default::default()
+        };
+    }
+    let updates = request.feature_updates.iter();
+    let results = updates.map(|update| UpdatableFeatureResult {
+        feature: update.feature.clone(),
+        ..Default::default()
+    });
     UpdateFeaturesResponse {
-        error_code: error.as_ref().map_or(ErrorCode::None, |error| error.code),
-        error_message: error.and_then(|error| error.message).map(|reason| {
-            if draft.metadata_version() >= MetadataVersion::KAFKA_4 {
-                format!(
-                    "The update failed for all features since the following feature had an error: {reason}"
-                )
-            } else {
-                reason
-            }
-        }),
-        results,
+        results: results.collect(),
         ..Default::default()
     }
 }
