@@ -193,16 +193,13 @@ impl ClientConnection {
     /// Same as [`ClientConnection::send`].
     pub(super) async fn send_any(&mut self, request: &AnyRequest) -> Result<AnyResponse, ConnectionError> {
         let api = request.api();
-        let key = i16::try_from(api.key).expect("API keys fit into i16");
-        let known = api
-            .known
-            .clone()
-            .expect("every constructible request has supported versions");
-        let version = self.version(api.name, key, known.into_inner())?;
+        let known = api.versions();
+        let known = known.expect("every constructible request has supported versions");
+        let version = self.version(api.name, known.api_key, (known.min_version, known.max_version))?;
         let id = self.next_id();
         let frame = request
             .frame(version, id, Some(&self.client_id))
-            .map_err(|error| self.encode_error(api.name, key, error))?;
+            .map_err(|error| self.encode_error(api.name, known.api_key, error))?;
         let payload = self.exchange(&frame).await?;
         Ok(request.decode_response(&payload, version, id)?)
     }
