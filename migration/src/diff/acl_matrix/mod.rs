@@ -16,14 +16,11 @@ mod selection;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use axes::Matrix;
 use kraft_bridge_metadata::authorizer::{AccessRequest, AccessRule, Authorizer, AuthorizerMode};
-use serde::Serialize;
 
 use crate::legacy::acls::Acls;
-use crate::legacy::{Acl, AclPermission, ResourcePattern};
 
 /// The brokers' authorizer settings, and limits on the requests to evaluate.
 #[derive(Clone, Debug)]
@@ -50,8 +47,7 @@ impl Default for DecisionOptions {
 }
 
 /// The part of the request matrix that was evaluated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Coverage {
     /// All requests.
     Whole,
@@ -61,19 +57,8 @@ pub enum Coverage {
     Sample,
 }
 
-impl fmt::Display for Coverage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Coverage::Whole => "every request",
-            Coverage::Differing => "every request affected by an ACL that exists on only one side",
-            Coverage::Sample => "a sample",
-        })
-    }
-}
-
 /// Result of comparing the authorization decisions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecisionComparison {
     /// Number of requests in the matrix, saturating at `u64::MAX`.
     pub requests: u64,
@@ -86,8 +71,7 @@ pub struct DecisionComparison {
 }
 
 /// A group of requests that one side allows and the other denies, for the same pair of causes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DecisionDifference {
     /// The first request of the group.
     pub request: AccessRequest<'static>,
@@ -101,110 +85,21 @@ pub struct DecisionDifference {
     pub only_if_allow_everyone: Option<bool>,
 }
 
-/// `User:alice may Write Topic:orders from 10.0.0.1 in ZooKeeper (ALLOW …) but not in KRaft (no ACL
-/// matches)`.
-impl fmt::Display for DecisionDifference {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let AccessRequest {
-            principal,
-            host,
-            operation,
-            resource_type,
-            resource_name,
-        } = &self.request;
-        let (allowing, denying) = if self.zookeeper.allowed {
-            (("ZooKeeper", &self.zookeeper), ("KRaft", &self.kraft))
-        } else {
-            (("KRaft", &self.kraft), ("ZooKeeper", &self.zookeeper))
-        };
-        write!(
-            f,
-            "{principal} may {} {}:{resource_name} from {host} in {} ({}) but not in {} ({})",
-            operation.name(),
-            resource_type.name(),
-            allowing.0,
-            allowing.1.cause,
-            denying.0,
-            denying.1.cause
-        )?;
-        if let Some(value) = self.only_if_allow_everyone {
-            write!(f, ", if allow.everyone.if.no.acl.found={value}")?;
-        }
-        match self.requests {
-            0 | 1 => Ok(()),
-            requests => write!(f, "; {requests} requests in total"),
-        }
-    }
-}
-
 /// One side's authorization decision and its cause.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AclDecision {
     /// True if the request is allowed.
     pub allowed: bool,
-    /// Cause of the decision.
-    pub cause: DecisionCause,
+    /// Description of the ACL or default rule that decides the request.
+    pub cause: String,
 }
 
 impl AclDecision {
     fn new(rule: AccessRule<'_>, allow_everyone: bool) -> AclDecision {
         AclDecision {
             allowed: rule.allows(allow_everyone),
-            cause: DecisionCause::from(rule),
+            cause: rule.to_string(),
         }
-    }
-}
-
-/// The ACL or default rule that decides a request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(tag = "rule", rename_all = "kebab-case")]
-pub enum DecisionCause {
-    /// The principal is a super user.
-    SuperUser,
-    /// An ACL allows or denies the request.
-    Acl {
-        /// The ACL's resource pattern.
-        pattern: ResourcePattern,
-        /// The matching entry.
-        acl: Acl,
-    },
-    /// The resource has ACLs, but none matches the request.
-    NoMatchingAcl,
-    /// The resource has no ACL.
-    NoAclForResource,
-}
-
-impl DecisionCause {
-    fn rule(&self) -> AccessRule<'_> {
-        match self {
-            DecisionCause::SuperUser => AccessRule::SuperUser,
-            DecisionCause::Acl { pattern, acl } => match acl.permission {
-                AclPermission::Deny => AccessRule::Deny(pattern, acl),
-                AclPermission::Allow => AccessRule::Allow(pattern, acl),
-            },
-            DecisionCause::NoMatchingAcl => AccessRule::NoMatchingAcl,
-            DecisionCause::NoAclForResource => AccessRule::NoAclForResource,
-        }
-    }
-}
-
-impl From<AccessRule<'_>> for DecisionCause {
-    fn from(rule: AccessRule<'_>) -> DecisionCause {
-        match rule {
-            AccessRule::SuperUser => DecisionCause::SuperUser,
-            AccessRule::Deny(pattern, acl) | AccessRule::Allow(pattern, acl) => DecisionCause::Acl {
-                pattern: pattern.clone(),
-                acl: acl.clone(),
-            },
-            AccessRule::NoMatchingAcl => DecisionCause::NoMatchingAcl,
-            AccessRule::NoAclForResource => DecisionCause::NoAclForResource,
-        }
-    }
-}
-
-impl fmt::Display for DecisionCause {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.rule().fmt(f)
     }
 }
 

@@ -1,12 +1,14 @@
 //! Tests that differing decisions are all found and are reported correctly.
 
+use std::fmt;
+
 use kraft_bridge_metadata::acls::{ANY_PRINCIPAL, WILDCARD};
 use proptest::collection::btree_set;
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::*;
-use crate::legacy::{AclOperation, PatternType, ResourceType};
+use crate::legacy::{Acl, AclOperation, AclPermission, PatternType, ResourcePattern, ResourceType};
 
 fn topics(pattern_type: PatternType, name: &str) -> ResourcePattern {
     ResourcePattern {
@@ -54,6 +56,42 @@ fn strict() -> DecisionOptions {
     DecisionOptions {
         allow_everyone: Some(false),
         ..DecisionOptions::default()
+    }
+}
+
+/// `User:alice may Write Topic:orders from 10.0.0.1 in ZooKeeper (ALLOW …) but not in KRaft (no ACL
+/// matches)`.
+impl fmt::Display for DecisionDifference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let AccessRequest {
+            principal,
+            host,
+            operation,
+            resource_type,
+            resource_name,
+        } = &self.request;
+        let (allowing, denying) = if self.zookeeper.allowed {
+            (("ZooKeeper", &self.zookeeper), ("KRaft", &self.kraft))
+        } else {
+            (("KRaft", &self.kraft), ("ZooKeeper", &self.zookeeper))
+        };
+        write!(
+            f,
+            "{principal} may {} {}:{resource_name} from {host} in {} ({}) but not in {} ({})",
+            operation.name(),
+            resource_type.name(),
+            allowing.0,
+            allowing.1.cause,
+            denying.0,
+            denying.1.cause
+        )?;
+        if let Some(value) = self.only_if_allow_everyone {
+            write!(f, ", if allow.everyone.if.no.acl.found={value}")?;
+        }
+        match self.requests {
+            0 | 1 => Ok(()),
+            requests => write!(f, "; {requests} requests in total"),
+        }
     }
 }
 
