@@ -34,12 +34,6 @@ pub struct WithAclStore {
     acls: Box<dyn Capture>,
 }
 
-impl std::fmt::Debug for WithAclStore {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("WithAclStore")
-    }
-}
-
 impl WithAclStore {
     /// Creates a source that reads ACLs from `acls` and everything else from `cluster`.
     pub fn new(cluster: Box<dyn Capture>, acls: Box<dyn Capture>) -> WithAclStore {
@@ -69,14 +63,6 @@ pub struct AclFilterSink<'a> {
     acls: bool,
     znodes: u64,
     data_bytes: u64,
-}
-
-impl std::fmt::Debug for AclFilterSink<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("AclFilterSink")
-            .field("acls", &self.acls)
-            .finish_non_exhaustive()
-    }
 }
 
 impl<'a> AclFilterSink<'a> {

@@ -121,11 +121,6 @@ impl IgnoreList {
         Ok(IgnoreList { lines })
     }
 
-    /// Returns whether the list has no entries.
-    pub fn is_empty(&self) -> bool {
-        self.lines.is_empty()
-    }
-
     /// Returns whether a line with this subject matches `name`.
     pub fn matches(&self, subject: IgnoreSubject, name: &str) -> bool {
         let mut lines = self.lines.iter();

@@ -41,7 +41,6 @@ pub struct StoredZnode {
 #[derive(Debug)]
 pub struct SnapshotReader {
     stream: Stream,
-    sessions: u32,
     last_zxid: Option<Zxid>,
 }
 
@@ -67,18 +66,12 @@ impl SnapshotReader {
             ));
         }
         stream.read_i64()?;
-        let sessions = skip_sessions(&mut stream)?;
+        skip_sessions(&mut stream)?;
         skip_acls(&mut stream)?;
         Ok(SnapshotReader {
             stream,
-            sessions,
             last_zxid: None,
         })
-    }
-
-    /// Returns the number of sessions that were open.
-    pub fn sessions(&self) -> u32 {
-        self.sessions
     }
 
     /// Returns the highest zxid that the tree may include. Available after the last znode, since 3.6.
@@ -150,14 +143,17 @@ impl SnapshotReader {
     }
 }
 
-fn skip_sessions(stream: &mut Stream) -> Result<u32, CaptureError> {
+fn skip_sessions(stream: &mut Stream) -> Result<(), CaptureError> {
     let offset = stream.position();
     let count = stream.read_i32()?;
+    if count < 0 {
+        return Err(stream.corrupt(offset, format!("invalid session count {count}")));
+    }
     for _ in 0..count {
         stream.read_i64()?;
         stream.read_i32()?;
     }
-    u32::try_from(count).map_err(|_| stream.corrupt(offset, format!("invalid session count {count}")))
+    Ok(())
 }
 
 /// Skips the ZooKeeper ACL cache. ACLs on znodes are not migrated.

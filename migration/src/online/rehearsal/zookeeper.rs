@@ -5,7 +5,6 @@
 //!
 //! Source: ZooKeeper Programmer's Guide.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
@@ -98,6 +97,7 @@ impl ZnodeSink for ZooKeeper {
 
 impl ZooKeeper {
     /// Creates or replaces a znode unconditionally, creating missing ancestors.
+    #[cfg(any(test, feature = "testing"))]
     pub fn put(&mut self, path: &str, data: &[u8], version: i32) {
         if let Some(parent) = parent(path)
             && !self.znodes.contains_key(parent)
@@ -124,6 +124,7 @@ impl ZooKeeper {
     }
 
     /// Returns all znodes except the root, ordered by path.
+    #[cfg(any(test, feature = "testing"))]
     pub fn iter(&self) -> impl Iterator<Item = (&str, &[u8])> {
         let znodes = self.znodes.iter().skip(1);
         znodes.map(|(path, (data, _))| (path.as_str(), &**data))
@@ -153,7 +154,10 @@ impl ZooKeeper {
     /// # Errors
     ///
     /// [`MultiError`] for the first check or operation that fails. The tree is then unchanged.
+    #[cfg(any(test, feature = "testing"))]
     pub fn multi(&mut self, guard: &[(&'static str, i32)], operations: &[ZnodeOp]) -> Result<(), MultiError> {
+        use std::borrow::Cow;
+
         let guard = guard.iter().map(|(path, version)| MultiOp::Check(path, *version));
         let planned = operations.iter().map(Cow::Borrowed).map(MultiOp::Planned);
         let writes: Vec<MultiOp<'_>> = guard.chain(planned).collect();
