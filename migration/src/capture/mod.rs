@@ -162,4 +162,12 @@ impl CaptureError {
             source,
         }
     }
+
+    fn corrupt(path: &Path, offset: u64, problem: impl Into<String>) -> CaptureError {
+        CaptureError::Corrupt {
+            path: path.to_owned(),
+            offset,
+            problem: problem.into(),
+        }
+    }
 }

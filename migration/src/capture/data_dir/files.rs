@@ -168,23 +168,17 @@ pub(super) fn follows(last: Zxid, next: Zxid) -> bool {
 }
 
 fn gap_error(path: &Path, offset: u64, last: Zxid, next: Zxid) -> CaptureError {
-    CaptureError::Corrupt {
-        path: path.to_owned(),
-        offset,
-        problem: format!(
-            "transactions between zxid {last} and zxid {next} are missing, so a log file was deleted or \
-             truncated. Use the data directory of another server in the ensemble"
-        ),
-    }
+    let problem = format!(
+        "transactions between zxid {last} and zxid {next} are missing, so a log file was deleted or \
+         truncated. Use the data directory of another server in the ensemble"
+    );
+    CaptureError::corrupt(path, offset, problem)
 }
 
 fn ensemble_mismatch_error(path: &Path, offset: u64, zxid: Zxid) -> CaptureError {
-    CaptureError::Corrupt {
-        path: path.to_owned(),
-        offset,
-        problem: format!(
-            "transaction {zxid} has a different time in this log than in the snapshot, so the files are \
-             from different ensembles. Use the dataDir and the dataLogDir of one server"
-        ),
-    }
+    let problem = format!(
+        "transaction {zxid} has a different time in this log than in the snapshot, so the files are \
+         from different ensembles. Use the dataDir and the dataLogDir of one server"
+    );
+    CaptureError::corrupt(path, offset, problem)
 }

@@ -151,14 +151,11 @@ impl DataDir {
 
     fn snapshot_missing(&self, logs: &[DataFile]) -> CaptureError {
         let first = logs.first().map_or(Zxid(0), |log| log.zxid);
-        CaptureError::Corrupt {
-            path: self.data_dir.clone(),
-            offset: 0,
-            problem: format!(
-                "no snapshot found and the logs start at zxid {first}, so earlier transactions are missing. \
-                 Specify both the server's dataDir and its dataLogDir, or use another server's directories"
-            ),
-        }
+        let problem = format!(
+            "no snapshot found and the logs start at zxid {first}, so earlier transactions are missing. \
+             Specify both the server's dataDir and its dataLogDir, or use another server's directories"
+        );
+        CaptureError::corrupt(&self.data_dir, 0, problem)
     }
 
     fn describe(&self, tree: &Tree<'_>) -> String {

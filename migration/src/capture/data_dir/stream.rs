@@ -100,11 +100,7 @@ impl Stream {
 
     /// Creates a corruption error for the data at `offset`.
     pub(crate) fn corrupt(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
-        CaptureError::Corrupt {
-            path: self.path.clone(),
-            offset,
-            problem: problem.into(),
-        }
+        CaptureError::corrupt(&self.path, offset, problem)
     }
 
     /// Returns whether all input has been consumed.
@@ -204,10 +200,7 @@ impl Stream {
             io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput | io::ErrorKind::UnexpectedEof => {
                 self.corrupt(self.position(), format!("decompression failed: {error}"))
             }
-            _ => CaptureError::Io {
-                path: self.path.clone(),
-                source: error,
-            },
+            _ => CaptureError::io(&self.path)(error),
         }
     }
 }

@@ -96,13 +96,8 @@ pub struct Multi<'a> {
 impl<'a> Multi<'a> {
     /// Iterates over the operations in order.
     pub fn iter(&self) -> impl Iterator<Item = Txn<'a>> + use<'a> {
-        let Multi {
-            session,
-            count,
-            bytes,
-        } = *self;
-        let mut body = Body { bytes, offset: 0 };
-        (0..count)
+        let (mut body, session) = (Body::new(self.bytes), self.session);
+        (0..self.count)
             .map(move |_| decode_part(&mut body, session).expect("validated when the entry was decoded"))
     }
 }
@@ -117,10 +112,7 @@ pub struct Paths<'a> {
 impl<'a> Paths<'a> {
     /// Iterates over the paths in order.
     pub fn iter(&self) -> impl Iterator<Item = &'a str> + use<'a> {
-        let mut list = Body {
-            bytes: self.bytes,
-            offset: 0,
-        };
+        let mut list = Body::new(self.bytes);
         (0..self.count).map(move |_| list.path().expect("validated when the entry was decoded"))
     }
 }
@@ -136,7 +128,7 @@ pub(crate) fn is_session(ephemeral_owner: i64) -> bool {
 
 /// Decodes one log entry. An error contains the offset into `bytes` and a description.
 pub(crate) fn decode(bytes: &[u8]) -> Result<(TxnHeader, Txn<'_>), (usize, String)> {
-    let mut body = Body { bytes, offset: 0 };
+    let mut body = Body::new(bytes);
     let decoded = decode_entry(&mut body);
     decoded.map_err(|problem| (body.offset, problem))
 }
@@ -173,7 +165,7 @@ fn decode_multi<'a>(body: &mut Body<'a>, session: i64) -> Result<Txn<'a>, String
 fn decode_part<'a>(body: &mut Body<'a>, session: i64) -> Result<Txn<'a>, String> {
     let kind = body.i32()?;
     let bytes = body.bytes()?;
-    decode_single(kind, &mut Body { bytes, offset: 0 }, session)
+    decode_single(kind, &mut Body::new(bytes), session)
 }
 
 fn decode_single<'a>(kind: i32, body: &mut Body<'a>, session: i64) -> Result<Txn<'a>, String> {
@@ -228,10 +220,7 @@ fn decode_create<'a>(kind: i32, body: &mut Body<'a>, session: i64) -> Result<Txn
 
 /// Decodes the paths of a closed session; empty if they were not logged (before 3.6, or disabled).
 fn decode_closed<'a>(body: &mut Body<'a>) -> Paths<'a> {
-    let mut list = Body {
-        bytes: body.rest(),
-        offset: 0,
-    };
+    let mut list = Body::new(body.rest());
     let Ok(count) = list.i32() else {
         return Paths::default();
     };
@@ -250,6 +239,10 @@ struct Body<'a> {
 }
 
 impl<'a> Body<'a> {
+    fn new(bytes: &'a [u8]) -> Body<'a> {
+        Body { bytes, offset: 0 }
+    }
+
     fn rest(&self) -> &'a [u8] {
         &self.bytes[self.offset..]
     }

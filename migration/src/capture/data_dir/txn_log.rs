@@ -111,11 +111,7 @@ impl TxnLogReader {
 
     /// Creates a corruption error for the data `at` bytes after the last transaction read.
     pub(crate) fn corrupt(&self, at: usize, problem: impl Into<String>) -> CaptureError {
-        CaptureError::Corrupt {
-            path: self.path.clone(),
-            offset: self.position + at as u64,
-            problem: problem.into(),
-        }
+        CaptureError::corrupt(&self.path, self.position + at as u64, problem)
     }
 
     fn read_header(&mut self) -> Result<(), CaptureError> {
@@ -148,7 +144,7 @@ impl TxnLogReader {
         let read = (&mut self.file)
             .take(length)
             .read_to_end(&mut self.entry)
-            .map_err(|error| self.io(error))?;
+            .map_err(CaptureError::io(&self.path))?;
         let mut end = [0];
         Ok(read as u64 == length && self.fill(&mut end)? == 1 && end == *b"B")
     }
@@ -173,16 +169,9 @@ impl TxnLogReader {
                 Ok(0) => break,
                 Ok(count) => filled += count,
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(self.io(error)),
+                Err(error) => return Err(CaptureError::io(&self.path)(error)),
             }
         }
         Ok(filled)
-    }
-
-    fn io(&self, source: io::Error) -> CaptureError {
-        CaptureError::Io {
-            path: self.path.clone(),
-            source,
-        }
     }
 }

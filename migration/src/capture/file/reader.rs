@@ -244,10 +244,6 @@ impl Input {
     }
 
     fn corrupt(&self, offset: u64, problem: impl Into<String>) -> CaptureError {
-        CaptureError::Corrupt {
-            path: self.path.clone(),
-            offset,
-            problem: problem.into(),
-        }
+        CaptureError::corrupt(&self.path, offset, problem)
     }
 }
