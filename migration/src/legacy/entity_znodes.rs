@@ -20,6 +20,7 @@ use super::finding_sink::FindingSink;
 use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
 use crate::finding::{Code, Finding};
+use crate::znode::descendant_range;
 
 /// The decoded znodes, by path. Keeps the quotas, credentials and aliases of a [`LegacyCluster`] up to date.
 #[derive(Debug, Default)]
@@ -78,12 +79,8 @@ impl EntityZnodes {
 
     /// Removes the znode at `path` and all znodes below it.
     pub(super) fn remove(&mut self, cluster: &mut LegacyCluster, path: &str) {
-        let prefix = format!("{path}/");
-        let following = self.0.range(prefix.clone()..).map(|(path, _)| path);
-        let below: Vec<String> = following
-            .take_while(|path| path.starts_with(&prefix))
-            .cloned()
-            .collect();
+        let below = self.0.range(descendant_range(path));
+        let below: Vec<String> = below.map(|(path, _)| path.clone()).collect();
         for path in below.iter().map(String::as_str).chain([path]) {
             let Some(EntityZnode { entity, .. }) = self.0.remove(path) else {
                 continue;

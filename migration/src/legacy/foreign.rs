@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_protocol::text::counted;
 
 use crate::finding::{Code, Finding};
+use crate::znode::descendant_range;
 
 /// The set of known non-Kafka znodes.
 #[derive(Debug, Default)]
@@ -25,17 +26,8 @@ impl ForeignZnodes {
 
     /// Removes a znode and its descendants. Returns `false` if none of them was present.
     pub(super) fn remove(&mut self, path: &str) -> bool {
-        let prefix = format!("{path}/");
-        let following = self.paths.range(prefix.clone()..);
-        let children: Vec<String> = following
-            .take_while(|other| other.starts_with(&prefix))
-            .cloned()
-            .collect();
-        let mut removed = self.paths.remove(path);
-        for child in children {
-            removed |= self.paths.remove(&child);
-        }
-        removed
+        let descendants = self.paths.extract_if(descendant_range(path), |_| true).count();
+        self.paths.remove(path) || descendants > 0
     }
 
     /// Returns one finding per subtree.

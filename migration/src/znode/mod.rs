@@ -8,6 +8,7 @@ mod sink;
 mod time;
 
 use std::fmt;
+use std::ops::Range;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 pub use operation::{ZkTransaction, ZnodeOp};
@@ -75,6 +76,13 @@ pub struct Znode<'a> {
 pub fn is_valid_path(path: &str) -> bool {
     path.strip_prefix('/')
         .is_some_and(|names| names.split('/').all(is_znode_name))
+}
+
+/// Returns the range of all strings that start with `path` and a slash, to look up descendants in a sorted
+/// collection of paths.
+pub(crate) fn descendant_range(path: &str) -> Range<String> {
+    // `0` is the character after `/`.
+    format!("{path}/")..format!("{path}0")
 }
 
 #[cfg(test)]

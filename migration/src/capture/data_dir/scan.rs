@@ -278,10 +278,7 @@ impl<'a> Delivery<'a> {
 
 /// Returns `path` relative to the chroot, or `None` if it is outside it or under `/zookeeper`.
 fn visible<'p>(chroot: &str, path: &'p str) -> Option<&'p str> {
-    if path
-        .strip_prefix("/zookeeper")
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    {
+    if chroot::strip("/zookeeper", path).is_some() {
         return None;
     }
     chroot::strip(chroot, path)

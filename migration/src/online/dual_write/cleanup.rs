@@ -9,7 +9,7 @@ use super::unmigrated::unmigrated;
 use crate::capture::chroot;
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::znode::layout::TOP_LEVEL;
-use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeOp, ZnodeSink};
+use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeOp, ZnodeSink, descendant_range};
 
 /// Znodes that are deleted last, in one request. While they exist, no broker can become controller and the
 /// remaining znodes can be attributed to a cluster. Without `/cluster/id`, no former broker of the cluster
@@ -93,10 +93,7 @@ impl ZnodeInventory {
 
     /// Returns the transactions that delete Kafka's znodes, children first. Ancestors of kept znodes stay.
     pub fn removal(&self) -> Vec<ZkTransaction> {
-        let has_kept_descendant = |path: &str| {
-            let from = self.others.range(format!("{path}/")..);
-            from.take(1).any(|other| chroot::strip(path, other).is_some())
-        };
+        let has_kept_descendant = |path: &str| self.others.range(descendant_range(path)).next().is_some();
         // A parent's path is a prefix of its children's, so it sorts first.
         let children_first = self.kafka_znodes.keys().rev().map(String::as_str);
         let removed =

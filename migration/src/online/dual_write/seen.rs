@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::legacy::configs;
-use crate::znode::{ZkTransaction, ZnodeOp};
+use crate::znode::{ZkTransaction, ZnodeOp, descendant_range};
 
 /// The znodes known to exist or to be missing, read back after ZooKeeper rejected a transaction. Initially
 /// empty.
@@ -44,10 +44,9 @@ impl SeenZnodes {
 
     /// Records that a znode and its descendants do not exist.
     pub fn mark_missing(&mut self, path: &str) {
-        let descendants: Vec<String> = self.descendants(path).map(|(path, _)| path.to_owned()).collect();
-        for path in descendants {
-            self.paths.remove(&path);
-        }
+        self.paths
+            .extract_if(descendant_range(path), |_, _| true)
+            .for_each(drop);
         self.paths.insert(path.to_owned(), false);
     }
 
@@ -88,10 +87,8 @@ impl SeenZnodes {
 
     /// Returns the recorded descendants of a znode, and whether each exists.
     pub(super) fn descendants(&self, path: &str) -> impl Iterator<Item = (&str, bool)> {
-        let prefix = format!("{path}/");
-        let from = self.paths.range(prefix.clone()..);
-        from.take_while(move |(path, _)| path.starts_with(&prefix))
-            .map(|(path, exists)| (path.as_str(), *exists))
+        let descendants = self.paths.range(descendant_range(path));
+        descendants.map(|(path, exists)| (path.as_str(), *exists))
     }
 }
 

@@ -11,7 +11,7 @@ use std::ops::Bound;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::zk::{self, FailureCause, MultiOp, ZnodeConflict};
-use crate::znode::{SinkError, Stat, Znode, ZnodeOp, ZnodeSink, Zxid, is_valid_path};
+use crate::znode::{SinkError, Stat, Znode, ZnodeOp, ZnodeSink, Zxid, descendant_range, is_valid_path};
 
 /// An in-memory data tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -215,9 +215,8 @@ impl ZooKeeper {
 
     /// Returns the paths of a znode's descendants.
     fn descendants(&self, path: &str) -> impl Iterator<Item = &str> {
-        let prefix = format!("{path}/");
-        let from = self.znodes.range(prefix.clone()..).map(|(path, _)| path.as_str());
-        from.take_while(move |path| path.starts_with(&prefix))
+        let descendants = self.znodes.range(descendant_range(path));
+        descendants.map(|(path, _)| path.as_str())
     }
 
     fn check(&self, path: &str, version: i32) -> Result<(), MultiError> {
