@@ -11,7 +11,7 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_config::{ConfigError, Properties, log_dirs};
+use kraft_bridge_config::{ConfigError, Properties, log_dirs, super_users};
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::zookeeper::{ZkClientRole, acl_store, connect_options, without_tls};
@@ -62,12 +62,8 @@ impl ZkBrokerConfig {
     /// Returns the authorizer settings for comparing ACL decisions. `allow_everyone` is `None` without an
     /// authorizer.
     pub fn decision_options(&self) -> DecisionOptions {
-        let super_users = self.super_users.iter().flat_map(|users| users.split(';'));
-        let super_users = super_users
-            .map(|user| user.trim().to_owned())
-            .filter(|user| !user.is_empty());
         DecisionOptions {
-            super_users: super_users.collect(),
+            super_users: super_users(self.super_users.as_deref().unwrap_or_default()),
             allow_everyone: self
                 .authorizer
                 .as_ref()

@@ -9,7 +9,7 @@ use std::time::Duration;
 use kraft_bridge_config::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
 use kraft_bridge_config::{ConfigError, Properties};
 
-use crate::zk::{ConnectOptions, JUTE_MAXBUFFER, Outage, TlsOptions};
+use crate::zk::{ConnectOptions, EnsembleUri, TlsOptions};
 
 /// The component that a ZooKeeper connection belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,15 +85,9 @@ pub(super) fn without_tls(
     let session_timeout = milliseconds(SESSION_TIMEOUT)?.unwrap_or(DEFAULT_SESSION_TIMEOUT_MS);
     let connection_timeout = milliseconds(CONNECTION_TIMEOUT)?.unwrap_or(session_timeout);
     Ok(ConnectOptions {
-        servers,
-        chroot,
-        tls: None,
-        digest: None,
         session_timeout: Duration::from_millis(session_timeout),
         connection_timeout: Duration::from_millis(connection_timeout),
-        jute_maxbuffer: JUTE_MAXBUFFER,
-        znodes_per_second: None,
-        outage: Outage::default(),
+        ..ConnectOptions::plain(EnsembleUri { servers, chroot })
     })
 }
 

@@ -7,7 +7,7 @@
 //! The two digests are equal if there are no differences, not even explained ones. Only the names of secrets
 //! are included, so that a published digest cannot be used to guess passwords.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::acls::Acl;
 use kraft_bridge_metadata::image;
@@ -18,8 +18,8 @@ use sha2::{Digest, Sha256};
 use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::acls::Acls;
 use crate::legacy::paths::quota_path;
-use crate::legacy::{ConfigMap, LegacyCluster, Partition, QuotaEntity};
-use crate::translate::project::Projection;
+use crate::legacy::{ConfigMap, DelegationToken, LegacyCluster, Partition, QuotaEntity};
+use crate::translate::project::{self, Projection};
 
 /// Number of bytes buffered before they are hashed.
 const BUFFER_BYTES: usize = 16 * 1024;
@@ -46,12 +46,7 @@ pub fn for_zookeeper(cluster: &LegacyCluster) -> String {
     }
     canonical.acls(&cluster.acls);
     for (id, token) in &cluster.tokens {
-        canonical.token(id, &token.owner, &token.requester, &token.renewers);
-        canonical.numbers(&[
-            token.issue_timestamp.0,
-            token.max_timestamp.0,
-            token.expiry_timestamp.0,
-        ]);
+        canonical.token(id, token);
     }
     canonical.numbers(&[cluster.producer_ids.map_or(-1, |block| block.last.0 + 1)]);
     canonical.finish()
@@ -80,12 +75,7 @@ pub fn for_kraft(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
     }
     canonical.acls(wanted.acls());
     for (id, token) in image.tokens.iter() {
-        canonical.token(id, &token.owner, &token.requester, &token.renewers);
-        canonical.numbers(&[
-            token.issue_timestamp.0,
-            token.max_timestamp.0,
-            token.expiration_timestamp.0,
-        ]);
+        canonical.token(id, &project::token(token));
     }
     canonical.numbers(&[image
         .producer_ids
@@ -301,17 +291,17 @@ impl CanonicalHasher {
         }
     }
 
-    fn token(&mut self, id: &str, owner: &str, requester: &str, renewers: &[String]) {
+    fn token(&mut self, id: &str, token: &DelegationToken) {
         self.tag(Tag::Token);
-        for part in [id, owner, requester] {
+        for part in [id, &token.owner, &token.requester] {
             self.part(part.as_bytes());
         }
-        let mut renewers: Vec<&str> = renewers.iter().map(String::as_str).collect();
-        renewers.sort_unstable();
-        renewers.dedup();
+        let renewers: BTreeSet<&String> = token.renewers.iter().collect();
         self.buffer
             .extend_from_slice(&(renewers.len() as u64).to_be_bytes());
         renewers.iter().for_each(|renewer| self.part(renewer.as_bytes()));
+        let timestamps = [token.issue_timestamp, token.max_timestamp, token.expiry_timestamp];
+        self.numbers(&timestamps.map(|timestamp| timestamp.0));
     }
 
     fn finish(mut self) -> String {

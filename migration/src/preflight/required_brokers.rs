@@ -13,7 +13,7 @@ use super::Preflight;
 const EXAMPLES_MAX: usize = 5;
 
 /// A broker without which some partitions can get a leader only through an unclean election.
-#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct RequiredBroker {
     /// Broker id.
     pub broker: NodeId,
@@ -35,9 +35,7 @@ pub(super) fn required_brokers(preflight: &Preflight<'_>) -> Vec<RequiredBroker>
             };
             let entry = brokers.entry(broker).or_insert_with(|| RequiredBroker {
                 broker,
-                partitions: 0,
-                replicated: 0,
-                examples: Vec::new(),
+                ..RequiredBroker::default()
             });
             entry.partitions += 1;
             entry.replicated += u64::from(partition.replicas.len() > 1);
