@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX};
+use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists};
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
 };
@@ -305,10 +305,7 @@ impl MetadataPartition {
 
 /// Reads a file. Returns `None` if the file or its parent directory does not exist.
 pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
-    match fs::read(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        content => content.map(Some).map_err(FileError::at(path, "read")),
-    }
+    if_exists(fs::read(path)).map_err(FileError::at(path, "read"))
 }
 
 /// Returns each epoch in a `leader-epoch-checkpoint` with its first offset. They follow a version and a

@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
 use kraft_bridge_protocol::{Offset, Timestamp};
-use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use kraft_bridge_raft::storage::file_names::parse_segment;
 
 /// Batches that start within this many bytes of the start of a segment are sampled.
@@ -271,10 +271,7 @@ fn last_index_entry(index: &File) -> io::Result<Option<(i64, u64)>> {
 
 /// Opens a file. Returns `None` if it does not exist.
 pub(super) fn open(path: &Path) -> io::Result<Option<File>> {
-    match File::open(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        file => file.map(Some),
-    }
+    if_exists(File::open(path))
 }
 
 #[cfg(test)]

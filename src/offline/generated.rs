@@ -18,7 +18,9 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::escape;
 use kraft_bridge_raft::format::NodeFormat;
-use kraft_bridge_raft::storage::atomic_file::{FileError, copy_owner_recursive, rename, sibling, write_new};
+use kraft_bridge_raft::storage::atomic_file::{
+    FileError, copy_owner_recursive, if_exists, rename, sibling, write_new,
+};
 use kraft_bridge_raft::storage::private;
 
 use super::config_checks::brokers;
@@ -51,12 +53,7 @@ impl OutputDir {
         let target = std::path::absolute(target).map_err(FileError::at(target, "resolve"))?;
         let staging = sibling(&target, STAGING_SUFFIX);
         check_target(&target)?;
-        match fs::remove_dir_all(&staging) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                return Err(FileError::at(&staging, "remove")(error));
-            }
-            _ => {}
-        }
+        if_exists(fs::remove_dir_all(&staging)).map_err(FileError::at(&staging, "remove"))?;
         private::create_directory(&staging)?;
         let text = properties(cluster, broker, &target.join("data"));
         Ok(OutputDir {
@@ -124,12 +121,8 @@ fn check_target(target: &Path) -> Result<(), FileError> {
         );
         return Err(FileError::at(target, "write output to")(comma));
     }
-    let occupied = match fs::read_dir(target) {
-        Ok(mut entries) => entries.next().is_some(),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => false,
-        Err(error) => return Err(FileError::at(target, "list")(error)),
-    };
-    if occupied {
+    let entries = if_exists(fs::read_dir(target)).map_err(FileError::at(target, "list"))?;
+    if entries.is_some_and(|mut entries| entries.next().is_some()) {
         let not_empty = io::Error::new(
             io::ErrorKind::DirectoryNotEmpty,
             "the directory is not empty; choose another",

@@ -8,15 +8,16 @@
 //! An interrupted attempt leaves either a staging directory, which the next attempt removes, or a complete
 //! directory, which the next attempt skips if it has the expected content.
 
+use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use kraft_bridge_protocol::Uuid;
 
 use super::{FormatError, NodeFormat, identity};
 use crate::storage::atomic_file::{
-    FileError, copy_owner_recursive, rename, sibling, sync_directory, write_new,
+    FileError, copy_owner_recursive, if_exists, list_names, parent, rename, sibling, sync_directory,
+    write_new,
 };
 use crate::storage::file_names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION};
 use crate::storage::meta_properties::MetaProperties;
@@ -176,41 +177,26 @@ fn check_unoccupied(
 
 fn read_identity(directory: &Path) -> Result<Option<MetaProperties>, FormatError> {
     let path = directory.join(META_PROPERTIES);
-    match fs::read(&path) {
-        Ok(content) => match MetaProperties::decode(&content) {
-            Ok(identity) => Ok(Some(identity)),
-            Err(error) => Err(FormatError::Identity { path, error }),
-        },
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(FileError::at(&path, "read")(error).into()),
-    }
+    let content = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+    let identity = content.as_deref().map(MetaProperties::decode).transpose();
+    identity.map_err(|error| FormatError::Identity { path, error })
 }
 
 /// Returns the sorted names in a directory, or an empty list if it does not exist.
 fn entries(directory: &Path) -> Result<Vec<String>, FormatError> {
-    let listing = match fs::read_dir(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        listing => listing.map_err(FileError::at(directory, "list"))?,
-    };
-    let names = listing.map(|entry| entry.map(|entry| entry.file_name().to_string_lossy().into_owned()));
-    let mut names = names
-        .collect::<io::Result<Vec<_>>>()
-        .map_err(FileError::at(directory, "list"))?;
-    names.sort();
-    Ok(names)
+    let names = if_exists(list_names(directory)).map_err(FileError::at(directory, "list"))?;
+    Ok(names.unwrap_or_default())
 }
 
 fn is_mount_point(directory: &Path) -> Result<bool, FormatError> {
-    let device = |path: &Path| match fs::metadata(path) {
-        Ok(metadata) => Ok(Some(metadata.dev())),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(FileError::at(path, "stat")(error)),
+    let device = |path: &Path| {
+        let device = fs::metadata(path).map(|metadata| metadata.dev());
+        if_exists(device).map_err(FileError::at(path, "stat"))
     };
-    let parent = directory.parent().filter(|parent| !parent.as_os_str().is_empty());
     let Some(directory_device) = device(directory)? else {
         return Ok(false);
     };
-    Ok(device(parent.unwrap_or(Path::new(".")))? != Some(directory_device))
+    Ok(device(parent(directory))? != Some(directory_device))
 }
 
 fn remove_all(path: &Path) -> Result<(), FormatError> {
@@ -219,12 +205,8 @@ fn remove_all(path: &Path) -> Result<(), FormatError> {
         Ok(_) => fs::remove_file(path),
         Err(error) => Err(error),
     };
-    match removed {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(FileError::at(path, "remove")(error).into())
-        }
-        _ => Ok(()),
-    }
+    if_exists(removed).map_err(FileError::at(path, "remove"))?;
+    Ok(())
 }
 
 /// Syncs a directory and its subdirectories. The files are already synced.

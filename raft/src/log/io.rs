@@ -13,7 +13,7 @@ use std::sync::Arc;
 use rustix::buffer::spare_capacity;
 use rustix::io::Errno;
 
-use crate::storage::atomic_file::{FileError, sync_directory};
+use crate::storage::atomic_file::{FileError, list_names, sync_directory};
 use crate::storage::private;
 
 /// A directory that contains files but no subdirectories.
@@ -174,19 +174,7 @@ impl Disk for Directory {
     }
 
     fn list(&self) -> Result<Vec<String>, FileError> {
-        let mut names = Vec::new();
-        let failed = || FileError::at(&self.path, "list");
-        for entry in fs::read_dir(&self.path).map_err(failed())? {
-            names.push(
-                entry
-                    .map_err(failed())?
-                    .file_name()
-                    .to_string_lossy()
-                    .into_owned(),
-            );
-        }
-        names.sort();
-        Ok(names)
+        list_names(&self.path).map_err(FileError::at(&self.path, "list"))
     }
 
     fn create(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {

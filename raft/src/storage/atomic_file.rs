@@ -26,6 +26,28 @@ impl FileError {
     }
 }
 
+/// Maps the result of a file operation to `None` if the file does not exist.
+///
+/// # Errors
+///
+/// Any other error of the operation.
+pub fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+/// Returns the names in a directory, sorted.
+pub(crate) fn list_names(directory: &Path) -> io::Result<Vec<String>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        names.push(entry?.file_name().to_string_lossy().into_owned());
+    }
+    names.sort();
+    Ok(names)
+}
+
 /// Creates a new file with mode 0600, writes it and syncs it. Does not sync the directory.
 ///
 /// # Errors
@@ -139,12 +161,7 @@ pub fn sibling(path: &Path, suffix: &str) -> PathBuf {
 /// Writes the temporary file that will replace `path` and sets its owner. Does not sync it.
 fn write_temporary(path: &Path, content: &[u8]) -> Result<PathBuf, FileError> {
     let temporary = sibling(path, TEMPORARY_SUFFIX);
-    match fs::remove_file(&temporary) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            return Err(FileError::at(&temporary, "remove")(error));
-        }
-        _ => {}
-    }
+    if_exists(fs::remove_file(&temporary)).map_err(FileError::at(&temporary, "remove"))?;
     let mut file = File::create_new(&temporary).map_err(FileError::at(&temporary, "create"))?;
     file.write_all(content)
         .map_err(FileError::at(&temporary, "write"))
@@ -229,11 +246,8 @@ pub(crate) fn parent(path: &Path) -> &Path {
 }
 
 fn discard(path: &Path) {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            tracing::warn!(path = %path.display(), %error, "Failed to remove temporary file");
-        }
-        _ => {}
+    if let Err(error) = if_exists(fs::remove_file(path)) {
+        tracing::warn!(path = %path.display(), %error, "Failed to remove temporary file");
     }
 }
 

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
+use super::atomic_file::if_exists;
 use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
 use super::file_names;
 use super::meta_properties::{MetaProperties, MetaPropertiesError};
@@ -167,16 +168,12 @@ impl LogDir {
 
 fn read_meta_properties(root: &Path) -> Result<Option<MetaProperties>, LogDirError> {
     let path = root.join(file_names::META_PROPERTIES);
-    match fs::read(&path) {
-        Ok(content) => {
-            let identity = MetaProperties::decode(&content);
-            identity
-                .map(Some)
-                .map_err(|source| LogDirError::Identity { path, source })
-        }
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(source) => Err(LogDirError::Io { path, source }),
-    }
+    let content = match if_exists(fs::read(&path)) {
+        Ok(content) => content,
+        Err(source) => return Err(LogDirError::Io { path, source }),
+    };
+    let identity = content.as_deref().map(MetaProperties::decode).transpose();
+    identity.map_err(|source| LogDirError::Identity { path, source })
 }
 
 #[cfg(test)]
