@@ -38,12 +38,7 @@ pub(crate) fn format(dir: &Path, voters: u16) -> anyhow::Result<FormattedQuorum>
     for (id, port) in (1..).zip(&ports) {
         let log_dir = dir.join(format!("node-{id}"));
         fs::create_dir(&log_dir)?;
-        let identity = MetaProperties {
-            version: 1,
-            node_id: Some(NodeId(id)),
-            cluster_id: Some(CLUSTER_ID.to_owned()),
-            directory_id: Some(Uuid([u8::try_from(id)?; 16])),
-        };
+        let identity = MetaProperties::new(NodeId(id), CLUSTER_ID, Uuid([u8::try_from(id)?; 16]));
         fs::write(log_dir.join(file_names::META_PROPERTIES), identity.encode())?;
         let config = dir.join(format!("{id}.properties"));
         let text = format!(

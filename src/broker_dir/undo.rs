@@ -14,7 +14,7 @@ use super::scan::{JournalState, LogDir};
 use super::step::{FileChange, FileContent};
 
 /// The steps that restore one broker's log directories.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 pub(crate) struct UndoPlan {
     /// The log directories that have something to restore.
     pub(crate) directories: Vec<UndoDirectory>,
@@ -81,10 +81,7 @@ impl UndoPlan {
     ///
     /// [`UndoError`] if there is nothing to undo, or undo is unsafe.
     pub(crate) fn new(node: BrokerNode, directories: &[LogDir]) -> Result<UndoPlan, UndoError> {
-        let mut undo = UndoPlan {
-            directories: Vec::new(),
-            kept: Vec::new(),
-        };
+        let mut undo = UndoPlan::default();
         for directory in directories {
             if ran_in_kraft_mode(directory, node) {
                 return Err(UndoError::RanInKraftMode {

@@ -9,7 +9,7 @@ use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_migration::parity::{KraftInput, KraftSource};
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
+use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 
 use super::target::{KraftReadError, LogFiles};
@@ -49,15 +49,11 @@ pub(super) struct ReplayedLog {
 
 impl ReplayedLog {
     pub(super) fn new(name: String) -> ReplayedLog {
-        let end = OffsetAndEpoch {
-            epoch: Epoch(0),
-            offset: Offset(0),
-        };
         ReplayedLog {
             replay: Replay::default(),
             name,
             cluster_id: None,
-            end,
+            end: OffsetAndEpoch::default(),
             scopes: BTreeSet::from([Scope::All]),
         }
     }

@@ -27,7 +27,7 @@ use staging::StagedDirectory;
 
 use crate::storage::atomic_file::{FileError, write_new};
 use crate::storage::file_names;
-use crate::storage::meta_properties::{MetaProperties, MetaPropertiesError};
+use crate::storage::meta_properties::MetaPropertiesError;
 use crate::storage::private::{create_directory, create_file};
 use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
@@ -169,10 +169,7 @@ pub fn format_empty(node: &NodeFormat) -> Result<(), FormatError> {
     };
     format_directories(node, |partition| {
         create_directory(partition)?;
-        let id = OffsetAndEpoch {
-            offset: Offset(0),
-            epoch: Epoch(0),
-        };
+        let id = OffsetAndEpoch::default();
         let path = partition.join(file_names::snapshot(id));
         let header = SnapshotMetadata {
             epoch: id.epoch,
@@ -206,15 +203,6 @@ fn format_directories(
         })?;
     }
     Ok(())
-}
-
-fn identity(node: &NodeFormat, directory_id: Uuid) -> MetaProperties {
-    MetaProperties {
-        version: 1,
-        node_id: Some(node.node_id),
-        cluster_id: Some(node.cluster_id.clone()),
-        directory_id: Some(directory_id),
-    }
 }
 
 fn write_bootstrap(node: &NodeFormat, directory: &Path) -> Result<(), FormatError> {

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::Uuid;
 
-use super::{FormatError, NodeFormat, identity};
+use super::{FormatError, NodeFormat};
 use crate::storage::atomic_file::{
     FileError, copy_owner_recursive, if_exists, list_names, parent, rename, sibling, sync_directory,
     write_new,
@@ -44,7 +44,7 @@ impl StagedDirectory {
         directory_id: Uuid,
     ) -> Result<Option<StagedDirectory>, FormatError> {
         remove_all(&sibling(target, STAGING_NAME))?;
-        let identity = identity(node, directory_id);
+        let identity = MetaProperties::new(node.node_id, &node.cluster_id, directory_id);
         let entries = entries(target)?;
         if entries
             .iter()

@@ -19,7 +19,7 @@ use kraft_bridge_protocol::{Offset, Timestamp};
 pub(super) const INTERVAL_BYTES: u64 = 4096;
 
 /// The offset index and time index of a segment.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Index {
     base: Offset,
     /// Offset relative to the base, position.
@@ -35,10 +35,7 @@ impl Index {
     pub(super) fn new(base: Offset) -> Index {
         Index {
             base,
-            offsets: Vec::new(),
-            times: Vec::new(),
-            bytes_since_entry: 0,
-            latest: None,
+            ..Index::default()
         }
     }
 

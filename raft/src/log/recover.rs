@@ -125,6 +125,7 @@ pub(super) fn open(disk: Arc<dyn Disk>, config: LogConfig) -> Result<Log, LogErr
 }
 
 /// The result of scanning the segments, before any repair.
+#[derive(Default)]
 struct ScannedLog {
     segments: Vec<Segment>,
     epochs: EpochHistory,
@@ -142,12 +143,7 @@ impl ScannedLog {
         epoch_max: Epoch,
         unacked_from: Option<Offset>,
     ) -> Result<ScannedLog, LogError> {
-        let mut scanned = ScannedLog {
-            segments: Vec::new(),
-            epochs: EpochHistory::default(),
-            torn: false,
-            superseded: Vec::new(),
-        };
+        let mut scanned = ScannedLog::default();
         let is_covered = |end: Offset| latest.is_some_and(|latest| end <= latest.offset);
         for (index, base) in bases.iter().enumerate() {
             scanned.check_contiguous(disk, *base, is_covered(*base))?;

@@ -11,7 +11,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
+use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 
 use super::atomic_file::if_exists;
 use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
@@ -123,10 +123,7 @@ impl LogDir {
         &self,
         mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<OffsetAndEpoch, E> {
-        let mut end = OffsetAndEpoch {
-            epoch: Epoch(0),
-            offset: Offset(0),
-        };
+        let mut end = OffsetAndEpoch::default();
         if let Some((id, path)) = &self.snapshot {
             BatchFile::open(path)?.for_each_in_snapshot(&mut each)?;
             end = *id;
@@ -178,8 +175,8 @@ fn read_meta_properties(root: &Path) -> Result<Option<MetaProperties>, LogDirErr
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_protocol::Timestamp;
     use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
+    use kraft_bridge_protocol::{Epoch, Timestamp};
 
     use super::*;
     use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};

@@ -50,6 +50,16 @@ pub enum MetaPropertiesError {
 }
 
 impl MetaProperties {
+    /// Creates the identity of a log directory in KRaft mode (version 1).
+    pub fn new(node_id: NodeId, cluster_id: &str, directory_id: Uuid) -> MetaProperties {
+        MetaProperties {
+            version: 1,
+            node_id: Some(node_id),
+            cluster_id: Some(cluster_id.to_owned()),
+            directory_id: Some(directory_id),
+        }
+    }
+
     /// Parses the content of the file.
     ///
     /// # Errors

@@ -57,26 +57,19 @@ impl<W: Write> SnapshotWriter<W> {
     ///
     /// Fails if writing to `out` fails.
     pub fn new(out: W, header: SnapshotMetadata) -> io::Result<SnapshotWriter<W>> {
-        let SnapshotMetadata {
-            epoch,
-            timestamp,
-            last_contained_log_timestamp,
-            voters,
-        } = header;
-        let batch = BatchBuilder::default();
         let mut writer = SnapshotWriter {
             out,
-            epoch,
-            timestamp,
+            epoch: header.epoch,
+            timestamp: header.timestamp,
             next_offset: 0,
-            batch,
+            batch: BatchBuilder::default(),
             records: 0,
         };
         let mut first = vec![ControlRecord::SnapshotHeader(SnapshotHeader {
-            last_contained_log_timestamp,
+            last_contained_log_timestamp: header.last_contained_log_timestamp,
             ..Default::default()
         })];
-        if let Some(voters) = voters {
+        if let Some(voters) = header.voters {
             first.push(ControlRecord::KRaftVersion(KRaftVersion {
                 kraft_version: 1,
                 ..Default::default()

@@ -59,12 +59,7 @@ fn plan_directory(
         check_owner(cluster_id, node, found)?;
     }
     let directory_id = directory_id(cluster_id, node, directory, found.as_ref())?;
-    let desired = MetaProperties {
-        version: 1,
-        node_id: Some(node.id),
-        cluster_id: Some(cluster_id.to_owned()),
-        directory_id: Some(directory_id),
-    };
+    let desired = MetaProperties::new(node.id, cluster_id, directory_id);
     let step = (found.as_ref() != Some(&desired)).then(|| {
         FileStep::write(
             META_PROPERTIES,
