@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_migration::finding::{Code, Finding};
-use kraft_bridge_migration::legacy::{ConfigMap, LegacyCluster};
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::replica_name::ReplicaKind;
@@ -67,11 +67,12 @@ pub(crate) fn findings(
 
 /// Returns the topic's effective `cleanup.policy`, if ZooKeeper determines it.
 fn cleanup_policy<'a>(cluster: &'a LegacyCluster, node: NodeId, topic: &str) -> Option<&'a str> {
-    let get = |configs: Option<&'a ConfigMap>, key: &str| Some(configs?.get(key)?.as_str());
-    get(cluster.topic_configs.get(topic), "cleanup.policy")
+    let configs = cluster.topic_configs.get(topic);
+    configs
+        .and_then(|configs| configs.get("cleanup.policy"))
+        .map(String::as_str)
         .or((topic == OFFSETS_TOPIC).then_some("compact"))
-        .or_else(|| get(cluster.broker_configs.get(&Some(node)), LOG_CLEANUP_POLICY))
-        .or_else(|| get(cluster.broker_configs.get(&None), LOG_CLEANUP_POLICY))
+        .or_else(|| cluster.broker_config(node, LOG_CLEANUP_POLICY))
 }
 
 fn expiring_offsets(topic: &str, replicas: &[&ReplicaDir]) -> Option<Finding> {
@@ -115,7 +116,7 @@ fn warning<'a>(
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_migration::legacy::{Partition, Topic};
+    use kraft_bridge_migration::legacy::{ConfigMap, Partition, Topic};
     use kraft_bridge_protocol::PartitionId;
 
     use super::*;

@@ -79,6 +79,12 @@ impl LegacyCluster {
         self.topics.get(name).filter(|topic| self.is_live(name, topic))
     }
 
+    /// Returns the dynamic config that applies to a broker: its own value, or else the cluster-wide default.
+    pub fn broker_config(&self, broker: NodeId, key: &str) -> Option<&str> {
+        let get = |scope| self.broker_configs.get(&scope)?.get(key);
+        get(Some(broker)).or_else(|| get(None)).map(String::as_str)
+    }
+
     /// Returns the brokers whose registration belongs to a ZooKeeper session.
     pub fn running_brokers(&self) -> Vec<NodeId> {
         let ids = self.brokers.keys().copied();

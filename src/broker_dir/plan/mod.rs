@@ -17,6 +17,7 @@ use strays::Restorations;
 use super::scan::LogDir;
 use super::step::{FileChange, FileStep};
 use super::{BrokerNode, ExpectedState};
+use crate::accept::count_blockers;
 
 /// The changes that one broker's log directories need.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -114,9 +115,7 @@ impl PreparePlan {
 
     /// Returns true if any finding is a blocker.
     pub(crate) fn is_blocked(&self) -> bool {
-        self.findings
-            .iter()
-            .any(|finding| finding.severity == Severity::Blocker)
+        count_blockers(&self.findings) > 0
     }
 
     /// Returns true if the plan has no steps.

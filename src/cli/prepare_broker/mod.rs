@@ -111,7 +111,7 @@ impl PrepareBroker {
         let captured = Source::from(source).read()?;
         if !self.check_offsets.is_empty() {
             probe_locks(&mut directories)?;
-            scan(&mut directories)?;
+            directories.iter_mut().try_for_each(LogDir::scan)?;
             return restored::check(
                 config.node_id,
                 &directories,
@@ -143,7 +143,7 @@ impl PrepareBroker {
             probe_locks(&mut directories)?;
             Vec::new()
         };
-        scan(&mut directories)?;
+        directories.iter_mut().try_for_each(LogDir::scan)?;
         let accepts = |code| self.accept.iter().any(|acceptance| acceptance.covers_code(code));
         let phase = Phase::new(
             node.id,
@@ -218,7 +218,7 @@ fn undo(node: BrokerNode, mut directories: Vec<LogDir>, out: &mut Output) -> any
             running.path.display()
         );
     }
-    scan(&mut directories)?;
+    directories.iter_mut().try_for_each(LogDir::scan)?;
     let undo = UndoPlan::new(node, &directories)?;
     undo.apply(&mut Disk)
         .context("the undo is incomplete; run --undo again to finish")?;
@@ -244,13 +244,6 @@ fn lock(directories: &mut [LogDir]) -> anyhow::Result<Vec<DirLock>> {
 fn probe_locks(directories: &mut [LogDir]) -> anyhow::Result<()> {
     for directory in directories {
         directory.in_use = DirLock::is_held(&directory.path)?;
-    }
-    Ok(())
-}
-
-fn scan(directories: &mut [LogDir]) -> anyhow::Result<()> {
-    for directory in directories {
-        directory.scan()?;
     }
     Ok(())
 }

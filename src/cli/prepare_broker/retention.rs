@@ -42,13 +42,7 @@ const LIMITS: [Limit; 3] = [
 
 /// Returns a blocker if the broker would delete more with `config` than with the `old` file.
 pub(super) fn finding(config: &KafkaConfig, old: &Properties, cluster: &LegacyCluster) -> Option<Finding> {
-    let is_dynamic = |key: &str| {
-        let scopes = [Some(config.node_id), None];
-        let mut configs = scopes
-            .iter()
-            .filter_map(|scope| cluster.broker_configs.get(scope));
-        configs.any(|configs| configs.contains_key(key))
-    };
+    let is_dynamic = |key: &str| cluster.broker_config(config.node_id, key).is_some();
     let changes = stricter(old, &config.properties, is_dynamic);
     let (old, changes) = (old.path().display(), changes.join("; "));
     let problem = format!("the broker would delete data that it kept with {old}: {changes}");

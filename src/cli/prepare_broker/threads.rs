@@ -24,13 +24,8 @@ const THREADS: [(&str, i32); 6] = [
 
 /// Returns a blocker if a dynamic thread count would make the broker reject all its dynamic configs.
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
-    let dynamic = |key: &str| -> Option<i32> {
-        let scopes = [Some(config.node_id), None];
-        let mut values = scopes
-            .iter()
-            .filter_map(|scope| cluster.broker_configs.get(scope)?.get(key));
-        values.next()?.trim().parse().ok()
-    };
+    let dynamic =
+        |key: &str| -> Option<i32> { cluster.broker_config(config.node_id, key)?.trim().parse().ok() };
     let per_broker = THREADS.iter().map(|(key, default)| {
         (
             (*key).to_owned(),
