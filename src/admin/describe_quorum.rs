@@ -31,7 +31,7 @@ use tokio::time::{Instant, sleep};
 use super::error::connection_loss;
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
-use super::{QuorumError, log_reader};
+use super::{QuorumError, log_reader, reported_endpoint};
 
 /// Backoff between two rounds of requests. An election takes a few rounds.
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
@@ -259,13 +259,8 @@ fn not_leader(cluster: Option<&DescribeClusterResponse>) -> QueryResult {
         Some(id) => format!("is not the leader; it reports controller {id} as the leader"),
         None => "is not the leader and knows of no leader".to_owned(),
     };
-    let discovered = cluster.brokers.iter().filter_map(|node| {
-        let port = u16::try_from(node.port).ok()?;
-        Some(Endpoint {
-            host: node.host.clone(),
-            port,
-        })
-    });
+    let nodes = cluster.brokers.iter();
+    let discovered = nodes.filter_map(|node| reported_endpoint(&node.host, node.port));
     QueryResult::NotLeader(reason, discovered.collect())
 }
 

@@ -9,7 +9,7 @@ use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrat
 use super::describe_quorum::describe_quorum;
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
-use super::{QuorumError, log_reader};
+use super::{QuorumError, log_reader, reported_endpoint};
 
 /// An error sending a migration request.
 #[derive(Debug, thiserror::Error)]
@@ -75,13 +75,7 @@ pub(crate) fn send_to_leader(
     request: &OnlineMigrationRequest,
 ) -> Result<OnlineMigrationResponse, MigrationRequestError> {
     let endpoints = status.leader().into_iter().flat_map(|leader| &leader.endpoints);
-    let mut endpoints = endpoints.filter_map(|endpoint| {
-        let port = u16::try_from(endpoint.port).ok()?;
-        Some(Endpoint {
-            host: endpoint.host.clone(),
-            port,
-        })
-    });
+    let mut endpoints = endpoints.filter_map(|endpoint| reported_endpoint(&endpoint.host, endpoint.port));
     let leader = endpoints.next().unwrap_or_else(|| uri.servers[0].clone());
     let settings = ConnectionSettings::new(config).map_err(QuorumError::Tls)?;
     let result = super::runtime()?.block_on(with_timeout(settings.request_timeout, async {

@@ -18,5 +18,5 @@ pub(crate) use log_reader::{LiveQuorum, ReadOutcome};
 pub(crate) use migration::{MigrationRequestError, send_migration_request, send_to_leader};
 pub(crate) use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
 pub(crate) use runtime::runtime;
-pub(crate) use uri::SCHEME;
 pub use uri::{QuorumUri, QuorumUriError};
+pub(crate) use uri::{SCHEME, reported_endpoint};

@@ -60,6 +60,12 @@ impl fmt::Display for QuorumUri {
     }
 }
 
+/// Returns the endpoint that a response names; `None` if the port is out of range.
+pub(crate) fn reported_endpoint(host: &str, port: i32) -> Option<Endpoint> {
+    let (host, port) = (host.to_owned(), port.try_into().ok()?);
+    Some(Endpoint { host, port })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

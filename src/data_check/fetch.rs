@@ -18,7 +18,7 @@ use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
 use super::baseline::{Baseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
 use super::recording::GroupOffsets;
-use crate::admin::BrokerClient;
+use crate::admin::{BrokerClient, reported_endpoint};
 
 /// Maximum number of topics, partitions or groups per request, so that responses stay small.
 const BATCH_SIZE: usize = 500;
@@ -120,10 +120,8 @@ fn endpoints(
             "{server} belongs to cluster {found}, but --from is cluster {expected}"
         );
     }
-    let brokers = response.brokers.into_iter().filter_map(|broker| {
-        let (host, port) = (broker.host, broker.port.try_into().ok()?);
-        Some((broker.node_id, Endpoint { host, port }))
-    });
+    let brokers = response.brokers.iter();
+    let brokers = brokers.filter_map(|it| Some((it.node_id, reported_endpoint(&it.host, it.port)?)));
     Ok(brokers.collect())
 }
 

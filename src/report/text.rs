@@ -164,13 +164,7 @@ fn write_totals(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Resul
 /// Writes one diagnostic per kind with unexplained differences.
 fn write_differences(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Result {
     let shown = &report.differences[..report.differences.len().min(DIFFERENCES_MAX)];
-    let mut kinds = Vec::new();
-    for difference in shown {
-        if !kinds.contains(&difference.kind) {
-            kinds.push(difference.kind);
-        }
-    }
-    for kind in kinds {
+    for kind in shown.iter().map(|difference| difference.kind).unique() {
         let count = report.totals.get(&kind).map_or(0, Totals::unexplained);
         let count = counted(count, "difference", "differences");
         let diagnostic = Diagnostic::error(format!("{}: {count}", kind.title()));

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 macro_rules! kinds {
     ($( $(#[$doc:meta])* $kind:ident = $name:literal, $title:literal; )*) => {
         /// A kind of metadata entity, ordered as in reports.
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         pub enum Kind { $( $(#[$doc])* #[serde(rename = $name)] $kind, )* }
 
         impl Kind {
