@@ -27,6 +27,7 @@ use staging::StagedDirectory;
 
 use crate::storage::atomic_file::{FileError, write_new};
 use crate::storage::file_names;
+use crate::storage::log_dir::partition_metadata;
 use crate::storage::meta_properties::MetaPropertiesError;
 use crate::storage::private::{create_directory, create_file};
 use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
@@ -245,7 +246,7 @@ fn write_initial_snapshot(
 
 fn write_partition_files(node: &NodeFormat, partition: &Path, id: OffsetAndEpoch) -> Result<(), FormatError> {
     write_new(&partition.join(file_names::segment(id.offset)), b"")?;
-    let metadata = format!("version: 0\ntopic_id: {}", Uuid::ONE);
+    let metadata = partition_metadata(Uuid::ONE);
     write_new(
         &partition.join(file_names::PARTITION_METADATA),
         metadata.as_bytes(),

@@ -28,6 +28,7 @@ use super::snapshots::Snapshots;
 use super::{Log, LogConfig};
 use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
+use crate::storage::log_dir::partition_metadata;
 use crate::storage::quorum_state::{QuorumState, QuorumStateError};
 
 /// Suffixes of temporary files left by kraft-bridge or Apache Kafka.
@@ -303,7 +304,7 @@ fn write_auxiliary_files(log: &Log) -> Result<(), FileError> {
         io::replace(
             disk,
             file_names::PARTITION_METADATA,
-            partition_metadata().as_bytes(),
+            partition_metadata(Uuid::ONE).as_bytes(),
         )?;
     }
     let (active, complete) = log
@@ -320,14 +321,10 @@ fn write_auxiliary_files(log: &Log) -> Result<(), FileError> {
     Ok(())
 }
 
-fn partition_metadata() -> String {
-    format!("version: 0\ntopic_id: {}", Uuid::ONE)
-}
-
 fn check_partition(disk: &dyn Disk) -> Result<(), LogError> {
     let path = disk.path().join(file_names::PARTITION_METADATA);
     match io::read(disk, file_names::PARTITION_METADATA)? {
-        Some(content) if content.trim_ascii_end() != partition_metadata().as_bytes() => {
+        Some(content) if content.trim_ascii_end() != partition_metadata(Uuid::ONE).as_bytes() => {
             Err(LogError::Content {
                 path,
                 problem: FOREIGN_PARTITION,

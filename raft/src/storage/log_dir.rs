@@ -11,7 +11,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
+use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Uuid};
 
 use super::atomic_file::if_exists;
 use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
@@ -171,6 +171,11 @@ fn read_meta_properties(root: &Path) -> Result<Option<MetaProperties>, LogDirErr
     };
     let identity = content.as_deref().map(MetaProperties::decode).transpose();
     identity.map_err(|source| LogDirError::Identity { path, source })
+}
+
+/// Returns the content of `partition.metadata` for a topic.
+pub fn partition_metadata(topic_id: Uuid) -> String {
+    format!("version: 0\ntopic_id: {topic_id}")
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ use std::path::Path;
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::{PartitionId, Uuid};
 use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
+use kraft_bridge_raft::storage::log_dir::partition_metadata;
 
 use super::strays::Restorations;
 use super::{Findings, epochs, leftovers};
@@ -132,11 +133,6 @@ fn needs_id(topic: &ExpectedTopic, replica: &ReplicaDir, path: &Path, findings: 
         ),
     }
     false
-}
-
-/// Returns the content of `partition.metadata` for a topic.
-pub(super) fn partition_metadata(topic_id: Uuid) -> String {
-    format!("version: 0\ntopic_id: {topic_id}")
 }
 
 /// Parses the topic id from `partition.metadata`, or describes why the file is malformed.

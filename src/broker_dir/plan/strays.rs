@@ -16,8 +16,9 @@ use std::path::PathBuf;
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METADATA};
+use kraft_bridge_raft::storage::log_dir::partition_metadata;
 
-use super::replicas::{partition_metadata, topic_id};
+use super::replicas::topic_id;
 use super::{Findings, epochs, leftovers};
 use crate::broker_dir::expected::{ExpectedTopic, ReplicaSync};
 use crate::broker_dir::replica_name::{NAME_BYTES_MAX, ReplicaKind};
