@@ -10,11 +10,7 @@ impl Diff<'_> {
         let zookeeper = self.observed.producer_ids.map(|block| block.last.0 + 1);
         let record = self.wanted.image.producer_ids.as_ref();
         let kraft = record.map(|record| record.next_producer_id.0);
-        sink.count(
-            Kind::ProducerIds,
-            zookeeper.is_some().into(),
-            kraft.is_some().into(),
-        );
+        sink.count_present(Kind::ProducerIds, zookeeper.is_some(), kraft.is_some());
         let values = (zookeeper, kraft);
         if let Some(item) = DiffItem::from_values(|| Entity::ProducerIds, "next id", values, DiffValue::plain)
         {
@@ -34,11 +30,7 @@ impl Diff<'_> {
     /// Compares the cluster ids, which detects a log directory or quorum of a different cluster.
     pub(super) fn cluster_id(&self, sink: &mut dyn DiffSink) {
         let (zookeeper, kraft) = (self.observed.cluster_id.as_deref(), self.kraft_cluster_id);
-        sink.count(
-            Kind::ClusterId,
-            zookeeper.is_some().into(),
-            kraft.is_some().into(),
-        );
+        sink.count_present(Kind::ClusterId, zookeeper.is_some(), kraft.is_some());
         if let Some((old, new)) = zookeeper.zip(kraft).filter(|(old, new)| old != new) {
             sink.item(DiffItem::plain(Entity::ClusterId, "id", old, new));
         }

@@ -1,7 +1,7 @@
 //! Diffs client quotas.
 
 use super::kind::Kind;
-use super::sink::{count, outer_join};
+use super::sink::outer_join;
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::znode::is_valid_path;
 
@@ -14,11 +14,7 @@ impl Diff<'_> {
                 kraft.into_iter().flat_map(|quotas| quotas.iter()),
             );
             for (key, zookeeper, kraft) in outer_join(zookeeper, kraft) {
-                sink.count(
-                    Kind::Quotas,
-                    count(zookeeper.iter().len()),
-                    count(kraft.iter().len()),
-                );
+                sink.count_present(Kind::Quotas, zookeeper.is_some(), kraft.is_some());
                 let quota = || Entity::Quota(entity.clone(), key.clone());
                 if let Some(item) =
                     DiffItem::from_values(quota, "value", (zookeeper, kraft), DiffValue::plain)

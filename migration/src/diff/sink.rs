@@ -17,6 +17,11 @@ pub trait DiffSink {
 
     /// Adds to the number of entities of `kind` that were examined in ZooKeeper and in KRaft.
     fn count(&mut self, kind: Kind, zookeeper: u64, kraft: u64);
+
+    /// Counts one entity of `kind` on each side that has it.
+    fn count_present(&mut self, kind: Kind, zookeeper: bool, kraft: bool) {
+        self.count(kind, zookeeper.into(), kraft.into());
+    }
 }
 
 /// Full outer join of two iterators that are sorted by key.

@@ -41,7 +41,7 @@ impl Diff<'_> {
         if self.observed.pending_deletions.contains(name) {
             return self.deleted_topic(name, zookeeper, kraft, sink);
         }
-        sink.count(Kind::Topics, zookeeper.is_some().into(), kraft.is_some().into());
+        sink.count_present(Kind::Topics, zookeeper.is_some(), kraft.is_some());
         match (zookeeper, kraft) {
             (Some(zookeeper), Some(kraft)) => {
                 self.topic_id(name, zookeeper, kraft, sink);
@@ -70,7 +70,7 @@ impl Diff<'_> {
         sink: &mut dyn DiffSink,
     ) {
         let entity = Entity::Topic(name.to_owned());
-        sink.count(Kind::Topics, zookeeper.is_some().into(), kraft.is_some().into());
+        sink.count_present(Kind::Topics, zookeeper.is_some(), kraft.is_some());
         match (zookeeper, kraft) {
             (Some(zookeeper), None) => {
                 let item = DiffItem::missing(entity, self.observed_summary(name, zookeeper));
