@@ -7,7 +7,9 @@ use kraft_bridge_harness::controllers::{Program, format, memory, wait_until_list
 use kraft_bridge_harness::rpc::brokers::{register, registration};
 use kraft_bridge_harness::rpc::connection::Connection;
 use kraft_bridge_harness::rpc::leader::send_to_leader;
+use kraft_bridge_harness::versions::NEWEST_RELEASE;
 use kraft_bridge_harness::{Process, Properties, free_port};
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, BrokerRegistrationRequest, SupportedFeature};
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use tempfile::TempDir;
@@ -40,7 +42,14 @@ impl Cluster {
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
         let ports: Vec<u16> = (0..count).map(|_| free_port()).collect::<anyhow::Result<_>>()?;
         let settings = Properties::new().with("auto.leader.rebalance.enable", false);
-        let configs = format(KRAFT_BRIDGE, dir.path(), &ports, CLUSTER_ID, "4.3", &settings)?;
+        let configs = format(
+            KRAFT_BRIDGE,
+            dir.path(),
+            &ports,
+            CLUSTER_ID,
+            NEWEST_RELEASE,
+            &settings,
+        )?;
         let controllers = configs.into_iter().zip(ports);
         let controllers = controllers.map(|(config, port)| Controller {
             port,
@@ -111,12 +120,12 @@ impl Cluster {
     }
 }
 
-/// Builds the registration of a Kafka 4.3 broker.
+/// Builds the registration of a broker of the newest release.
 fn broker(id: NodeId) -> BrokerRegistrationRequest {
     let feature = |name: &str, min, max| SupportedFeature::new(name, min, max);
     BrokerRegistrationRequest {
         features: vec![
-            feature("metadata.version", 1, 30),
+            feature("metadata.version", 1, Release::NEWEST.metadata_version().0),
             feature("group.version", 0, 1),
             feature("transaction.version", 0, 2),
             feature("eligible.leader.replicas.version", 0, 1),

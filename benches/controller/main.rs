@@ -1,7 +1,7 @@
 //! Compares a kraft-bridge controller with Apache Kafka's, in one run and with the same client.
 //!
 //! ```text
-//! cargo bench --bench controller                          all rows, against Kafka 4.3.1
+//! cargo bench --bench controller                          all rows, against the newest Kafka
 //! cargo bench --bench controller -- --partitions 100000   maximum cluster size (default 1000000)
 //! cargo bench --bench controller -- --rows create,failover
 //! cargo bench --bench controller -- --kraft-bridge-only   kraft-bridge only: quick, no ratios
@@ -21,11 +21,11 @@ mod single;
 
 use anyhow::{Context, bail};
 use kraft_bridge_harness::controllers::Program;
-use kraft_bridge_harness::versions::KAFKA_4_3;
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use results::{Results, table};
 
 /// Kafka release to compare against.
-const KAFKA: &str = KAFKA_4_3;
+const KAFKA: &str = KAFKA_NEWEST;
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 
 /// Command-line options.

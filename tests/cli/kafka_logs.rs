@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::batch::BatchBuilder;
@@ -68,8 +69,8 @@ fn kafka_3_9_log_replays_to_its_snapshots() {
 }
 
 #[test]
-fn kafka_4_3_log_replays_to_its_snapshots() {
-    assert_log_matches_snapshots("4.3.1", 2);
+fn newest_kafka_log_replays_to_its_snapshots() {
+    assert_log_matches_snapshots(KAFKA_NEWEST, 2);
 }
 
 /// Snapshots a Kafka log while appending to it. The snapshot must hold the image from before the appends.
@@ -123,6 +124,6 @@ fn kafka_3_9_log_is_snapshotted_during_appends() {
 }
 
 #[test]
-fn kafka_4_3_log_is_snapshotted_during_appends() {
-    assert_snapshot_during_appends("4.3.1");
+fn newest_kafka_log_is_snapshotted_during_appends() {
+    assert_snapshot_during_appends(KAFKA_NEWEST);
 }

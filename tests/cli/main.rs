@@ -17,6 +17,7 @@ mod kafka_logs;
 mod layering;
 mod messages;
 mod migrate;
+mod newest_release;
 mod preflight;
 mod prepare_broker;
 mod private_files;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! generated ACLs, settings and requests ─┬─ Authorizer                         ─┐
-//!                                        ├─ StandardAuthorizer 3.9.2 and 4.3.1 ─┼─ same decisions
+//!                                        ├─ StandardAuthorizer, 3.9 and newest ─┼─ same decisions
 //!                                        └─ AclAuthorizer 3.9.2                ─┘
 //! ```
 
@@ -11,7 +11,7 @@ use std::fmt::Write;
 use std::fs;
 use std::path::Path;
 
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode};
@@ -166,7 +166,7 @@ fn decisions_match_kafka_in_both_modes() {
     for (version, mode) in [
         (KAFKA_3_9, AuthorizerMode::Zookeeper),
         (KAFKA_3_9, AuthorizerMode::Kraft),
-        (KAFKA_4_3, AuthorizerMode::Kraft),
+        (KAFKA_NEWEST, AuthorizerMode::Kraft),
     ] {
         let (actual, expected) = (
             bridge_decisions(mode, &cases),

@@ -9,8 +9,17 @@ use std::path::Path;
 
 /// The last release with ZooKeeper mode.
 pub const KAFKA_3_9: &str = "3.9.2";
-/// The tested patch release of Kafka 4.3.
-pub const KAFKA_4_3: &str = "4.3.1";
+/// The tested patch release of the newest release that kraft-bridge supports.
+pub const KAFKA_NEWEST: &str = "4.3.1";
+
+/// [`KAFKA_NEWEST`] without its patch number, for `--release-version`.
+pub const NEWEST_RELEASE: &str = {
+    let mut last_dot = KAFKA_NEWEST.len() - 1;
+    while KAFKA_NEWEST.as_bytes()[last_dot] != b'.' {
+        last_dot -= 1;
+    }
+    KAFKA_NEWEST.split_at(last_dot).0
+};
 
 /// Returns the versions of an API that a controller of this Kafka version advertises, or `None` if it does
 /// not serve the API.

@@ -1,5 +1,5 @@
-//! Reads live quorums of Kafka 3.9 and 4.3. Covers fetched records against the log directory, every
-//! authentication method, error messages, and leader failures.
+//! Reads live quorums of Kafka 3.9 and the newest Kafka. Covers fetched records against the log directory,
+//! every authentication method, error messages, and leader failures.
 
 mod authentication;
 mod controllers;
@@ -10,7 +10,7 @@ mod records;
 mod status;
 
 use controllers::{Controllers, Voters};
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
 use leaders::Follower;
 use node::Node;
 
@@ -36,8 +36,8 @@ fn fetched_log_matches_directory_on_kafka_3_9() {
 }
 
 #[test]
-fn fetched_log_matches_directory_on_kafka_4_3() {
-    check_single_node(KAFKA_4_3, "4.3");
+fn fetched_log_matches_directory_on_newest_kafka() {
+    check_single_node(KAFKA_NEWEST, NEWEST_RELEASE);
 }
 
 /// Describes and reads a quorum of three while its leaders are killed one after the other.
@@ -62,6 +62,6 @@ fn static_quorum_of_3_9_is_read_across_failovers() {
 }
 
 #[test]
-fn dynamic_quorum_of_4_3_is_read_across_failovers() {
-    check_leader_failures(KAFKA_4_3, "4.3", Voters::Dynamic);
+fn dynamic_quorum_of_newest_kafka_is_read_across_failovers() {
+    check_leader_failures(KAFKA_NEWEST, NEWEST_RELEASE, Voters::Dynamic);
 }

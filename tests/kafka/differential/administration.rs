@@ -9,6 +9,7 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::wire::Blob;
 
 use super::generator::{Generator, RequestBuilder};
+use super::side::newest_metadata_version;
 
 pub(crate) fn generate(generator: &mut Generator<'_>) -> RequestBuilder {
     let request = match generator.rng.u32(0..40) {
@@ -327,8 +328,8 @@ fn features(generator: &mut Generator<'_>) -> UpdateFeaturesRequest {
         ("metadata.version", 20),
         ("metadata.version", 99),
         ("metadata.version", 6),
-        ("metadata.version", 30),
-        ("metadata.version", 29),
+        ("metadata.version", newest_metadata_version()),
+        ("metadata.version", newest_metadata_version() - 1),
         ("group.version", 1),
         ("transaction.version", 1),
         ("transaction.version", 2),

@@ -7,7 +7,7 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
 use super::generator::{BROKERS, Generator, RequestBuilder};
-use super::side::{CLUSTER_ID, Release, Side};
+use super::side::{CLUSTER_ID, Release, Side, newest_metadata_version};
 
 /// The only broker that shuts down when brokers cannot be re-registered (Kafka 4).
 const LAST_BROKER: i32 = *BROKERS.end();
@@ -118,7 +118,11 @@ pub(crate) fn directory(id: i32, number: u128) -> Uuid {
 /// Builds the registration of a broker incarnation.
 pub(crate) fn register(release: &Release, id: i32, generation: u64, previous: BrokerEpoch) -> AnyRequest {
     let feature = |name: &str, lowest, highest| SupportedFeature::new(name, lowest, highest);
-    let (lowest, highest) = if release.is_4 { (7, 30) } else { (1, 21) };
+    let (lowest, highest) = if release.is_4 {
+        (7, newest_metadata_version())
+    } else {
+        (1, 21)
+    };
     let mut features = vec![feature("metadata.version", lowest, highest)];
     if release.is_4 {
         features.push(feature("eligible.leader.replicas.version", 0, 1));

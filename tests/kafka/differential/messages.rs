@@ -23,7 +23,7 @@ const DEFAULTS: [&str; 7] = [
 /// Describes each of Kafka's error messages that is missing from kraft-bridge's response.
 pub(crate) fn differences(release: &Release, bridge: &AnyResponse, kafka: &AnyResponse) -> Vec<String> {
     let (bridge, kafka) = (messages(bridge), messages(kafka));
-    // A kraft-bridge controller supports the feature levels of Kafka 4.3, also in a cluster of 3.9.
+    // A kraft-bridge controller supports the feature levels of the newest Kafka, also in a cluster of 3.9.
     if !release.is_4
         && bridge
             .iter()

@@ -28,8 +28,8 @@ fn responses_and_metadata_match_kafka_3_9() {
 }
 
 #[test]
-fn responses_and_metadata_match_kafka_4_3() {
-    comparison::compare(&side::V4_3, 2, REQUESTS);
+fn responses_and_metadata_match_newest_kafka() {
+    comparison::compare(&side::NEWEST, 2, REQUESTS);
 }
 
 #[test]
@@ -38,6 +38,6 @@ fn authorization_errors_match_kafka_3_9() {
 }
 
 #[test]
-fn authorization_errors_match_kafka_4_3() {
-    authorization::compare(&side::V4_3);
+fn authorization_errors_match_newest_kafka() {
+    authorization::compare(&side::NEWEST);
 }

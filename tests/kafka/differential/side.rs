@@ -10,10 +10,11 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::process::tail;
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3, controller_api_versions};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE, controller_api_versions};
 use kraft_bridge_harness::{Process, Properties, free_port, kafka, pause};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
+use kraft_bridge_metadata::release;
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, Api};
 use kraft_bridge_protocol::{NodeId, Offset};
@@ -42,11 +43,16 @@ pub(crate) const V3_9: Release = Release {
     name: "3.9",
     is_4: false,
 };
-pub(crate) const V4_3: Release = Release {
-    version: KAFKA_4_3,
-    name: "4.3",
+pub(crate) const NEWEST: Release = Release {
+    version: KAFKA_NEWEST,
+    name: NEWEST_RELEASE,
     is_4: true,
 };
+
+/// Returns the highest level of `metadata.version` that the newest release supports.
+pub(crate) fn newest_metadata_version() -> i16 {
+    release::Release::NEWEST.metadata_version().0
+}
 
 /// Permissions of the test client.
 #[derive(Clone, Copy, PartialEq)]

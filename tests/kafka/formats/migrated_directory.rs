@@ -12,7 +12,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use assert_cmd::Command as Program;
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
 use kraft_bridge_harness::{Process, Product, free_port, libs, output_with_timeout, process};
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
@@ -20,7 +20,7 @@ use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 use serde_json::{Value, json};
 
 /// Pairs of the Kafka version that reads the log and the release that it is written for.
-const PAIRS: [(&str, &str); 2] = [(KAFKA_3_9, "3.9"), (KAFKA_4_3, "4.3")];
+const PAIRS: [(&str, &str); 2] = [(KAFKA_3_9, "3.9"), (KAFKA_NEWEST, NEWEST_RELEASE)];
 
 /// Timeout for a Kafka tool.
 const TOOL_TIMEOUT: Duration = Duration::from_secs(60);
@@ -353,16 +353,16 @@ fn kafka_3_9_boots_with_dynamic_voters() {
 }
 
 #[test]
-fn kafka_4_3_boots_with_static_voters() {
-    assert_boots(KAFKA_4_3, "4.3", Voters::Static);
+fn newest_kafka_boots_with_static_voters() {
+    assert_boots(KAFKA_NEWEST, NEWEST_RELEASE, Voters::Static);
 }
 
 #[test]
-fn kafka_4_3_boots_with_dynamic_voters() {
-    assert_boots(KAFKA_4_3, "4.3", Voters::Dynamic);
+fn newest_kafka_boots_with_dynamic_voters() {
+    assert_boots(KAFKA_NEWEST, NEWEST_RELEASE, Voters::Dynamic);
 }
 
 #[test]
-fn kafka_4_3_boots_from_3_9_log() {
-    assert_boots(KAFKA_4_3, "3.9", Voters::Static);
+fn newest_kafka_boots_from_3_9_log() {
+    assert_boots(KAFKA_NEWEST, "3.9", Voters::Static);
 }

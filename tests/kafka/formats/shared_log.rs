@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
 
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Kafka, Product, free_port, libs};
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::control::{ControlRecord, LeaderChange, LeaderChangeVoter};
@@ -230,6 +230,6 @@ fn log_directory_is_interchangeable_with_kafka_3_9() {
 }
 
 #[test]
-fn log_directory_is_interchangeable_with_kafka_4_3() {
-    alternate_with_kafka(KAFKA_4_3);
+fn log_directory_is_interchangeable_with_newest_kafka() {
+    alternate_with_kafka(KAFKA_NEWEST);
 }

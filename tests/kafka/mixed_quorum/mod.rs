@@ -1,5 +1,5 @@
-//! Mixed quorums of kraft-bridge and Apache Kafka 3.9 and 4.3 on loopback. Each accepts the other's RPCs and
-//! on-disk files.
+//! Mixed quorums of kraft-bridge and Apache Kafka, 3.9 and the newest, on loopback. Each accepts the other's
+//! RPCs and on-disk files.
 //!
 //! Every test ends by comparing the voters' logs byte by byte and scanning the process output for faults.
 //! `./test soak mixed_quorum` covers both releases with both kinds of voters.
@@ -20,7 +20,7 @@ mod stable_leader;
 mod teardown;
 mod watch;
 
-use quorum::{Case, V3_9, V4_3, Voters};
+use quorum::{Case, NEWEST, V3_9, Voters};
 
 #[test]
 fn static_quorum_with_kafka_3_9_survives_faults() {
@@ -33,13 +33,13 @@ fn kafka_3_9_dynamic_voters_follow_bridge_leader() {
 }
 
 #[test]
-fn every_voter_can_lead_with_kafka_4_3() {
-    leaders::every_voter_can_lead(V4_3, Voters::Dynamic, 1);
+fn every_voter_can_lead_with_newest_kafka() {
+    leaders::every_voter_can_lead(NEWEST, Voters::Dynamic, 1);
 }
 
 #[test]
-fn log_directories_are_interchangeable_with_kafka_4_3() {
-    exchange::swap_directories(V4_3, Voters::Dynamic);
+fn log_directories_are_interchangeable_with_newest_kafka() {
+    exchange::swap_directories(NEWEST, Voters::Dynamic);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
 use kraft_bridge_harness::{Properties, Tool, Tools, free_port};
 use tempfile::TempDir;
 
@@ -35,9 +35,9 @@ pub(crate) const V3_9: Release = Release {
     name: "3.9",
 };
 /// The newest release.
-pub(crate) const V4_3: Release = Release {
-    version: KAFKA_4_3,
-    name: "4.3",
+pub(crate) const NEWEST: Release = Release {
+    version: KAFKA_NEWEST,
+    name: NEWEST_RELEASE,
 };
 
 /// The kind of voter configuration.

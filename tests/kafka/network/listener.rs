@@ -6,7 +6,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties};
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_network::listener::SocketServer;
 use tokio::task::block_in_place;
@@ -107,7 +107,7 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         TOKEN_OWNER,
         TOKEN_OWNER,
     ];
-    for version in [KAFKA_3_9, KAFKA_4_3] {
+    for version in [KAFKA_3_9, KAFKA_NEWEST] {
         let expected = principals.map(|principal| format!("Cluster ID: {principal}\n"));
         assert_eq!(cluster_ids(version, &targets).unwrap(), expected, "{version}");
     }
@@ -126,7 +126,7 @@ async fn kafka_tools_show_the_authentication_error() {
     ] {
         let dir = tempfile::tempdir().unwrap();
         let (_server, target) = case.open(&dir.path().join("client.properties")).await;
-        let error = format!("{:?}", cluster_ids(KAFKA_4_3, &[target]).unwrap_err());
+        let error = format!("{:?}", cluster_ids(KAFKA_NEWEST, &[target]).unwrap_err());
         let expected = format!(
             "SaslAuthenticationException: Authentication failed with SASL mechanism {mechanism}: invalid \
              username or password"

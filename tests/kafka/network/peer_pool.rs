@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
 use kraft_bridge_harness::{Kafka, Properties, Tool, Tools, free_port, keystore};
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
@@ -175,8 +175,8 @@ async fn kafka_3_9_peer_does_not_support_pre_vote() {
 }
 
 #[tokio::test]
-async fn kafka_4_3_peer_responds_to_pre_vote() {
-    let AnyResponse::Vote(response) = exercise_peer(KAFKA_4_3, "4.3").await.unwrap() else {
+async fn newest_kafka_peer_responds_to_pre_vote() {
+    let AnyResponse::Vote(response) = exercise_peer(KAFKA_NEWEST, NEWEST_RELEASE).await.unwrap() else {
         panic!("unexpected response type");
     };
     assert!(!response.topics[0].partitions[0].vote_granted, "{response:?}");

@@ -6,6 +6,7 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kraft_bridge_harness::kraft::Voters;
+use kraft_bridge_harness::versions::NEWEST_RELEASE;
 use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster};
 
 use crate::fresh_dir;
@@ -52,7 +53,11 @@ impl Case {
     }
 
     fn release(&self) -> &'static str {
-        if self.is_to_kafka_4() { "4.3" } else { "3.9" }
+        if self.is_to_kafka_4() {
+            NEWEST_RELEASE
+        } else {
+            "3.9"
+        }
     }
 }
 

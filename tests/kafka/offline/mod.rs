@@ -13,14 +13,14 @@ mod scenarios;
 mod soak;
 
 use kraft_bridge_harness::Shutdown;
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use migration::Case;
 
 #[test]
-fn from_3_9_to_4_3_with_three_controllers_and_late_broker() {
+fn from_3_9_to_newest_with_three_controllers_and_late_broker() {
     scenarios::migrate_with_late_broker(&Case {
         controllers: 3,
-        ..Case::new(KAFKA_3_9, KAFKA_4_3)
+        ..Case::new(KAFKA_3_9, KAFKA_NEWEST)
     });
 }
 
@@ -33,10 +33,10 @@ fn from_0_11_to_3_9() {
 }
 
 #[test]
-fn from_3_9_to_4_3_with_bridge_controller() {
+fn from_3_9_to_newest_with_bridge_controller() {
     scenarios::migrate_and_check(&Case {
         use_bridge: true,
-        ..Case::new(KAFKA_3_9, KAFKA_4_3)
+        ..Case::new(KAFKA_3_9, KAFKA_NEWEST)
     });
 }
 

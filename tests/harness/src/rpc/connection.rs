@@ -9,7 +9,7 @@ use anyhow::Context;
 use bytes::Bytes;
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
 
-use crate::versions::{KAFKA_3_9, KAFKA_4_3, controller_api_versions};
+use crate::versions::{KAFKA_3_9, KAFKA_NEWEST, controller_api_versions};
 
 /// Timeout for a response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -69,10 +69,10 @@ impl AsFd for Connection {
     }
 }
 
-/// Returns the newest version that Kafka 3.9, Kafka 4.3 and kraft-bridge all support.
+/// Returns the highest version that Kafka 3.9, the newest Kafka and kraft-bridge all support.
 fn version(request: &AnyRequest) -> anyhow::Result<i16> {
     let api = request.api();
-    let kafka = [KAFKA_3_9, KAFKA_4_3].map(|kafka| controller_api_versions(kafka, api.key));
+    let kafka = [KAFKA_3_9, KAFKA_NEWEST].map(|kafka| controller_api_versions(kafka, api.key));
     let newest = kafka
         .iter()
         .chain([&api.known])

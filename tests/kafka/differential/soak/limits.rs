@@ -19,7 +19,7 @@ use crate::differential::rejections::{
 use crate::differential::side::{Permissions, Release, Side, versions};
 use crate::differential::{brokers, messages, metadata};
 
-/// Kafka 4.4 on a directory of the newest release that kraft-bridge formats.
+/// Kafka 4.4 on a directory that is formatted for the release before it.
 pub(crate) const V4_4: Release = Release {
     version: "4.4.0",
     name: "4.3",

@@ -26,16 +26,16 @@ fn responses_and_metadata_match_kafka_3_9() {
 
 #[test]
 #[ignore = "soak test"]
-fn responses_and_metadata_match_kafka_4_3() {
+fn responses_and_metadata_match_newest_kafka() {
     for seed in seeds() {
-        comparison::compare(&side::V4_3, seed, REQUESTS);
+        comparison::compare(&side::NEWEST, seed, REQUESTS);
     }
 }
 
 #[test]
 #[ignore = "soak test"]
 fn authorization_errors_match_kafka() {
-    for release in [&side::V3_9, &side::V4_3] {
+    for release in [&side::V3_9, &side::NEWEST] {
         authorization::compare(release);
     }
 }
@@ -48,8 +48,8 @@ fn size_limits_match_kafka_3_9() {
 
 #[test]
 #[ignore = "soak test"]
-fn size_limits_match_kafka_4_3() {
-    limits::compare(&side::V4_3);
+fn size_limits_match_newest_kafka() {
+    limits::compare(&side::NEWEST);
 }
 
 #[test]

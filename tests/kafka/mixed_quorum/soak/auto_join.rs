@@ -1,4 +1,4 @@
-//! Auto-join and the upgrade from static to dynamic voters. Kafka 4.3 only.
+//! Auto-join and the upgrade from static to dynamic voters. The newest Kafka only.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::mixed_quorum::faults::{
 };
 use crate::mixed_quorum::leaders::make_leader;
 use crate::mixed_quorum::member::Implementation;
-use crate::mixed_quorum::quorum::{Case, Quorum, V4_3, Voters};
+use crate::mixed_quorum::quorum::{Case, NEWEST, Quorum, Voters};
 use crate::mixed_quorum::teardown::stop_and_verify;
 
 const BRIDGE: i32 = 1;
@@ -20,7 +20,7 @@ const UPDATE_DELAY: Duration = Duration::from_secs(4);
 /// With `controller.quorum.auto.join.enable`, a node becomes a voter automatically: kraft-bridge under a
 /// Kafka leader, and the reverse.
 pub(crate) fn voters_auto_join() {
-    let case = Case::new(V4_3, Voters::Dynamic, 1)
+    let case = Case::new(NEWEST, Voters::Dynamic, 1)
         .keep_leadership()
         .with("controller.quorum.auto.join.enable", true);
     let mut quorum = Quorum::start(case);
@@ -31,7 +31,7 @@ pub(crate) fn voters_auto_join() {
                 keeps_leadership: true,
             },
         ),
-        (BRIDGE, Implementation::Kafka(V4_3.version)),
+        (BRIDGE, Implementation::Kafka(NEWEST.version)),
     ] {
         make_leader(&mut quorum, leader);
         quorum.add_observer(NEW_VOTER, kind);
@@ -47,7 +47,7 @@ pub(crate) fn voters_auto_join() {
 
 /// `kafka-features upgrade` makes the voters of a mixed quorum dynamic, without configuration changes.
 pub(crate) fn static_voters_become_dynamic(leader: i32) {
-    let mut quorum = Quorum::start(Case::new(V4_3, Voters::Static, 1).keep_leadership());
+    let mut quorum = Quorum::start(Case::new(NEWEST, Voters::Static, 1).keep_leadership());
     make_leader(&mut quorum, leader);
     // A voter sends its directory id to the leader one fetch timeout after it starts following.
     pause(UPDATE_DELAY);

@@ -12,12 +12,12 @@ mod failover;
 mod lagging_follower;
 
 use crate::mixed_quorum::member::Implementation;
-use crate::mixed_quorum::quorum::{Case, Release, V3_9, V4_3, Voters};
+use crate::mixed_quorum::quorum::{Case, NEWEST, Release, V3_9, Voters};
 use crate::mixed_quorum::{exchange, faults, leaders, membership, security, snapshots, stable_leader};
 
 /// Runs a scenario for both releases and both kinds of quorum.
 fn for_each_quorum(name: &str, scenario: impl Fn(Release, Voters)) {
-    for release in [V3_9, V4_3] {
+    for release in [V3_9, NEWEST] {
         for voters in [Voters::Static, Voters::Dynamic] {
             scenario(release, voters);
             println!("{name}: {} {voters:?}", release.version);
@@ -43,9 +43,9 @@ fn every_node_survives_every_fault() {
 fn every_node_survives_faults_with_two_kafka_releases() {
     for voters in [Voters::Static, Voters::Dynamic] {
         let mut case = Case::new(V3_9, voters, 1);
-        case.kinds[2] = Implementation::Kafka(V4_3.version);
+        case.kinds[2] = Implementation::Kafka(NEWEST.version);
         faults::every_node_survives_every_fault(case);
-        println!("faults, one node each of kraft-bridge, 3.9.2 and 4.3.1: {voters:?}");
+        println!("faults, one node each of kraft-bridge, Kafka 3.9 and the newest Kafka: {voters:?}");
     }
 }
 
@@ -92,7 +92,7 @@ fn lagging_follower_fetches_snapshot() {
 #[test]
 #[ignore = "soak test"]
 fn voters_are_added_and_removed() {
-    for release in [V3_9, V4_3] {
+    for release in [V3_9, NEWEST] {
         membership::add_and_remove_voters(release);
     }
     auto_join::voters_auto_join();
@@ -112,7 +112,7 @@ fn controllers_authenticate_to_each_other() {
 #[ignore = "soak test"]
 fn failover_under_load_loses_nothing() {
     for bridge_nodes in [1, 2] {
-        for release in [V3_9, V4_3] {
+        for release in [V3_9, NEWEST] {
             failover::failover_under_load(release, Voters::Dynamic, bridge_nodes);
         }
     }

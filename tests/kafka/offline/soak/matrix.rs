@@ -6,7 +6,7 @@
 
 use kraft_bridge_harness::Shutdown;
 use kraft_bridge_harness::kraft::Voters;
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
 use crate::offline::migration::Case;
 use crate::offline::scenarios;
@@ -46,42 +46,42 @@ fn from_3_9_to_3_9_with_three_bridge_controllers() {
 
 #[test]
 #[ignore = "soak test"]
-fn from_3_9_to_4_3_with_one_controller() {
-    scenarios::migrate_and_check(&Case::new(KAFKA_3_9, KAFKA_4_3));
+fn from_3_9_to_newest_with_one_controller() {
+    scenarios::migrate_and_check(&Case::new(KAFKA_3_9, KAFKA_NEWEST));
 }
 
 #[test]
 #[ignore = "soak test"]
-fn from_3_9_to_4_3_with_three_dynamic_voters() {
+fn from_3_9_to_newest_with_three_dynamic_voters() {
     scenarios::migrate_and_check(&Case {
         controllers: 3,
         voters: Voters::Dynamic,
-        ..Case::new(KAFKA_3_9, KAFKA_4_3)
+        ..Case::new(KAFKA_3_9, KAFKA_NEWEST)
     });
 }
 
 #[test]
 #[ignore = "soak test"]
-fn from_3_9_to_4_3_after_controlled_shutdown() {
-    scenarios::migrate_and_check(&controlled_shutdown(KAFKA_3_9, KAFKA_4_3));
+fn from_3_9_to_newest_after_controlled_shutdown() {
+    scenarios::migrate_and_check(&controlled_shutdown(KAFKA_3_9, KAFKA_NEWEST));
 }
 
 #[test]
 #[ignore = "soak test"]
-fn from_2_8_to_4_3() {
-    scenarios::migrate_and_check(&controlled_shutdown("2.8.2", KAFKA_4_3));
+fn from_2_8_to_newest() {
+    scenarios::migrate_and_check(&controlled_shutdown("2.8.2", KAFKA_NEWEST));
 }
 
 #[test]
 #[ignore = "soak test"]
-fn from_1_1_to_4_3() {
-    scenarios::migrate_and_check(&controlled_shutdown("1.1.1", KAFKA_4_3));
+fn from_1_1_to_newest() {
+    scenarios::migrate_and_check(&controlled_shutdown("1.1.1", KAFKA_NEWEST));
 }
 
 #[test]
 #[ignore = "soak test"]
-fn from_0_11_to_4_3() {
-    scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", KAFKA_4_3));
+fn from_0_11_to_newest() {
+    scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", KAFKA_NEWEST));
 }
 
 #[test]
@@ -92,8 +92,8 @@ fn from_3_9_to_3_9_with_a_late_broker() {
 
 #[test]
 #[ignore = "soak test"]
-fn from_2_8_to_4_3_with_a_late_broker() {
-    scenarios::migrate_with_late_broker(&Case::new("2.8.2", KAFKA_4_3));
+fn from_2_8_to_newest_with_a_late_broker() {
+    scenarios::migrate_with_late_broker(&Case::new("2.8.2", KAFKA_NEWEST));
 }
 
 #[test]

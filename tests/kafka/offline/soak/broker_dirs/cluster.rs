@@ -9,7 +9,7 @@ use std::time::Duration;
 use kraft_bridge_harness::install::java_8;
 use kraft_bridge_harness::kafka::{self, stop_all};
 use kraft_bridge_harness::tools::WITNESS;
-use kraft_bridge_harness::versions::KAFKA_4_3;
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{
     Call, Kafka, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port, wait_for,
 };
@@ -17,7 +17,7 @@ use kraft_bridge_harness::{
 /// Timeout of every wait.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(180);
 /// The release that the cluster is migrated to.
-const TARGET: &str = KAFKA_4_3;
+const TARGET: &str = KAFKA_NEWEST;
 
 /// Brokers 1 and 2, their ZooKeeper, and their KRaft controller.
 pub(crate) struct Cluster {

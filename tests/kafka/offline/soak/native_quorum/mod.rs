@@ -12,7 +12,7 @@ mod load;
 
 use std::time::Duration;
 
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
 use crate::offline::migration::Case;
 
@@ -39,12 +39,12 @@ fn no_acknowledged_data_is_lost_with_kafka_3_9() {
 
 #[test]
 #[ignore = "soak test"]
-fn no_acknowledged_data_is_lost_with_kafka_4_3() {
+fn no_acknowledged_data_is_lost_with_newest_kafka() {
     load::run_soak(
         &Case {
             controllers: 3,
             use_bridge: true,
-            ..Case::new(KAFKA_3_9, KAFKA_4_3)
+            ..Case::new(KAFKA_3_9, KAFKA_NEWEST)
         },
         duration(),
     );

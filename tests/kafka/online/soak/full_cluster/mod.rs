@@ -12,16 +12,16 @@ mod traffic;
 mod under_load;
 
 use kraft_bridge_harness::cluster_lock;
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_4_3};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use under_load::Case;
 
 #[test]
 #[ignore = "soak test"]
-fn no_loss_from_3_9_to_4_3_with_tls_and_sasl_zookeeper() {
+fn no_loss_from_3_9_to_newest_with_tls_and_sasl_zookeeper() {
     let _guard = cluster_lock();
     under_load::migrate_under_load(&Case {
         is_secured: true,
-        ..Case::new(KAFKA_3_9).up_to(KAFKA_4_3)
+        ..Case::new(KAFKA_3_9).up_to(KAFKA_NEWEST)
     });
 }
 
@@ -41,17 +41,17 @@ fn no_loss_with_kafka_3_7() {
 
 #[test]
 #[ignore = "soak test"]
-fn no_loss_from_3_6_to_4_3() {
+fn no_loss_from_3_6_to_newest() {
     let _guard = cluster_lock();
-    under_load::migrate_under_load(&Case::new("3.6.2").up_to(KAFKA_4_3));
+    under_load::migrate_under_load(&Case::new("3.6.2").up_to(KAFKA_NEWEST));
 }
 
 /// Kafka 3.4 must be upgraded before an online migration.
 #[test]
 #[ignore = "soak test"]
-fn no_loss_from_3_4_to_4_3_via_3_9() {
+fn no_loss_from_3_4_to_newest_via_3_9() {
     let _guard = cluster_lock();
-    under_load::migrate_under_load(&Case::upgraded("3.4.1").up_to(KAFKA_4_3));
+    under_load::migrate_under_load(&Case::upgraded("3.4.1").up_to(KAFKA_NEWEST));
 }
 
 /// Kafka 2.8 must be upgraded first too, and its ZooKeeper cannot be watched for changes.

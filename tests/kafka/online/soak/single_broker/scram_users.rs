@@ -1,6 +1,6 @@
 //! SCRAM users on a broker that replays a log with deleted users. See `controller/src/delta_boundary.rs`.
 
-use kraft_bridge_harness::versions::KAFKA_4_3;
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{Call, Properties, Tool};
 
 use super::cluster::{BRIDGE_RELEASE, Cluster, Mode, run, tools};
@@ -38,7 +38,7 @@ fn users_authenticate_after_other_users_were_deleted() {
     cluster.finalize();
     create_and_delete_users(&cluster, SHA_256, |_| {});
     check(&cluster, SHA_256, "before the restart");
-    for release in [BRIDGE_RELEASE, KAFKA_4_3] {
+    for release in [BRIDGE_RELEASE, KAFKA_NEWEST] {
         cluster.restart_broker(release, Mode::Kraft);
         check(&cluster, SHA_256, &format!("deletions after finalize, {release}"));
     }
