@@ -368,3 +368,12 @@ fn only_its_own_ignore_lines_apply_to_the_data_check() {
     assert_eq!(fixture.codes(), "||");
     assert_eq!(fixture.compare().check.ignored.len(), 2);
 }
+
+#[test]
+fn partition_unknown_to_the_brokers_is_a_problem() {
+    let mut fixture = Fixture::new();
+    let unknown = FetchError::Code(ErrorCode::UnknownTopicOrPartition);
+    fixture.live.partitions.insert(key("orders"), Err(unknown));
+
+    assert_eq!(fixture.codes(), "partition-missing||");
+}

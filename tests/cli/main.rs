@@ -11,6 +11,7 @@ mod crash;
 mod crash_capture;
 mod dump;
 mod finalize;
+mod finding_codes;
 mod format;
 mod full_disk;
 mod kafka_logs;

@@ -518,3 +518,34 @@ fn apply_conflicts_with_undo() {
 
     assert!(error.contains("cannot be used with"), "{error}");
 }
+
+#[test]
+fn check_offsets_reports_short_and_unrecorded_replicas() {
+    let host = BrokerHost::new();
+    // Broker 1 had committed `orders-0` up to offset 20. Broker 2 has no offsets file.
+    host.write("old.properties", "log.dirs=old");
+    host.write(
+        "old/meta.properties",
+        "version=0\nbroker.id=1\ncluster.id=cluster\n",
+    );
+    host.write("old/replication-offset-checkpoint", "0\n1\norders 0 20\n");
+    host.write("old/orders-0/00000000000000000020.log", "");
+    let mut record = kraft_bridge();
+    record.args(["record-offsets", "--config=old.properties", "--output=offsets"]);
+    record.current_dir(&host.root).assert().success();
+    for replica in ["a/orders-0", "b/orders-1", "b/old-topic-0"] {
+        host.write(&format!("{replica}/00000000000000000000.log"), "");
+    }
+
+    let offsets = host.path("offsets");
+    let (output, _) = printed(host.prepare(&["--check-offsets", offsets.to_str().unwrap()]), 1);
+
+    assert!(
+        has_finding(&output, "error[replica-incomplete]", "orders-0"),
+        "{output}"
+    );
+    assert!(
+        has_finding(&output, "error[replica-not-checked]", "orders-1"),
+        "{output}"
+    );
+}

@@ -84,6 +84,7 @@ fn migrated_directory_is_equal_and_report_is_complete() {
     assert_eq!(report["schemaVersion"], 2);
     assert_eq!(report["relation"], "copied");
     assert_eq!(report["differences"], Value::Array(Vec::new()));
+    assert!(codes(&report, "notices").contains(&"messages-not-checked".to_owned()));
     assert_eq!(report["zookeeper"]["clusterId"], report["kraft"]["clusterId"]);
     assert!(report["kraft"]["endOffset"].as_i64().unwrap() > 0);
     // The last modification time identifies an outdated capture.

@@ -416,4 +416,17 @@ mod tests {
             assert_eq!(decoder.cluster(), &expected, "{alias}");
         }
     }
+
+    #[test]
+    fn scram_iterations_below_the_minimum_warn() {
+        let codes = |iterations| decode(&[("users/a", &scram(iterations))]).1;
+        assert_eq!(codes(4095), [(Warning, "low-scram-iterations")]);
+        assert_eq!(codes(4096), []);
+    }
+
+    #[test]
+    fn scram_credential_of_the_default_user_warns() {
+        let (_, codes) = decode(&[("users/<default>", &scram(4096))]);
+        assert_eq!(codes, [(Warning, "default-user-scram-credential")]);
+    }
 }

@@ -142,6 +142,22 @@ impl ClusterPair {
         self.with_inputs(|observed, wanted| compare(observed, wanted, options, None))
     }
 
+    /// Returns the parity report when no difference has persisted long enough to be confirmed.
+    pub fn compare_unconfirmed(&self) -> ParityReport {
+        self.with_inputs(|observed, wanted| {
+            let (options, scopes) = (ClusterPair::options(), BTreeSet::from([Scope::All]));
+            let mut tracker = DifferenceTracker::new(Duration::from_secs(1));
+            let found = unexplained(observed, wanted, &options, &scopes);
+            tracker.record_pass(Duration::ZERO, &scopes, found);
+            compare(
+                observed,
+                wanted,
+                &options,
+                Some(&tracker.confirm(Duration::ZERO, 0)),
+            )
+        })
+    }
+
     /// Returns the parity summary when every difference is confirmed immediately.
     pub fn summarize(&self, options: &CompareOptions) -> ParitySummary {
         self.with_inputs(|observed, wanted| {

@@ -132,10 +132,13 @@ fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Re
 #[cfg(test)]
 mod tests {
     use kraft_bridge_migration::finding::Severity;
+    use kraft_bridge_protocol::control::{ControlRecord, Voter, Voters};
+    use kraft_bridge_raft::storage::batch_reader::Entry;
 
     use super::*;
     use crate::broker_dir::step::{FileChange, FileContent};
     use crate::broker_dir::testing::{BROKER, codes, log_dir, plan, with_replica};
+    use crate::offline::ListedVoters;
 
     fn with_meta_properties(text: &str) -> LogDir {
         LogDir {
@@ -197,6 +200,33 @@ mod tests {
 
         assert!(plan.is_empty());
         assert!(!plan.is_blocked());
+    }
+
+    #[test]
+    fn directory_id_must_match_the_voter_record() {
+        const ID: &str = "Yk3vWq1xTLa0hM6tPz8sCg";
+        let blockers = |voter_directory_id| {
+            let voter = Voter {
+                voter_id: BROKER.id,
+                voter_directory_id,
+                ..Voter::default()
+            };
+            let record = Voters {
+                voters: vec![voter],
+                ..Voters::default()
+            };
+            let mut voters = ListedVoters::default();
+            voters.replay(&Entry::Control(ControlRecord::Voters(record)));
+            let text = format!("version=1\nnode.id=1\ncluster.id=cluster\ndirectory.id={ID}\n");
+            let directory = LogDir {
+                voters: Some(voters),
+                ..with_meta_properties(&text)
+            };
+            codes(&plan(BROKER, &[directory]), Severity::Blocker)
+        };
+
+        assert!(blockers(ID.parse().unwrap()).is_empty());
+        assert_eq!(blockers(Uuid::from_u128(1_000)), ["voter-directory-id-differs"]);
     }
 
     #[test]

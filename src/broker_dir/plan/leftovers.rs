@@ -224,6 +224,18 @@ mod tests {
                 "bootstrap.checkpoint"
             ]
         );
+        assert!(codes(&plan, Severity::Info).contains(&"metadata-log-left-over"));
+    }
+
+    #[test]
+    fn metadata_log_with_a_subdirectory_blocks() {
+        let mut directory = with_metadata_log(true, true);
+        directory.metadata_partition.as_mut().unwrap().has_subdirectory = true;
+
+        assert_eq!(
+            codes(&plan(BROKER, &[directory]), Severity::Blocker),
+            ["malformed-metadata-log"]
+        );
     }
 
     #[test]

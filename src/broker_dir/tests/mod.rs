@@ -300,6 +300,16 @@ fn undo_fails_without_a_journal() {
 }
 
 #[test]
+fn plan_warns_after_a_kraft_start() {
+    let broker = prepared();
+    let has_warning = || codes(&broker.plan(), Severity::Warning).contains(&"ran-in-kraft-mode");
+    assert!(!has_warning());
+
+    broker.write("a/__cluster_metadata-0/quorum-state", "{}");
+    assert!(has_warning());
+}
+
+#[test]
 fn undo_fails_after_a_kraft_start() {
     let broker = prepared();
     broker.write("a/__cluster_metadata-0/quorum-state", "{}");

@@ -88,7 +88,10 @@ mod tests {
             broker_configs: [(Some(NodeId(1)), configs)].into(),
             ..LegacyCluster::default()
         };
-        finding(&KafkaConfig::decode(properties).unwrap(), &cluster).is_some()
+        let found = finding(&KafkaConfig::decode(properties).unwrap(), &cluster);
+        found
+            .inspect(|found| assert_eq!(found.code, Code::DynamicListenerConfigs))
+            .is_some()
     }
 
     #[test]

@@ -79,7 +79,10 @@ mod tests {
             broker_configs: [(scope.map(NodeId), configs)].into(),
             ..LegacyCluster::default()
         };
-        finding(&KafkaConfig::decode(properties).unwrap(), &cluster).is_some()
+        let found = finding(&KafkaConfig::decode(properties).unwrap(), &cluster);
+        found
+            .inspect(|found| assert_eq!(found.code, Code::DynamicThreads))
+            .is_some()
     }
 
     #[test]

@@ -701,3 +701,15 @@ proptest! {
         prop_assert_eq!(decoder.finish(), after.decode());
     }
 }
+
+#[test]
+fn malformed_admin_request_is_ignored_with_a_warning() {
+    for path in ["/admin/reassign_partitions", "/admin/preferred_replica_election"] {
+        let malformed = r#"{"version":1,"partitions":[{"topic":"t"}]}"#;
+        assert_eq!(
+            codes(&[(path, malformed)]),
+            [(Severity::Warning, "malformed-request")]
+        );
+        assert_eq!(codes(&[(path, r#"{"version":1,"partitions":[]}"#)]), []);
+    }
+}

@@ -240,3 +240,16 @@ fn differing_secret_is_redacted_and_not_digested() {
     let json = serde_json::to_string(&report).unwrap();
     assert!(!json.contains("hunter22") && !json.contains("changeit"));
 }
+
+#[test]
+fn unconfirmed_difference_is_inconclusive() {
+    let report = pair().compare_unconfirmed();
+
+    assert_eq!(report.verdict, Verdict::Inconclusive);
+    assert!(
+        report
+            .not_compared
+            .iter()
+            .any(|notice| notice.is(Code::NotSettled))
+    );
+}

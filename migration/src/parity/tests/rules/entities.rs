@@ -77,6 +77,20 @@ fn orphaned_configs_are_not_migrated_and_unexpected_in_kraft() {
 }
 
 #[test]
+fn kraft_config_without_topic_adds_a_notice() {
+    let has_notice = |pair: &ClusterPair| {
+        let notices = pair.compare().notices;
+        notices.iter().any(|notice| notice.code == "config-without-topic")
+    };
+    let mut pair = ClusterPair::equal(&cluster(), TO_3_9);
+    assert!(!has_notice(&pair));
+
+    pair.records
+        .push(config(ConfigResource::Topic, "gone", "retention.ms"));
+    assert!(has_notice(&pair));
+}
+
+#[test]
 fn per_broker_min_isr_is_dropped_only_with_elr() {
     let znodes = cluster_with(
         "/config/brokers/2",
