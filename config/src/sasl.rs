@@ -43,3 +43,24 @@ impl SaslMechanism {
         SaslMechanism::ALL.map(SaslMechanism::name).join(", ")
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The documents also name unsupported mechanisms, so the test looks for the whole list.
+    #[test]
+    fn documents_list_every_mechanism_as_supported() {
+        let list = format!("supports {} and TLS certificates", SaslMechanism::names());
+        for (path, text) in [
+            ("README.md", include_str!("../../README.md")),
+            (
+                "docs/online-migration.md",
+                include_str!("../../docs/online-migration.md"),
+            ),
+        ] {
+            let unwrapped = text.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(unwrapped.contains(&list), "{path} must contain {list:?}");
+        }
+    }
+}

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties};
+use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties, SaslMechanism};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_network::listener::SocketServer;
@@ -63,52 +63,48 @@ fn cluster_ids(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>>
     block_in_place(|| Tools::new(version)?.run(&calls))
 }
 
+/// Returns a case that authenticates with `mechanism`, and the principal that results.
+fn sasl_case(mechanism: SaslMechanism) -> (Case, &'static str) {
+    let name = mechanism.name();
+    let enabled = format!("sasl.enabled.mechanisms={name}");
+    let scram = sasl_properties(name, "scram,user=1", "scram-password");
+    match mechanism {
+        SaslMechanism::Plain => {
+            let client = sasl_properties(name, "alice", "alice-password");
+            (Case::new("SASL_PLAINTEXT", PLAIN, client), "User:alice")
+        }
+        SaslMechanism::ScramSha256 => (Case::new("SASL_PLAINTEXT", enabled, scram), "User:scram,user=1"),
+        SaslMechanism::ScramSha512 => {
+            let server = stores("server", "other") + &enabled;
+            let client = stores("other", "server") + &scram;
+            (Case::new("SASL_SSL", server, client), "User:scram,user=1")
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn kafka_tools_authenticate_with_every_protocol() {
-    let scram = |mechanism| sasl_properties(mechanism, "scram,user=1", "scram-password");
-    let cases = [
-        Case::new("PLAINTEXT", "", ""),
-        Case::new(
-            "SSL",
-            stores("server", "other") + "ssl.client.auth=required",
-            stores("other", "server"),
-        ),
-        Case::new(
-            "SASL_PLAINTEXT",
-            PLAIN,
-            sasl_properties("PLAIN", "alice", "alice-password"),
-        ),
-        Case::new(
-            "SASL_PLAINTEXT",
-            "sasl.enabled.mechanisms=SCRAM-SHA-256",
-            scram("SCRAM-SHA-256"),
-        ),
-        Case::new(
-            "SASL_SSL",
-            stores("server", "other") + "sasl.enabled.mechanisms=SCRAM-SHA-512",
-            stores("other", "server") + &scram("SCRAM-SHA-512"),
-        ),
-        token_case("SCRAM-SHA-256", TOKEN_SECRET),
-        token_case("SCRAM-SHA-512", TOKEN_SECRET),
+    let mutual_tls = Case::new(
+        "SSL",
+        stores("server", "other") + "ssl.client.auth=required",
+        stores("other", "server"),
+    );
+    let mut cases = vec![
+        (Case::new("PLAINTEXT", "", ""), "User:ANONYMOUS"),
+        (mutual_tls, "User:CN=broker"),
+        (token_case("SCRAM-SHA-256", TOKEN_SECRET), TOKEN_OWNER),
+        (token_case("SCRAM-SHA-512", TOKEN_SECRET), TOKEN_OWNER),
     ];
+    cases.extend(SaslMechanism::ALL.map(sasl_case));
     let dir = tempfile::tempdir().unwrap();
-    let (mut servers, mut targets) = (Vec::new(), Vec::new());
-    for (index, case) in cases.iter().enumerate() {
+    let (mut servers, mut targets, mut expected) = (Vec::new(), Vec::new(), Vec::new());
+    for (index, (case, principal)) in cases.iter().enumerate() {
         let (server, target) = case.open(&dir.path().join(index.to_string())).await;
         servers.push(server);
         targets.push(target);
+        expected.push(format!("Cluster ID: {principal}\n"));
     }
-    let principals = [
-        "User:ANONYMOUS",
-        "User:CN=broker",
-        "User:alice",
-        "User:scram,user=1",
-        "User:scram,user=1",
-        TOKEN_OWNER,
-        TOKEN_OWNER,
-    ];
     for version in [KAFKA_3_9, KAFKA_NEWEST] {
-        let expected = principals.map(|principal| format!("Cluster ID: {principal}\n"));
         assert_eq!(cluster_ids(version, &targets).unwrap(), expected, "{version}");
     }
 }

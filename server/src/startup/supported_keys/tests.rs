@@ -179,3 +179,11 @@ fn ignored_keys_are_listed() {
     ];
     assert_eq!(ignored_keys(&properties(file)), expected);
 }
+
+#[test]
+fn sasl_row_names_every_mechanism() {
+    let mut rows = SUPPORTED_KEYS.iter().flat_map(|(_, keys)| *keys);
+    let (_, _, effect) = rows.find(|(key, ..)| *key == "sasl.*").unwrap();
+    let listed: Vec<&str> = effect.split('`').skip(1).step_by(2).collect();
+    assert_eq!(listed, SaslMechanism::ALL.map(SaslMechanism::name));
+}
