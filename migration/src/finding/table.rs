@@ -676,6 +676,11 @@ codes! {
         fix: "set the same values in this file",
         note: "this applies to JAAS configs, key stores, trust stores and their passwords. The broker logs \
             only `configs could not be applied`";
+    ControllerCredentialsMissing = "controller-credentials-missing", Blocker(ByCode),
+        summary: "a broker has no credentials for the SASL mechanism of the controller listener",
+        impact: "the broker does not start",
+        fix: "set sasl.mechanism.controller.protocol to the controllers' mechanism; the default is GSSAPI. \
+            Accept this blocker if the JVM's JAAS file has the credentials";
     DynamicThreads = "dynamic-threads", Blocker(ByCode),
         summary: "a dynamic thread count is more than double or less than half the value in the \
             configuration file",

@@ -1,5 +1,6 @@
 //! `kraft-bridge prepare-broker`
 
+mod controller_sasl;
 mod listeners;
 mod phase;
 mod remote_storage;
@@ -191,6 +192,7 @@ fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories
     findings.extend(weakened_security(config, cluster, old));
     findings.extend(threads::finding(config, cluster));
     findings.extend(listeners::finding(config, cluster));
+    findings.extend(controller_sasl::finding(config));
     findings.extend(remote_storage::finding(config, cluster));
     findings.extend(match old {
         Some(old) => retention::finding(config, &old.properties, cluster),
