@@ -218,6 +218,19 @@ fn file_that_enforces_no_acls_blocks_apply() {
 }
 
 #[test]
+fn check_fails_until_the_broker_is_prepared() {
+    let host = BrokerHost::new();
+    let before = tree(host.root.path());
+
+    let (text, _) = printed(host.prepare(&["--check"]), 1);
+
+    assert!(text.contains("error: the broker is not prepared"), "{text}");
+    assert_eq!(tree(host.root.path()), before);
+    printed(host.prepare(&["--apply"]), 0);
+    printed(host.prepare(&["--check"]), 0);
+}
+
+#[test]
 fn apply_prepares_directories_and_undo_restores_them() {
     let host = BrokerHost::new();
     let before = tree(host.root.path());

@@ -54,6 +54,9 @@ pub(crate) struct PrepareBroker {
     /// Revert the changes of an earlier --apply.
     #[arg(long, conflicts_with = "from")]
     undo: bool,
+    /// Exit with 1 unless the broker is already prepared. Changes nothing.
+    #[arg(long, conflicts_with_all = ["apply", "undo", "online", "check_offsets"])]
+    check: bool,
     /// Check the configuration for an online migration; reports a blocker if dual write has not started.
     #[arg(long, conflicts_with_all = ["apply", "undo", "check_offsets"])]
     online: bool,
@@ -79,6 +82,9 @@ struct PrepareOutput {
     cluster_is_running: bool,
     /// True once an online migration has reached dual write, so that no `--apply` follows.
     dual_write: bool,
+    /// True if `--check` found changes that have not been applied.
+    #[serde(skip)]
+    failed_check: bool,
     #[serde(flatten)]
     plan: PreparePlan,
 }
@@ -167,6 +173,7 @@ impl PrepareBroker {
         let dual_write = phase.is_dual_write && !plan.restores_strays;
         let blocked = plan.is_blocked();
         let applied = self.apply && !blocked;
+        let failed_check = self.check && !plan.is_empty();
         if applied {
             broker_dir::apply(&plan, &directories, &mut Disk).context(
                 "the broker is only partly prepared; run the command again to finish, or use --undo",
@@ -178,9 +185,10 @@ impl PrepareBroker {
             applied,
             cluster_is_running: phase.is_running && !self.apply,
             dual_write,
+            failed_check,
             plan,
         })?;
-        Ok(Outcome::from_success(!blocked))
+        Ok(Outcome::from_success(!blocked && !failed_check))
     }
 }
 

@@ -36,6 +36,9 @@ impl PrepareOutput {
             let blockers = counted(blockers, "blocker", "blockers");
             Diagnostic::error(format!("{blockers}; nothing was changed"))
                 .line("next", "fix the errors above, then run prepare-broker again")
+        } else if self.failed_check {
+            Diagnostic::error("the broker is not prepared; do not start it in KRaft mode")
+                .line("next", "use --apply to make these changes")
         } else if self.dual_write {
             let next = "start the broker with this file unless it already uses it";
             Diagnostic::ok("the online migration has reached dual write, so --apply is not needed")
