@@ -4,6 +4,7 @@ use std::fmt;
 
 use clap::Args;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::online::blocker::BlockerCode;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse};
@@ -104,7 +105,17 @@ impl MigrationSummary {
             "rollback possible",
             format!("{possible}: {}", self.rollback.reason),
         ));
-        terminal.fields(fields)
+        let mut sections = vec![terminal.fields(fields)];
+        // Before the takeover, the blockers are the reasons why the migration has not started.
+        if self.status.state == MigrationPhase::PreMigration {
+            let blockers = self.status.assessment.blockers.iter();
+            let blockers = blockers.filter(|blocker| blocker.code != BlockerCode::CopyPending);
+            sections.extend(blockers.map(|blocker| {
+                let warning = Diagnostic::warning(&blocker.message).code(blocker.code.name());
+                warning.lines("fix", blocker.fix.as_ref()).render(terminal)
+            }));
+        }
+        sections.join("\n")
     }
 }
 
@@ -211,6 +222,7 @@ fn instant(timestamp: Timestamp) -> Option<jiff::Timestamp> {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_protocol::rpc::MigrationBlocker;
     use kraft_bridge_protocol::{Epoch, NodeId, Offset, Uuid};
 
     use super::*;
@@ -270,6 +282,23 @@ mod tests {
         })))
     }
 
+    fn stalled() -> StatusOutput {
+        let blocker = MigrationBlocker {
+            code: "broker-probe-failed".to_owned(),
+            message: "broker 1 rejected the controllers' credentials".to_owned(),
+            ..Default::default()
+        };
+        output(Some(MigrationSummary::new(OnlineMigrationResponse {
+            phase: MigrationPhase::PreMigration,
+            parity_age_ms: -1,
+            zookeeper_offset: Offset(-1),
+            zookeeper_brokers: vec![NodeId(1)],
+            migration_enabled: true,
+            blockers: vec![blocker],
+            ..Default::default()
+        })))
+    }
+
     fn migration_unknown() -> StatusOutput {
         StatusOutput {
             migration_problem: Some("c1:9093 closed the connection".to_owned()),
@@ -281,6 +310,7 @@ mod tests {
     fn text_matches_snapshot() {
         let cases = [
             ("no migration", output(None)),
+            ("takeover blocked", stalled()),
             ("dual write", migrating()),
             ("migration unknown", migration_unknown()),
         ];
