@@ -112,10 +112,11 @@ impl PreflightOutput {
             next += "review the warnings above, then ";
         }
         if findings.iter().any(|it| it.code == Code::BrokersRunning) {
-            next += "stop all brokers and ";
+            next += "follow MIGRATION.md for the offline or the online migration";
+        } else {
+            next += "run `kraft-bridge migrate`";
         }
-        Diagnostic::ok(format!("{blockers} for {target}"))
-            .line("next", format!("{next}run `kraft-bridge migrate`{flags}"))
+        Diagnostic::ok(format!("{blockers} for {target}")).line("next", next + flags)
     }
 }
 

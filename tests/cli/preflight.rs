@@ -83,7 +83,7 @@ fn running_brokers_alone_are_not_a_blocker() {
     assert_eq!(code, Some(0));
     assert!(!text.contains("error["), "{text}");
     assert!(
-        text.ends_with("stop all brokers and run `kraft-bridge migrate`\n"),
+        text.ends_with("for the offline or the online migration\n"),
         "{text}"
     );
 }
@@ -97,7 +97,7 @@ fn accepted_blocker_exits_0_and_is_named_in_the_last_line() {
     assert_eq!(code, Some(0));
     assert!(!text.contains("error["), "{text}");
     assert!(text.contains("not migrated:    1 topic, "), "{text}");
-    assert!(text.ends_with("migrate` with the same --accept\n"), "{text}");
+    assert!(text.ends_with("migration with the same --accept\n"), "{text}");
 }
 
 #[test]

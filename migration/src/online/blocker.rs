@@ -39,8 +39,8 @@ blocker_codes! {
     /// The active controller does not have migration enabled.
     MigrationDisabled = "migration-disabled",
         Print("set zookeeper.metadata.migration.enable=true on all controllers and restart them");
-    /// The metadata has not been copied from ZooKeeper yet.
-    CopyPending = "copy-pending", Print("resolve any other blockers, and wait for the copy");
+    /// The controllers have not taken over from ZooKeeper yet.
+    CopyPending = "copy-pending", Print("resolve any other blockers, and wait for the takeover");
     /// A rollback has been started or completed.
     RollbackStarted = "rollback-started", Print("see `kraft-bridge rollback`");
     /// The rollback is waiting for ZooKeeper to catch up.

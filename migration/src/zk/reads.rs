@@ -110,7 +110,7 @@ fn failed(error: Error) -> Result<ReadResult, Error> {
         Error::NoNode => Ok(ReadResult::Missing),
         Error::NoAuth => Ok(ReadResult::Unreadable(
             "access is denied to this znode and its descendants; authenticate with the brokers' credentials \
-             (the Client section of their JAAS file, or their client certificate)"
+             (their JAAS file with --zookeeper-jaas, or their client certificate)"
                 .to_owned(),
         )),
         Error::BadArguments(problem) => Ok(ReadResult::Unreadable(format!(

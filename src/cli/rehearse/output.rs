@@ -142,7 +142,7 @@ fn all_brokers(response: &OnlineMigrationResponse) -> BTreeSet<NodeId> {
 
 /// Returns all steps of the rollback, which `rollback` prints one phase at a time.
 fn next_steps(response: OnlineMigrationResponse) -> Vec<String> {
-    let apply = "roll back with `kraft-bridge rollback --apply` once there are no blockers";
+    let apply = "only if you want to roll back, run `kraft-bridge rollback --apply`";
     let rolled_back = OnlineMigrationResponse {
         phase: MigrationPhase::RolledBack,
         zookeeper_brokers: all_brokers(&response).into_iter().collect(),

@@ -24,7 +24,7 @@ pub(super) fn assess(response: &OnlineMigrationResponse) -> Assessment {
         MigrationPhase::None => blockers.push(not_migrating()),
         MigrationPhase::PreMigration => blockers.push(Blocker::new(
             BlockerCode::CopyPending,
-            "the metadata has not been copied from ZooKeeper yet",
+            "the controllers have not taken over from ZooKeeper yet",
         )),
         MigrationPhase::Migration => blockers.extend(dual_write_blockers(response)),
         MigrationPhase::PostMigration => {}

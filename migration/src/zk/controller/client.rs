@@ -151,8 +151,8 @@ fn write_failure(write: usize, error: Error) -> WriteFailure {
         Error::NoNode => FailureCause::Conflict(ZnodeConflict::NoNode),
         Error::NotEmpty => FailureCause::Conflict(ZnodeConflict::NotEmpty),
         Error::NoAuth => rejected(
-            "access is denied; authenticate with the brokers' credentials (the Client section of their JAAS \
-             file, or their client certificate)",
+            "access is denied; authenticate with the brokers' credentials (their JAAS file with \
+             --zookeeper-jaas, or their client certificate)",
         ),
         Error::InvalidAcl => rejected(
             "the znode would have no owner, because zookeeper.set.acl requires authentication; set \

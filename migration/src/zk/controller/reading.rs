@@ -22,7 +22,7 @@ impl<E: Ensemble> ControllerSession<E> {
                 Err(ReadFailure::Denied(path)) => {
                     return Err(rejected(
                         path,
-                        "access is denied; authenticate with the brokers' credentials",
+                        "access is denied; authenticate with the brokers' credentials (--zookeeper-jaas)",
                     ));
                 }
                 Err(ReadFailure::Lost(problem)) => {
