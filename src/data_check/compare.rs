@@ -162,7 +162,9 @@ pub(super) fn compare(
         add(IgnoreSubject::Messages, PARTITIONS, &name, vec![found]);
     }
     for (name, expected) in &baseline.groups {
-        let found = match get(&live.groups, name) {
+        // If the coordinator is unknown, that is the reason why the group's offsets were not requested.
+        let coordinator = get(&live.partitions, &expected.coordinator);
+        let found = match get(&live.groups, name).map_err(|error| coordinator.err().unwrap_or(error)) {
             Err(error) => vec![Observation::unreadable(
                 "committed offsets were not checked",
                 &error,

@@ -348,6 +348,21 @@ fn incomplete_or_mistimed_recording_is_a_gap() {
 }
 
 #[test]
+fn denied_coordinator_lookup_is_not_reported_as_a_failed_request() {
+    let mut fixture = Fixture::new();
+    let denied = FetchError::Code(ErrorCode::TopicAuthorizationFailed);
+    fixture.live.partitions.insert(key(TOPICS[1]), Err(denied));
+    fixture.live.groups.clear();
+
+    let codes = fixture.codes();
+
+    assert!(
+        codes.contains("not-authorized") && !codes.contains("request-failed"),
+        "{codes}"
+    );
+}
+
+#[test]
 fn denied_request_is_a_gap_and_not_a_pass() {
     let mut fixture = Fixture::new();
     let denied = FetchError::Code(ErrorCode::GroupAuthorizationFailed);
