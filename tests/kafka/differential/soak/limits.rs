@@ -16,7 +16,7 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};
 use crate::differential::rejections::{
     allow, alter, assigned, configured, counted, create, delete, grow, set,
 };
-use crate::differential::side::{Permissions, Release, Side, versions};
+use crate::differential::side::{NEWEST, Permissions, Release, Side, versions};
 use crate::differential::{brokers, messages, metadata};
 
 /// Kafka 4.4 on a directory that is formatted for the release before it.
@@ -45,9 +45,9 @@ pub(crate) fn compare(release: &'static Release) {
     for side in &mut sides {
         for id in [1, 2] {
             let register = brokers::register(release, id, 1, BrokerEpoch(-1));
-            side.call(*versions(release, register.api()).end(), &register);
+            side.call(highest_version(release, &register), &register);
             let heartbeat = brokers::unfence(id)(side);
-            side.call(*versions(release, heartbeat.api()).end(), &heartbeat);
+            side.call(highest_version(release, &heartbeat), &heartbeat);
         }
     }
     let mut run = Comparison {
@@ -72,10 +72,17 @@ pub(crate) fn compare(release: &'static Release) {
     );
 }
 
+/// Returns the highest version of a request that both controllers support.
+fn highest_version(release: &Release, request: &AnyRequest) -> i16 {
+    // `fixtures/rpc` has no list for Kafka 4.4, which supports the same versions of these requests.
+    let is_listed = release.version != V4_4.version;
+    *versions(if is_listed { release } else { &NEWEST }, request.api()).end()
+}
+
 impl Comparison {
     /// Sends a request to both controllers and compares the number of each error code, and the messages.
     fn send(&mut self, case: &str, request: &AnyRequest) {
-        let version = *versions(self.release, request.api()).end();
+        let version = highest_version(self.release, request);
         let responses = self
             .sides
             .each_mut()
