@@ -9,7 +9,7 @@ use crate::offline::config_finding;
 const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 
 /// Returns a blocker if the controller listener has credentials only for other mechanisms. If it has none,
-/// they are in the JVM's JAAS file, which this check cannot see.
+/// they may be in the JVM's JAAS file, which this check does not read.
 pub(super) fn finding(config: &KafkaConfig) -> Option<Finding> {
     let listener = config.listeners.controller_names.first()?;
     let uses_sasl = matches!(config.listeners.security.get(listener)?, SaslPlaintext | SaslSsl);
