@@ -58,6 +58,9 @@ const METADATA_VERSIONS: &[(i16, &str, Format)] = &[
     (28, "4.2-IV0", Same),
     (29, "4.2-IV1", Same),
     (30, "4.3-IV0", Changed),
+    (31, "4.4-IV0", Same),
+    (32, "4.4-IV1", Changed),
+    (33, "4.4-IV2", Changed),
 ];
 
 impl MetadataVersion {
@@ -97,6 +100,10 @@ impl MetadataVersion {
     pub const ELIGIBLE_LEADER_REPLICAS: Self = Self::named("4.0-IV1");
     /// Records cordoned log directories.
     pub const CORDONED_DIRECTORIES: Self = Self::named("4.3-IV0");
+    /// Allows ACLs whose host is a CIDR range (KIP-1276).
+    pub const CIDR_ACLS: Self = Self::named("4.4-IV1");
+    /// Adds `UnregisterControllerRecord` (KIP-1312).
+    pub const CONTROLLER_UNREGISTRATION: Self = Self::named("4.4-IV2");
 
     /// Looks up a version by name. Called only in constants, so an unknown name fails to compile.
     const fn named(name: &str) -> MetadataVersion {
@@ -218,6 +225,7 @@ releases! {
     V4_1 "4.1", "4.1-IV1", [(ELR_FEATURE, 1)];
     V4_2 "4.2", "4.2-IV1", [("share.version", 1), ("streams.version", 1)];
     V4_3 "4.3", "4.3-IV0", [];
+    V4_4 "4.4", "4.4-IV2", [("share.version", 2)];
 }
 
 impl Release {

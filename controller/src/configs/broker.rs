@@ -36,7 +36,7 @@ static KAFKA_4_3: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("
 pub(super) fn broker_configs(release: Release) -> &'static BrokerConfigs {
     match release {
         Release::V3_6 | Release::V3_7 | Release::V3_8 | Release::V3_9 => &KAFKA_3_9,
-        Release::V4_0 | Release::V4_1 | Release::V4_2 | Release::V4_3 => &KAFKA_4_3,
+        Release::V4_0 | Release::V4_1 | Release::V4_2 | Release::V4_3 | Release::V4_4 => &KAFKA_4_3,
     }
 }
 
