@@ -77,13 +77,43 @@ pub struct ClientTls {
 
 /// A client's SASL mechanism and credentials.
 #[derive(Clone, Debug)]
-pub struct SaslCredentials {
+pub enum SaslCredentials {
+    /// A user name and a password, for PLAIN and SCRAM.
+    Password(PasswordCredentials),
+}
+
+/// The credentials for PLAIN or SCRAM.
+#[derive(Clone, Debug)]
+pub struct PasswordCredentials {
     /// `sasl.mechanism`
     pub mechanism: SaslMechanism,
     /// `username`
     pub user: String,
     /// `password`
     pub password: Secret<String>,
+}
+
+impl SaslCredentials {
+    /// Returns `sasl.mechanism`.
+    pub fn mechanism(&self) -> SaslMechanism {
+        match self {
+            SaslCredentials::Password(credentials) => credentials.mechanism,
+        }
+    }
+
+    /// Returns the name that identifies these credentials in error messages.
+    pub fn name(&self) -> &str {
+        match self {
+            SaslCredentials::Password(credentials) => &credentials.user,
+        }
+    }
+
+    /// Returns the principal, as [`ClientConfig::principal`] does.
+    fn principal(&self) -> Result<String, String> {
+        match self {
+            SaslCredentials::Password(credentials) => Ok(format!("User:{}", credentials.user)),
+        }
+    }
 }
 
 impl ClientConfig {
@@ -96,12 +126,19 @@ impl ClientConfig {
         Ok(path.map(ClientConfig::load).transpose()?.unwrap_or_default())
     }
 
-    /// Returns the client's principal, or the key store path if a certificate subject determines it.
-    pub fn principal(&self) -> Result<String, &Path> {
+    /// Returns the client's principal.
+    ///
+    /// # Errors
+    ///
+    /// A description of where the name comes from, if this configuration alone does not determine it.
+    pub fn principal(&self) -> Result<String, String> {
         let identity = self.tls.as_ref().and_then(|tls| tls.identity.as_ref());
         match (&self.credentials, identity) {
-            (Some(credentials), _) => Ok(format!("User:{}", credentials.user)),
-            (None, Some(identity)) => Err(&identity.path),
+            (Some(credentials), _) => credentials.principal(),
+            (None, Some(identity)) => Err(format!(
+                "the subject of the certificate in {}",
+                identity.path.display()
+            )),
             (None, None) => Ok("User:ANONYMOUS".to_owned()),
         }
     }
@@ -226,7 +263,7 @@ fn credentials(properties: &Properties) -> Result<SaslCredentials, ConfigError> 
     match SaslMechanism::from_name(name) {
         Some(
             mechanism @ (SaslMechanism::Plain | SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512),
-        ) => password_credentials(properties, mechanism),
+        ) => password_credentials(properties, mechanism).map(SaslCredentials::Password),
         None => {
             let supported = SaslMechanism::names();
             let problem =
@@ -240,7 +277,7 @@ fn credentials(properties: &Properties) -> Result<SaslCredentials, ConfigError> 
 fn password_credentials(
     properties: &Properties,
     mechanism: SaslMechanism,
-) -> Result<SaslCredentials, ConfigError> {
+) -> Result<PasswordCredentials, ConfigError> {
     let class = mechanism.login_module();
     let Some(text) = properties.get(JAAS).filter(|text| !text.is_empty()) else {
         let hint = format!("set it to {class} required username=\"…\" password=\"…\";");
@@ -264,7 +301,7 @@ fn password_credentials(
         Some(value) => Ok(value.clone()),
         None => Err(invalid(format!("the {key} option is missing"))),
     };
-    Ok(SaslCredentials {
+    Ok(PasswordCredentials {
         mechanism,
         user: option("username")?,
         password: Secret(option("password")?),
@@ -306,7 +343,9 @@ mod tests {
     #[test]
     fn credentials_are_read_from_jaas_config() {
         let config = decode(SCRAM).unwrap();
-        let credentials = config.credentials.unwrap();
+        let Some(SaslCredentials::Password(credentials)) = config.credentials else {
+            panic!("expected a password")
+        };
         assert_eq!(credentials.mechanism, SaslMechanism::ScramSha512);
         assert_eq!(
             (credentials.user.as_str(), credentials.password.0.as_str()),

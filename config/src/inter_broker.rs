@@ -110,7 +110,7 @@ mod tests {
     fn control_plane_listener_overrides_inter_broker_listener() {
         let (listener, config) = brokers("inter.broker.listener.name=inside").unwrap();
         assert_eq!(listener, "INSIDE");
-        assert_eq!(config.credentials.unwrap().user, "controller");
+        assert_eq!(config.credentials.unwrap().name(), "controller");
         assert_eq!(
             (config.client_id.as_str(), config.request_timeout),
             ("3000", Duration::from_secs(30))

@@ -53,7 +53,7 @@ mod quorum;
 mod sasl;
 
 pub use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
-pub use client::{ClientConfig, ClientTls, SaslCredentials, UNSUPPORTED_CLIENT_KEYS};
+pub use client::{ClientConfig, ClientTls, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS};
 pub use controller_listener::{
     ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };

@@ -5,7 +5,8 @@
 //! | `security.protocol` | the `listener.security.protocol.map` entry for the first of `controller.listener.names` |
 //! | `ssl.…` | `listener.name.<listener>.ssl.…`, else `ssl.…` |
 //! | `sasl.mechanism` | `sasl.mechanism.controller.protocol` |
-//! | `sasl.jaas.config` | `username` and `password` in `listener.name.<listener>.<mechanism>.sasl.jaas.config` |
+//! | `sasl.jaas.config` | `listener.name.<listener>.<mechanism>.sasl.jaas.config` |
+//! | other `sasl.…` | `listener.name.<listener>.<mechanism>.sasl.…`, else `listener.name.<listener>.sasl.…`, else `sasl.…` |
 //! | `request.timeout.ms` | `controller.quorum.request.timeout.ms` |
 //!
 //! Source: Kafka's documentation of these keys; KIP-103 (listener prefixes), KIP-85 and KIP-223 (JAAS
@@ -17,7 +18,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::client::{JAAS, MECHANISM, PROTOCOL, milliseconds};
 use crate::listeners::protocol_name;
-use crate::{ClientConfig, ConfigError, KafkaConfig, listener_prefix};
+use crate::{ClientConfig, ConfigError, KafkaConfig, SaslMechanism, listener_prefix};
 
 const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const TIMEOUT_MS: u64 = 2_000;
@@ -57,20 +58,23 @@ impl KafkaConfig {
     ) -> Result<ClientConfig, ConfigError> {
         let prefix = listener_prefix(listener);
         let mechanism = self.properties.string(mechanism_key)?.unwrap_or_default();
-        let jaas_key = format!("{}.{JAAS}", mechanism.to_lowercase());
+        let key_prefix = SaslMechanism::from_name(mechanism).map(SaslMechanism::key_prefix);
+        let mechanism_prefix = format!("{prefix}{}", key_prefix.unwrap_or_default());
 
-        let derived = [(PROTOCOL, protocol_name(security)), (MECHANISM, mechanism)];
-        let listener_values = self
-            .properties
-            .with_prefix(&prefix)
-            .filter_map(|(key, value)| match key {
-                key if key == jaas_key => Some((JAAS, value)),
-                key => key.starts_with("ssl.").then_some((key, value)),
-            });
+        // Later values override earlier ones.
+        let listener_values = self.properties.with_prefix(&prefix);
+        let listener_values =
+            listener_values.filter(|(key, _)| key.starts_with("ssl.") || key.starts_with("sasl."));
         let cleared = CLIENT_ONLY_KEYS.map(|key| (key, ""));
-        let values = cleared.into_iter().chain(derived).chain(listener_values);
+        let mechanism_values = self.properties.with_prefix(&mechanism_prefix);
+        let mechanism_values = mechanism_values.filter(|(key, _)| key.starts_with("sasl."));
+        let derived = [(PROTOCOL, protocol_name(security)), (MECHANISM, mechanism)];
+        let values = listener_values
+            .chain(cleared)
+            .chain(mechanism_values)
+            .chain(derived);
         ClientConfig::decode(&self.properties.with_overrides(values))
-            .map_err(|error| with_source_key(error, mechanism_key, &format!("{prefix}{jaas_key}")))
+            .map_err(|error| with_source_key(error, mechanism_key, &format!("{mechanism_prefix}{JAAS}")))
     }
 }
 
@@ -97,7 +101,7 @@ mod tests {
     use kraft_bridge_protocol::Secret;
 
     use super::*;
-    use crate::Properties;
+    use crate::{Properties, SaslCredentials};
 
     fn client_config(protocol: &str, extra: &str) -> Result<ClientConfig, ConfigError> {
         let text = format!(
@@ -161,10 +165,10 @@ mod tests {
     #[test]
     fn credentials_come_from_listener_jaas_config() {
         let options = "username=\"controller\" password=\"hush\" user_controller=\"hush\" user_alice=\"x\"";
-        let credentials = client_config("SASL_PLAINTEXT", &plain(options))
-            .unwrap()
-            .credentials
-            .unwrap();
+        let config = client_config("SASL_PLAINTEXT", &plain(options)).unwrap();
+        let Some(SaslCredentials::Password(credentials)) = config.credentials else {
+            panic!("expected a password")
+        };
         assert_eq!(credentials.mechanism.name(), "PLAIN");
         assert_eq!(
             (credentials.user.as_str(), credentials.password.0.as_str()),

@@ -10,7 +10,7 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
 use crate::providers::PROVIDERS;
-use crate::{ConfigError, providers};
+use crate::{ConfigError, SaslMechanism, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
 pub(super) const UNRESOLVED_REFERENCE: &str = "no supported config provider (file, directory, environment variable) resolves this value; set the \
@@ -33,6 +33,8 @@ pub struct Properties {
     values: BTreeMap<String, String>,
     /// Prefix of the keys that override unprefixed ones, or empty.
     prefix: String,
+    /// Prefix of the keys that override those with `prefix`, or `None`.
+    mechanism_prefix: Option<String>,
 }
 
 impl Properties {
@@ -67,6 +69,7 @@ impl Properties {
             path: path.to_owned(),
             values,
             prefix: String::new(),
+            mechanism_prefix: None,
         })
     }
 
@@ -78,17 +81,28 @@ impl Properties {
         }
     }
 
+    /// Returns a view of a listener's keys in which `listener.name.<name>.<mechanism>.KEY` overrides the others.
+    pub fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
+        Properties {
+            mechanism_prefix: Some(format!("{}{}", self.prefix, mechanism.key_prefix())),
+            ..self.clone()
+        }
+    }
+
     /// Returns whether a key is set with the listener prefix.
     pub(crate) fn has_listener_override(&self, key: &str) -> bool {
         !self.effective_prefix(key).is_empty()
     }
 
+    /// Returns whether a key is set with the listener prefix and the mechanism prefix.
+    pub(crate) fn has_mechanism_override(&self, key: &str) -> bool {
+        self.mechanism_prefix.as_deref() == Some(self.effective_prefix(key))
+    }
+
     fn effective_prefix(&self, key: &str) -> &str {
-        if self.values.contains_key(&format!("{}{key}", self.prefix)) {
-            &self.prefix
-        } else {
-            ""
-        }
+        let mut prefixes = self.mechanism_prefix.iter().chain([&self.prefix]);
+        let prefix = prefixes.find(|prefix| self.values.contains_key(&format!("{prefix}{key}")));
+        prefix.map_or("", String::as_str)
     }
 
     /// Returns the path of the file.
@@ -200,7 +214,7 @@ impl Properties {
     pub fn missing(&self, key: &'static str, hint: impl Into<String>) -> ConfigError {
         ConfigError::Missing {
             path: self.path.clone(),
-            prefix: self.prefix.clone(),
+            prefix: self.mechanism_prefix.as_ref().unwrap_or(&self.prefix).clone(),
             key,
             hint: hint.into(),
         }

@@ -1,7 +1,7 @@
 //! The table of supported SASL mechanisms. The `network` crate implements them.
 
 macro_rules! mechanisms {
-    ($( $(#[$doc:meta])* $mechanism:ident = $name:literal, $login_module:literal; )*) => {
+    ($( $(#[$doc:meta])* $mechanism:ident = $name:literal, $login_module:literal, $failure:literal; )*) => {
         /// A supported SASL mechanism.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum SaslMechanism { $( $(#[$doc])* $mechanism, )* }
@@ -19,23 +19,37 @@ macro_rules! mechanisms {
             pub(crate) fn login_module(self) -> &'static str {
                 match self { $( SaslMechanism::$mechanism => $login_module, )* }
             }
+
+            /// Returns the reason that a listener gives to a client that fails to authenticate. It is the same
+            /// for every cause.
+            pub fn failure_reason(self) -> &'static str {
+                match self { $( SaslMechanism::$mechanism => $failure, )* }
+            }
         }
     };
 }
 
 mechanisms! {
     /// PLAIN (RFC 4616).
-    Plain = "PLAIN", "org.apache.kafka.common.security.plain.PlainLoginModule";
+    Plain = "PLAIN", "org.apache.kafka.common.security.plain.PlainLoginModule",
+        "invalid username or password";
     /// SCRAM-SHA-256 (RFC 7677).
-    ScramSha256 = "SCRAM-SHA-256", "org.apache.kafka.common.security.scram.ScramLoginModule";
+    ScramSha256 = "SCRAM-SHA-256", "org.apache.kafka.common.security.scram.ScramLoginModule",
+        "invalid username or password";
     /// SCRAM-SHA-512.
-    ScramSha512 = "SCRAM-SHA-512", "org.apache.kafka.common.security.scram.ScramLoginModule";
+    ScramSha512 = "SCRAM-SHA-512", "org.apache.kafka.common.security.scram.ScramLoginModule",
+        "invalid username or password";
 }
 
 impl SaslMechanism {
     /// Looks up a mechanism by its case-sensitive name.
     pub(crate) fn from_name(name: &str) -> Option<SaslMechanism> {
         SaslMechanism::ALL.into_iter().find(|known| known.name() == name)
+    }
+
+    /// Returns the prefix of the mechanism's own keys, such as `plain.`. It follows the listener prefix.
+    pub(crate) fn key_prefix(self) -> String {
+        format!("{}.", self.name().to_lowercase())
     }
 
     /// Returns the comma-separated names of all mechanisms, for error messages.

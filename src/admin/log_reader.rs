@@ -1,6 +1,5 @@
 //! Reads the metadata log of a live quorum by performing the I/O for [`Observer`].
 
-use std::path::Path;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
@@ -100,9 +99,9 @@ impl LiveQuorum {
 
 /// Returns the client's principal, for messages that suggest an ACL.
 pub(super) fn principal(config: &ClientConfig) -> String {
-    let from_certificate =
-        |path: &Path| format!("User:<the subject of the certificate in {}>", path.display());
-    config.principal().unwrap_or_else(from_certificate)
+    config
+        .principal()
+        .unwrap_or_else(|source| format!("User:<{source}>"))
 }
 
 /// The reason a read was aborted.

@@ -49,7 +49,7 @@ fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding
         add(Code::LogDirsMissing, &error.to_string());
     }
     let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
-    let uses_scram = credentials.is_some_and(|credentials| match credentials.mechanism {
+    let uses_scram = credentials.is_some_and(|credentials| match credentials.mechanism() {
         SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => true,
         SaslMechanism::Plain => false,
     });

@@ -7,7 +7,7 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
-use crate::client::{key_store, trust_store};
+use crate::client::{JAAS, key_store, trust_store};
 use crate::jaas::parse_login_module;
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
@@ -16,7 +16,6 @@ use crate::{ConfigError, Properties, SaslMechanism};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
-const PLAIN_JAAS: &str = "plain.sasl.jaas.config";
 /// Prefix of the `PlainLoginModule` options that define a user's password.
 const PLAIN_USER_PREFIX: &str = "user_";
 
@@ -161,12 +160,12 @@ fn tls_versions(properties: &Properties) -> Result<BTreeSet<TlsVersion>, ConfigE
 pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
     let mechanisms = mechanisms(properties)?;
     let plain_users = if mechanisms.contains(&SaslMechanism::Plain) {
-        plain_users(properties)?
+        plain_users(&properties.for_mechanism(SaslMechanism::Plain))?
     } else {
         BTreeMap::new()
     };
     for mechanism in &mechanisms {
-        reject_reauthentication(properties, *mechanism)?;
+        reject_reauthentication(&properties.for_mechanism(*mechanism))?;
     }
     Ok(SaslConfig {
         mechanisms,
@@ -174,18 +173,9 @@ pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
     })
 }
 
-/// Rejects a positive `connections.max.reauth.ms`. The listener's key for the mechanism takes precedence.
-fn reject_reauthentication(properties: &Properties, mechanism: SaslMechanism) -> Result<(), ConfigError> {
-    let mechanism_key = match mechanism {
-        SaslMechanism::Plain => "plain.connections.max.reauth.ms",
-        SaslMechanism::ScramSha256 => "scram-sha-256.connections.max.reauth.ms",
-        SaslMechanism::ScramSha512 => "scram-sha-512.connections.max.reauth.ms",
-    };
-    let key = if properties.has_listener_override(mechanism_key) {
-        mechanism_key
-    } else {
-        "connections.max.reauth.ms"
-    };
+/// Rejects a positive `connections.max.reauth.ms`.
+fn reject_reauthentication(properties: &Properties) -> Result<(), ConfigError> {
+    let key = "connections.max.reauth.ms";
     match properties.parsed::<i64>(key, "a number")? {
         Some(1..) => Err(properties.invalid(
             key,
@@ -215,17 +205,17 @@ fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, Config
 fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String>>, ConfigError> {
     let module = SaslMechanism::Plain.login_module();
     let text = properties
-        .get(PLAIN_JAAS)
-        .filter(|_| properties.has_listener_override(PLAIN_JAAS));
+        .get(JAAS)
+        .filter(|_| properties.has_mechanism_override(JAAS));
     let Some(text) = text.filter(|text| !text.is_empty()) else {
         return Err(properties.missing(
-            PLAIN_JAAS,
+            JAAS,
             format!(
                 "set it to {module} required user_NAME=\"…\"; (no other source of PLAIN users is supported)"
             ),
         ));
     };
-    let invalid = |problem: String| properties.invalid_secret(PLAIN_JAAS, problem);
+    let invalid = |problem: String| properties.invalid_secret(JAAS, problem);
     let entry = parse_login_module(text, SaslMechanism::Plain).map_err(invalid)?;
     let mut users = BTreeMap::new();
     for (option, password) in entry.options {

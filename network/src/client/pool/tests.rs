@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_bridge_config::{ClientConfig, SaslCredentials, SaslMechanism};
+use kraft_bridge_config::{ClientConfig, PasswordCredentials, SaslCredentials, SaslMechanism};
 use kraft_bridge_harness::versions::{KAFKA_3_9, controller_api_versions};
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -288,11 +288,11 @@ async fn timeout_or_cancel_closes_connection_without_notification() {
 
 #[tokio::test]
 async fn client_reconnects_before_sasl_session_expires() {
-    let fixture = Fixture::with_credentials(Some(SaslCredentials {
+    let fixture = Fixture::with_credentials(Some(SaslCredentials::Password(PasswordCredentials {
         mechanism: SaslMechanism::Plain,
         user: "controller".to_owned(),
         password: Secret("hush".to_owned()),
-    }))
+    })))
     .await;
     let pending = fixture.send(describe());
     let mut first = fixture.accept_authenticated(QUIET_PERIOD).await;

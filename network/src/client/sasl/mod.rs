@@ -4,7 +4,7 @@ mod password;
 
 use std::time::Duration;
 
-use kraft_bridge_config::{SaslCredentials, SaslMechanism};
+use kraft_bridge_config::SaslCredentials;
 use kraft_bridge_protocol::rpc::{
     ErrorCode, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
 };
@@ -27,11 +27,10 @@ struct Step {
     is_finished: bool,
 }
 
-fn start(credentials: &SaslCredentials) -> Result<Box<dyn Exchange>, ConnectionError> {
-    match credentials.mechanism {
-        SaslMechanism::Plain | SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => {
-            Ok(Box::new(password::start(credentials)?))
-        }
+/// Starts an exchange. A mechanism may first obtain a token or a ticket, without blocking the runtime.
+async fn start(credentials: &SaslCredentials) -> Result<Box<dyn Exchange>, ConnectionError> {
+    match credentials {
+        SaslCredentials::Password(credentials) => Ok(Box::new(password::start(credentials)?)),
     }
 }
 
@@ -46,7 +45,7 @@ pub(super) async fn authenticate(
     credentials: &SaslCredentials,
 ) -> Result<Option<Duration>, ConnectionError> {
     handshake(connection, credentials).await?;
-    let mut exchange = start(credentials)?;
+    let mut exchange = start(credentials).await?;
     let mut previous: Option<SaslAuthenticateResponse> = None;
     loop {
         let challenge = previous.as_ref().map(|previous| previous.auth_bytes.0.as_slice());
@@ -74,7 +73,7 @@ async fn handshake(
     connection: &mut ClientConnection,
     credentials: &SaslCredentials,
 ) -> Result<(), ConnectionError> {
-    let requested = credentials.mechanism.name();
+    let requested = credentials.mechanism().name();
     let request = SaslHandshakeRequest {
         mechanism: requested.to_owned(),
         ..Default::default()
@@ -107,7 +106,7 @@ async fn send(
     match response.error_code {
         ErrorCode::None => Ok(response),
         error => Err(ConnectionError::AuthenticationFailed {
-            user: credentials.user.clone(),
+            user: credentials.name().to_owned(),
             problem: response.error_message.unwrap_or_else(|| error.to_string()),
         }),
     }

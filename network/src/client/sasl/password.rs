@@ -1,12 +1,12 @@
 //! The client side of PLAIN and SCRAM. The `rsasl` crate implements both from a user name and a password.
 
-use kraft_bridge_config::SaslCredentials;
+use kraft_bridge_config::PasswordCredentials;
 use rsasl::prelude::{Mechname, SASLClient, SASLConfig, Session};
 
 use super::{Exchange, Step};
 use crate::error::ConnectionError;
 
-pub(super) fn start(credentials: &SaslCredentials) -> Result<Session, ConnectionError> {
+pub(super) fn start(credentials: &PasswordCredentials) -> Result<Session, ConnectionError> {
     let (user, password) = (credentials.user.clone(), credentials.password.0.clone());
     let config = SASLConfig::with_credentials(None, user, password).map_err(sasl_error)?;
     let mechanism = Mechname::parse(credentials.mechanism.name().as_bytes()).map_err(sasl_error)?;

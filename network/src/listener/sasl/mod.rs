@@ -68,11 +68,13 @@ impl<H: RequestHandler> SaslServer<H> {
 
     /// Returns the error message for the client, which is the same for every cause.
     pub(super) fn failure_message(&self) -> String {
-        let name = self
-            .negotiated
-            .as_ref()
-            .map_or("unknown", |(mechanism, _)| mechanism.name());
-        format!("Authentication failed with SASL mechanism {name}: invalid username or password")
+        match &self.negotiated {
+            Some((mechanism, _)) => {
+                let (name, reason) = (mechanism.name(), mechanism.failure_reason());
+                format!("Authentication failed with SASL mechanism {name}: {reason}")
+            }
+            None => "Authentication failed: no SASL mechanism was negotiated".to_owned(),
+        }
     }
 
     /// Negotiates the mechanism.
