@@ -6,7 +6,7 @@
 //! [`KraftCluster`] starts Apache Kafka in KRaft mode on the same data directories. [`DualWrite`] runs
 //! Kafka's own migration. [`Churn`] changes metadata, [`Load`] produces records, and [`kcat`] does so with a
 //! non-Java client. [`Znodes`] edits ZooKeeper directly, [`Proxy`] cuts connections, and [`describe()`]
-//! collects the output of Kafka's tools.
+//! collects the output of Kafka's tools. [`Kdc`] is a Kerberos realm.
 
 pub mod brokers;
 pub mod churn;
@@ -19,6 +19,7 @@ pub mod install;
 mod jvm;
 pub mod kafka;
 pub mod kcat;
+pub mod kdc;
 pub mod keystore;
 pub mod kraft;
 pub mod legacy;
@@ -44,6 +45,7 @@ pub use dual_write::{DualWrite, Migrator};
 pub use fill::fill;
 pub use install::{Product, libs};
 pub use kafka::Kafka;
+pub use kdc::{Kdc, Keytab};
 pub use kraft::KraftCluster;
 pub use legacy::{LegacyCluster, Shutdown};
 pub use load::{Load, LoadResult};

@@ -226,6 +226,9 @@ pub(crate) fn spawn_error(command: &Command) -> String {
         "java" => "cannot start java; run `apt-get install openjdk-17-jre-headless`".to_owned(),
         "jcmd" => "cannot start jcmd; run `apt-get install openjdk-17-jdk-headless`".to_owned(),
         "kcat" => "cannot start kcat; run `apt-get install kcat`".to_owned(),
+        "kdb5_util" | "kadmin.local" | "krb5kdc" | "kinit" => {
+            format!("cannot start {program}; run `apt-get install krb5-kdc krb5-admin-server krb5-user`")
+        }
         _ => format!("cannot start {program}"),
     }
 }
