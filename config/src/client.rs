@@ -13,9 +13,7 @@ use std::time::Duration;
 use kraft_bridge_protocol::Secret;
 
 use crate::jaas::parse_login_module;
-use crate::keystore::{
-    DefaultStoreType, KeyMaterial, KeyMaterialKind, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material,
-};
+use crate::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
 use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism};
 
@@ -23,11 +21,13 @@ const KEY_STORE: StoreKeys = StoreKeys {
     location: "ssl.keystore.location",
     kind: "ssl.keystore.type",
     password: "ssl.keystore.password",
+    key_password: Some("ssl.key.password"),
 };
 const TRUST_STORE: StoreKeys = StoreKeys {
     location: "ssl.truststore.location",
     kind: "ssl.truststore.type",
     password: "ssl.truststore.password",
+    key_password: None,
 };
 pub(super) const MECHANISM: &str = "sasl.mechanism";
 pub(super) const JAAS: &str = "sasl.jaas.config";
@@ -229,15 +229,7 @@ pub(super) fn milliseconds(
 ///
 /// Same as [`ClientConfig::load`].
 pub(super) fn key_store(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
-    let mut identity = key_material(properties, KEY_STORE, DefaultStoreType::Jks)?;
-    if let Some(identity) = &mut identity
-        && identity.kind == KeyMaterialKind::Pem
-    {
-        // A PEM file has no store password; only the key in it is encrypted.
-        let password = properties.string("ssl.key.password")?;
-        identity.password = password.map(|text| Secret(text.to_owned()));
-    }
-    Ok(identity)
+    key_material(properties, KEY_STORE, DefaultStoreType::Jks)
 }
 
 /// Parses `ssl.truststore.*`.
@@ -416,8 +408,8 @@ mod tests {
                     ssl.endpoint.identification.algorithm=";
         let tls = decode(text).unwrap().tls.unwrap();
         let identity = tls.identity.unwrap();
-        assert_eq!(identity.kind, KeyMaterialKind::Pem);
-        assert_eq!(identity.password, Some(Secret("hush".to_owned())));
+        assert_eq!(identity.kind, crate::keystore::KeyMaterialKind::Pem);
+        assert_eq!(identity.key_password.value, Some(Secret("hush".to_owned())));
         assert!(!tls.verify_host_name);
     }
 }

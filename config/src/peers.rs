@@ -158,7 +158,7 @@ mod tests {
                        listener.name.quorum.ssl.endpoint.identification.algorithm=");
         let identity = overridden.identity.unwrap();
         assert_eq!(identity.path, Path::new("/own.p12"));
-        assert_eq!(identity.password, Some(Secret("b".to_owned())));
+        assert_eq!(identity.password.value, Some(Secret("b".to_owned())));
         assert!(!overridden.verify_host_name);
     }
 

@@ -112,13 +112,13 @@ impl Properties {
 
     /// Returns the raw value of a key, trimmed as in Kafka.
     pub fn get(&self, key: &str) -> Option<&str> {
-        let key = format!("{}{key}", self.effective_prefix(key));
+        let key = self.effective_key(key);
         self.values.get(&key).map(|value| trimmed(value))
     }
 
     /// Returns whether a value has surrounding whitespace, which most parsers ignore.
     pub(super) fn has_padding(&self, key: &str) -> bool {
-        let key = format!("{}{key}", self.effective_prefix(key));
+        let key = self.effective_key(key);
         self.values.get(&key).is_some_and(|value| trimmed(value) != value)
     }
 
@@ -207,7 +207,12 @@ impl Properties {
 
     /// Returns `FILE: KEY`, with the key's listener prefix if it is set with one.
     pub(crate) fn origin(&self, key: &str) -> String {
-        format!("{}: {}{key}", self.path.display(), self.effective_prefix(key))
+        format!("{}: {}", self.path.display(), self.effective_key(key))
+    }
+
+    /// Returns the key with its listener prefix, if it is set with one.
+    pub(crate) fn effective_key(&self, key: &str) -> String {
+        format!("{}{key}", self.effective_prefix(key))
     }
 
     /// Builds the error for a missing key.

@@ -1,16 +1,11 @@
 //! Parses the location, type and password of a key store or trust store.
 
-use std::fs::File;
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::Secret;
 
-use super::{KeyMaterial, KeyMaterialKind};
+use super::{KeyMaterial, KeyMaterialKind, StorePassword};
 use crate::{ConfigError, Properties};
-
-/// Magic number of the legacy JKS format.
-pub const JKS_MAGIC: [u8; 4] = [0xFE, 0xED, 0xFE, 0xED];
 
 /// Unsupported ways of configuring certificates, each with the fix.
 pub const UNSUPPORTED_STORE_KEYS: [(&str, &str); 4] = [
@@ -45,6 +40,8 @@ pub struct StoreKeys {
     pub kind: &'static str,
     /// Key of the store password.
     pub password: &'static str,
+    /// Key of the private key's password; `None` if that is always the store password.
+    pub key_password: Option<&'static str>,
 }
 
 /// The rule for the store type if it is not configured.
@@ -52,7 +49,7 @@ pub struct StoreKeys {
 pub enum DefaultStoreType {
     /// From the file extension, like the ZooKeeper client.
     FromExtension,
-    /// `JKS`, like Kafka. Java reads both JKS and PKCS12 files under this type.
+    /// `JKS`, like Kafka.
     Jks,
 }
 
@@ -60,7 +57,7 @@ pub enum DefaultStoreType {
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if the store type is JKS or unknown.
+/// [`ConfigError`] if the store type is unknown. The file is not read.
 pub fn key_material(
     properties: &Properties,
     keys: StoreKeys,
@@ -69,13 +66,23 @@ pub fn key_material(
     let Some(path) = properties.string(keys.location)?.map(PathBuf::from) else {
         return Ok(None);
     };
-    let password = properties.string(keys.password)?;
+    let password = read_password(properties, keys.password)?;
+    let mut key_password = read_password(properties, keys.key_password.unwrap_or(keys.password))?;
+    key_password.value = key_password.value.or_else(|| password.value.clone());
     Ok(Some(KeyMaterial {
         origin: Some(properties.origin(keys.location)),
         kind: kind(properties, keys, default_type, &path)?,
         path,
-        password: password.map(|text| Secret(text.to_owned())),
+        password,
+        key_password,
     }))
+}
+
+fn read_password(properties: &Properties, key: &'static str) -> Result<StorePassword, ConfigError> {
+    Ok(StorePassword {
+        key: properties.effective_key(key),
+        value: properties.string(key)?.map(|text| Secret(text.to_owned())),
+    })
 }
 
 /// Determines the store type.
@@ -91,30 +98,16 @@ fn kind(
         (None, DefaultStoreType::FromExtension) => (keys.location, extension.unwrap_or("")),
         (None, DefaultStoreType::Jks) => (keys.location, "JKS"),
     };
-    let unreadable = |error| properties.invalid(keys.location, format!("failed to read the store: {error}"));
     match name.to_ascii_uppercase().as_str() {
         "PEM" => Ok(KeyMaterialKind::Pem),
-        "PKCS12" | "P12" | "PFX" => Ok(KeyMaterialKind::Pkcs12),
-        // Java reads both formats as `JKS`, and has written PKCS12 by default since Java 9.
-        "JKS" if !is_jks(path).map_err(unreadable)? => Ok(KeyMaterialKind::Pkcs12),
-        "JKS" => Err(properties.invalid(keys.location, {
-            let path = path.display();
-            format!(
-                "JKS stores are not supported; convert the store with `keytool -importkeystore -srckeystore \
-                 {path} -srcstoretype JKS -destkeystore {path}.p12 -deststoretype PKCS12` and set this key \
-                 to {path}.p12 in a copy of this file"
-            )
-        })),
+        // Loading a JCEKS store fails with the command that converts it.
+        "JKS" | "PKCS12" | "P12" | "PFX" | "JCEKS" => Ok(KeyMaterialKind::JksOrPkcs12),
         _ => Err(properties.invalid(
             source_key,
-            format!("unknown store type {name:?}; set {} to PEM or PKCS12", keys.kind),
+            format!(
+                "unknown store type {name:?}; set {} to JKS, PKCS12 or PEM",
+                keys.kind
+            ),
         )),
     }
-}
-
-/// Returns whether the file is in the legacy JKS format.
-fn is_jks(path: &Path) -> io::Result<bool> {
-    let mut magic = [0; 4];
-    File::open(path)?.read_exact(&mut magic)?;
-    Ok(magic == JKS_MAGIC)
 }

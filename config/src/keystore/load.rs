@@ -1,8 +1,8 @@
 //! Loads key stores and trust stores and converts them to PEM for the TLS libraries.
 //!
 //! ```text
-//!  PEM       ─────────────────────────▶ certificates ─▶ trust
-//!  PKCS#12   ── decrypt with password ─▶              └▶ identity ◀─ private key (decrypted if needed)
+//!  PEM ────────────────────────────────▶ certificates ─▶ trust
+//!  JKS, PKCS#12 ── check or decrypt ───▶              └▶ identity ◀─ private key (decrypted if needed)
 //!  system CA certificates, if no trust store is configured ─▶ trust
 //! ```
 //!
@@ -12,13 +12,18 @@
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKeyChain};
+use p12_keystore::{Certificate, KeyStore, KeyStoreEntry};
 use pkcs8::der::pem::{self, LineEnding};
 use pkcs8::{EncryptedPrivateKeyInfo, SecretDocument};
+use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
 use x509_cert::der::Decode;
 
-use super::{JKS_MAGIC, KeyMaterial, KeyMaterialKind};
+use super::jks::{self, JksError};
+use super::{CertificateProblem, KeyMaterial, KeyMaterialKind, StorePassword};
 
+/// The first bytes of a JCEKS store.
+const JCEKS_MAGIC: [u8; 4] = [0xCE; 4];
 const ENCRYPTED_BEGIN: &str = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
 const ENCRYPTED_END: &str = "-----END ENCRYPTED PRIVATE KEY-----";
 
@@ -41,6 +46,14 @@ pub enum KeyMaterialError {
         /// The problem and its fix.
         problem: String,
     },
+    /// The key in a key store is not supported.
+    #[error("{path}: {problem}; {}", problem.fix(path.to_str(), None))]
+    Unsupported {
+        /// The file.
+        path: PathBuf,
+        /// The problem with the key's certificate.
+        problem: CertificateProblem,
+    },
     /// Another of these errors, for a store that a configuration file names.
     #[error("{origin}={error}")]
     Configured {
@@ -61,26 +74,30 @@ pub fn load_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialErr
 }
 
 fn read_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
-    match material.kind {
-        KeyMaterialKind::Pem => read_text(material),
-        KeyMaterialKind::Pkcs12 => {
-            let store = open_pkcs12(material)?;
-            // As in Java, the certificate of a key entry is trusted too.
+    let bytes = read(material)?;
+    // As in Java, the certificate of a key entry is trusted too.
+    let text = match material.kind {
+        KeyMaterialKind::Pem => return into_text(material, bytes),
+        KeyMaterialKind::JksOrPkcs12 if bytes.starts_with(&jks::MAGIC) => {
+            let entries = open_jks(material, &bytes)?;
+            certificates_to_pem(entries.iter().filter_map(|entry| entry.chain.first().copied()))
+        }
+        KeyMaterialKind::JksOrPkcs12 => {
+            let store = open_pkcs12(material, &bytes)?;
             let certificates = store.entries().filter_map(|(_, entry)| match entry {
                 KeyStoreEntry::Certificate(certificate) => Some(certificate),
                 KeyStoreEntry::PrivateKeyChain(chain) => chain.chain().first(),
                 KeyStoreEntry::Secret(_) => None,
             });
-            let text = certificates_to_pem(certificates);
-            if text.is_empty() {
-                return Err(material.unusable(
-                    "the trust store contains no certificates; import one with keytool -importcert \
-                     -trustcacerts",
-                ));
-            }
-            Ok(text)
+            certificates_to_pem(certificates.map(Certificate::as_der))
         }
+    };
+    if text.is_empty() {
+        return Err(material.unusable(
+            "the trust store contains no certificates; import one with keytool -importcert -trustcacerts",
+        ));
     }
+    Ok(text)
 }
 
 /// Returns the certificate chain and the private key of a key store, both in PEM.
@@ -93,22 +110,42 @@ pub fn load_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMat
 }
 
 fn read_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
-    match material.kind {
+    let bytes = read(material)?;
+    let (chain, key) = match material.kind {
         KeyMaterialKind::Pem => {
-            let text = read_text(material)?;
+            let text = into_text(material, bytes)?;
             let key = decrypt_pem_key(material, &text)?.unwrap_or_else(|| text.clone());
-            Ok((text, key))
+            (text, key)
         }
-        KeyMaterialKind::Pkcs12 => {
-            let store = open_pkcs12(material)?;
-            // The store may contain both a renewed certificate and the old one.
-            let now = now();
-            let Some(chain) = chains(&store).max_by_key(|chain| rank(chain, now)) else {
-                return Err(material.unusable("the key store contains no private key with a certificate"));
-            };
-            let certificates = certificates_to_pem(chain.chain());
-            Ok((certificates, to_pem("PRIVATE KEY", chain.key())))
+        KeyMaterialKind::JksOrPkcs12 if bytes.starts_with(&jks::MAGIC) => {
+            let entries = open_jks(material, &bytes)?.into_iter();
+            let keys = entries.filter_map(|entry| Some((entry.chain, entry.key?)));
+            let (chain, key) = select_key(material, keys)?;
+            let password = &material.key_password;
+            let key = key.decrypt(password.text().unwrap_or_default());
+            let key = key.ok_or_else(|| material.wrong_password("key", password))?;
+            (chain, to_pem("PRIVATE KEY", &key))
         }
+        KeyMaterialKind::JksOrPkcs12 => {
+            let store = open_pkcs12(material, &bytes)?;
+            let keys = store.entries().filter_map(|(_, entry)| match entry {
+                KeyStoreEntry::PrivateKeyChain(entry) => Some((
+                    entry.chain().iter().map(Certificate::as_der).collect(),
+                    entry.key(),
+                )),
+                _ => None,
+            });
+            let (chain, key) = select_key(material, keys)?;
+            (chain, to_pem("PRIVATE KEY", key))
+        }
+    };
+    let leaf = CertificateDer::from_pem_slice(chain.as_bytes()).ok();
+    match leaf.and_then(|leaf| CertificateProblem::of_key(&leaf)) {
+        Some(problem) => Err(KeyMaterialError::Unsupported {
+            path: material.path.clone(),
+            problem,
+        }),
+        None => Ok((chain, key)),
     }
 }
 
@@ -122,21 +159,29 @@ fn with_origin(material: &KeyMaterial, error: KeyMaterialError) -> KeyMaterialEr
     }
 }
 
-fn chains(store: &KeyStore) -> impl Iterator<Item = &PrivateKeyChain> {
-    store.entries().filter_map(|(_, entry)| match entry {
-        KeyStoreEntry::PrivateKeyChain(chain) => Some(chain),
-        _ => None,
-    })
+/// Selects one of a store's keys, and returns it with its chain in PEM. A store may contain both a renewed
+/// certificate and the old one.
+fn select_key<'a, K>(
+    material: &KeyMaterial,
+    keys: impl Iterator<Item = (Vec<&'a [u8]>, K)>,
+) -> Result<(String, K), KeyMaterialError> {
+    let now = now();
+    let keys = keys.filter(|(chain, _)| !chain.is_empty());
+    let (chain, key) = keys
+        .max_by_key(|(chain, _)| rank(chain[0], now))
+        .ok_or_else(|| material.unusable("the key store contains no private key with a certificate"))?;
+    Ok((certificates_to_pem(chain), key))
 }
 
-/// Ranks a key's certificate: valid ones first, by latest start, then the rest by latest expiry. Returns
-/// `None` if it cannot be parsed.
-fn rank(chain: &PrivateKeyChain, now: Duration) -> Option<(bool, Duration)> {
-    let certificate = x509_cert::Certificate::from_der(chain.chain().first()?.as_der()).ok()?;
+/// Ranks a key's certificate: those with a supported key first; among them valid ones, by latest start, then
+/// the rest by latest expiry. Returns `None` if it cannot be parsed.
+fn rank(der: &[u8], now: Duration) -> Option<(bool, bool, Duration)> {
+    let certificate = x509_cert::Certificate::from_der(der).ok()?;
     let validity = certificate.tbs_certificate.validity;
     let [begin, end] = [validity.not_before, validity.not_after].map(|time| time.to_unix_duration());
     let is_valid = (begin..=end).contains(&now);
-    Some((is_valid, if is_valid { begin } else { end }))
+    let is_supported = CertificateProblem::of_key(der).is_none();
+    Some((is_supported, is_valid, if is_valid { begin } else { end }))
 }
 
 #[expect(
@@ -162,36 +207,44 @@ fn decrypt_pem_key(material: &KeyMaterial, text: &str) -> Result<Option<String>,
         .find(ENCRYPTED_END)
         .ok_or_else(|| material.unusable("the private key is truncated"))?;
     let key = &text[begin..begin + end + ENCRYPTED_END.len()];
-    let Some(password) = &material.password else {
-        return Err(material.unusable("the private key is encrypted, but no password is configured"));
+    let Some(password) = material.key_password.text() else {
+        return Err(material.wrong_password("key", &material.key_password));
     };
     let (_, encrypted) = SecretDocument::from_pem(key)
         .map_err(|error| material.unusable(format!("invalid private key: {error}")))?;
     let plaintext = EncryptedPrivateKeyInfo::try_from(encrypted.as_bytes())
-        .and_then(|encrypted| encrypted.decrypt(password.0.as_bytes()))
+        .and_then(|encrypted| encrypted.decrypt(password))
         .map_err(|error| {
             material.unusable(format!(
-                "cannot decrypt the private key; check the password ({error})"
+                "cannot decrypt the private key ({error}); check {}",
+                material.key_password.key
             ))
         })?;
     Ok(Some(to_pem("PRIVATE KEY", plaintext.as_bytes())))
 }
 
-fn open_pkcs12(material: &KeyMaterial) -> Result<KeyStore, KeyMaterialError> {
-    let bytes = read(material)?;
-    let password = material
-        .password
-        .as_ref()
-        .map_or("", |password| password.0.as_str());
-    KeyStore::from_pkcs12(&bytes, password).map_err(|error| match error {
-        p12_keystore::error::Error::MacError(_) => material.unusable("wrong store password"),
-        error => material.unusable(format!("invalid or unsupported PKCS#12 store: {error}")),
+fn open_jks<'a>(material: &KeyMaterial, bytes: &'a [u8]) -> Result<Vec<jks::Entry<'a>>, KeyMaterialError> {
+    jks::decode(bytes, material.password.text()).map_err(|error| match error {
+        JksError::WrongPassword => material.wrong_password("store", &material.password),
+        JksError::Corrupt(position) => material.unusable(format!(
+            "the JKS store is truncated or corrupt at byte {position}; copy it again"
+        )),
     })
 }
 
-fn read_text(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
-    String::from_utf8(read(material)?)
-        .map_err(|_| material.unusable("not a PEM file; set the store type, for example to PKCS12"))
+fn open_pkcs12(material: &KeyMaterial, bytes: &[u8]) -> Result<KeyStore, KeyMaterialError> {
+    KeyStore::from_pkcs12(bytes, material.password.text().unwrap_or_default()).map_err(|error| match error {
+        p12_keystore::error::Error::MacError(_) => material.wrong_password("store", &material.password),
+        error => material.unusable(format!(
+            "neither a JKS store nor a supported PKCS#12 store ({error}); for a PEM file, set the store \
+             type to PEM"
+        )),
+    })
+}
+
+fn into_text(material: &KeyMaterial, bytes: Vec<u8>) -> Result<String, KeyMaterialError> {
+    String::from_utf8(bytes)
+        .map_err(|_| material.unusable("not a PEM file; set the store type to JKS or PKCS12"))
 }
 
 fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
@@ -200,11 +253,11 @@ fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
         path: path.clone(),
         source,
     })?;
-    if bytes.starts_with(&JKS_MAGIC) {
+    if bytes.starts_with(&JCEKS_MAGIC) {
         let file = path.display();
         return Err(material.unusable(format!(
-            "JKS key stores are not supported. Convert it with keytool -importkeystore -srckeystore \
-                 {file} -destkeystore {file}.p12 -deststoretype PKCS12, and configure the new file"
+            "JCEKS stores are not supported; convert it with `keytool -importkeystore -srckeystore {file} \
+             -srcstoretype JCEKS -destkeystore {file}.jks -deststoretype JKS`, and configure the new file"
         )));
     }
     Ok(bytes)
@@ -223,137 +276,46 @@ pub fn system_ca_certificates() -> String {
         .collect()
 }
 
-fn certificates_to_pem<'a>(certificates: impl IntoIterator<Item = &'a Certificate>) -> String {
-    certificates
-        .into_iter()
-        .map(|certificate| to_pem("CERTIFICATE", certificate.as_der()))
-        .collect()
+fn certificates_to_pem<'a>(certificates: impl IntoIterator<Item = &'a [u8]>) -> String {
+    let certificates = certificates.into_iter();
+    certificates.map(|der| to_pem("CERTIFICATE", der)).collect()
 }
 
 fn to_pem(label: &'static str, der: &[u8]) -> String {
     pem::encode_string(label, LineEnding::LF, der).expect("the label is valid and the length cannot overflow")
 }
 
+impl StorePassword {
+    fn text(&self) -> Option<&str> {
+        self.value.as_ref().map(|password| password.0.as_str())
+    }
+}
+
 impl KeyMaterial {
+    /// Returns the error for a password that does not open the `subject`, which is "store" or "key".
+    fn wrong_password(&self, subject: &str, password: &StorePassword) -> KeyMaterialError {
+        let key = &password.key;
+        let Some(text) = password.text() else {
+            return self.unusable(format!("the {subject} has a password; set {key}"));
+        };
+        let mut problem = format!("wrong {subject} password; check {key}");
+        if subject == "key" && *key == self.password.key {
+            problem += &format!(
+                ", which must also be the key's password: change that with `keytool -keypasswd -keystore {} \
+                 -alias ALIAS`",
+                self.path.display()
+            );
+        }
+        if !text.is_ascii() {
+            problem += ". Properties files are read as ISO-8859-1, so write other characters as \\uXXXX";
+        }
+        self.unusable(problem)
+    }
+
     fn unusable(&self, problem: impl Into<String>) -> KeyMaterialError {
         KeyMaterialError::Unusable {
             path: self.path.clone(),
             problem: problem.into(),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use kraft_bridge_protocol::Secret;
-    use rcgen::{CertificateParams, KeyPair, date_time_ymd};
-
-    use super::*;
-
-    fn fixture(name: &str) -> PathBuf {
-        Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../fixtures/tls")
-            .join(name)
-    }
-
-    fn pem(path: PathBuf, password: Option<&str>) -> KeyMaterial {
-        KeyMaterial {
-            origin: None,
-            path,
-            kind: KeyMaterialKind::Pem,
-            password: password.map(|text| Secret(text.to_owned())),
-        }
-    }
-
-    #[test]
-    fn encrypted_private_key_is_decrypted() {
-        let (_, key) = load_key_store(&pem(fixture("encrypted-key.pem"), Some("test-password"))).unwrap();
-        assert_eq!(key, std::fs::read_to_string(fixture("plain-key.pem")).unwrap());
-    }
-
-    #[test]
-    fn password_errors_do_not_reveal_password() {
-        let wrong = load_key_store(&pem(fixture("encrypted-key.pem"), Some("open-sesame")))
-            .unwrap_err()
-            .to_string();
-        assert!(
-            wrong.contains("check the password") && !wrong.contains("open-sesame"),
-            "{wrong}"
-        );
-        let missing = load_key_store(&pem(fixture("encrypted-key.pem"), None))
-            .unwrap_err()
-            .to_string();
-        assert!(missing.contains("no password is configured"), "{missing}");
-    }
-
-    #[test]
-    fn jks_store_is_rejected_with_conversion_command() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("trust.jks");
-        std::fs::write(&path, [&JKS_MAGIC[..], &[0, 0, 0, 2]].concat()).unwrap();
-        for kind in [KeyMaterialKind::Pem, KeyMaterialKind::Pkcs12] {
-            let material = KeyMaterial {
-                origin: None,
-                kind,
-                ..pem(path.clone(), None)
-            };
-            let error = load_trust_store(&material).unwrap_err().to_string();
-            assert!(
-                error.contains("keytool -importkeystore") && error.contains("PKCS12"),
-                "{error}"
-            );
-        }
-    }
-
-    #[test]
-    fn missing_file_error_contains_path() {
-        let error = load_trust_store(&pem(PathBuf::from("/nowhere/trust.pem"), None)).unwrap_err();
-        assert!(error.to_string().starts_with("/nowhere/trust.pem: "), "{error}");
-    }
-
-    #[test]
-    fn pkcs12_store_configured_as_pem_is_rejected() {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("trust.p12");
-        std::fs::write(&path, [0x30, 0x82, 0xff]).unwrap();
-        let error = load_trust_store(&pem(path, None)).unwrap_err().to_string();
-        assert!(error.contains("not a PEM file"), "{error}");
-    }
-
-    /// `keytool -importkeystore` adds a renewed certificate under a different alias.
-    #[test]
-    fn newest_valid_certificate_is_selected() {
-        const PASSWORD: &str = "changeit";
-        let mut store = KeyStore::new();
-        let mut newest = String::new();
-        for (alias, years) in [
-            ("a", 2000..2090),
-            ("b", 2010..2080),
-            ("c", 1990..2020),
-            ("d", 2070..2095),
-        ] {
-            let mut params = CertificateParams::new(vec!["c1".to_owned()]).unwrap();
-            params.not_before = date_time_ymd(years.start, 1, 1);
-            params.not_after = date_time_ymd(years.end, 1, 1);
-            let key = KeyPair::generate().unwrap();
-            let certificate = params.self_signed(&key).unwrap();
-            let chain = [Certificate::from_der(certificate.der()).unwrap()];
-            if alias == "b" {
-                newest = certificates_to_pem(&chain);
-            }
-            let chain = PrivateKeyChain::new(key.serialize_der(), alias, chain);
-            store.add_entry(alias, KeyStoreEntry::PrivateKeyChain(chain));
-        }
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("node.p12");
-        std::fs::write(&path, store.writer(PASSWORD).write().unwrap()).unwrap();
-        let material = KeyMaterial {
-            origin: None,
-            kind: KeyMaterialKind::Pkcs12,
-            ..pem(path, Some(PASSWORD))
-        };
-        assert_eq!(load_key_store(&material).unwrap().0, newest);
     }
 }

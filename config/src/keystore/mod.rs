@@ -1,11 +1,16 @@
 //! Key stores and trust stores, as specified in node and client configuration files.
 
+mod certificate;
+mod jks;
 mod keys;
 mod load;
+#[cfg(test)]
+mod tests;
 
 use std::path::PathBuf;
 
-pub use keys::{DefaultStoreType, JKS_MAGIC, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
+pub use certificate::CertificateProblem;
+pub use keys::{DefaultStoreType, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
 use kraft_bridge_protocol::Secret;
 pub use load::{KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates};
 
@@ -18,8 +23,32 @@ pub struct KeyMaterial {
     pub path: PathBuf,
     /// File format.
     pub kind: KeyMaterialKind,
-    /// Store password, if any.
-    pub password: Option<Secret<String>>,
+    /// Password of the store.
+    pub password: StorePassword,
+    /// Password of the private key in a JKS or PEM store. Its value defaults to that of `password`.
+    pub key_password: StorePassword,
+}
+
+impl KeyMaterial {
+    /// Returns a PEM file that has no password and that no configuration file names.
+    pub fn pem(path: impl Into<PathBuf>) -> KeyMaterial {
+        KeyMaterial {
+            origin: None,
+            path: path.into(),
+            kind: KeyMaterialKind::Pem,
+            password: StorePassword::default(),
+            key_password: StorePassword::default(),
+        }
+    }
+}
+
+/// A password and the configuration key that sets it.
+#[derive(Clone, Debug, Default)]
+pub struct StorePassword {
+    /// The configuration key, for error messages.
+    pub key: String,
+    /// The password; `None` if the key is not set.
+    pub value: Option<Secret<String>>,
 }
 
 /// File format of a key store or trust store.
@@ -27,6 +56,6 @@ pub struct KeyMaterial {
 pub enum KeyMaterialKind {
     /// Certificates and a private key in PEM.
     Pem,
-    /// PKCS#12.
-    Pkcs12,
+    /// JKS or PKCS#12. As in Java, the contents determine which, whichever of the two is configured.
+    JksOrPkcs12,
 }

@@ -129,7 +129,7 @@ impl ZkBrokerConfig {
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] if a `zookeeper.ssl.*` setting or a store is unusable.
+    /// [`ConfigError`] if a `zookeeper.ssl.*` setting is invalid.
     pub fn connections(&self) -> Result<(ConnectOptions, Option<ConnectOptions>), ConfigError> {
         let properties = Properties::load(&self.path)?;
         let options = |owner| connect_options(&properties, owner);
@@ -336,7 +336,6 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("server.properties");
         for (extra, key) in [
-            ("", "zookeeper.ssl.truststore.location=/missing.jks"),
             (
                 "zookeeper.ssl.truststore.type=BCFKS",
                 "zookeeper.ssl.truststore.type",

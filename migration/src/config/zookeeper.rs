@@ -53,7 +53,7 @@ const DEFAULT_SESSION_TIMEOUT_MS: u64 = 18_000;
 ///
 /// # Errors
 ///
-/// [`ConfigError`] if `zookeeper.connect` is not set, a value is malformed, or a store is in JKS format.
+/// [`ConfigError`] if `zookeeper.connect` is not set or a value is malformed.
 pub(super) fn connect_options(
     properties: &Properties,
     role: ZkClientRole,
@@ -182,6 +182,7 @@ impl ZkSettings<'_> {
             location,
             kind,
             password,
+            key_password: None,
         };
         key_material(self.properties, keys, DefaultStoreType::FromExtension)
     }
@@ -191,7 +192,7 @@ impl ZkSettings<'_> {
 mod tests {
     use std::path::Path;
 
-    use kraft_bridge_config::keystore::{JKS_MAGIC, KeyMaterialKind};
+    use kraft_bridge_config::keystore::{KeyMaterialKind, load_key_store};
     use kraft_bridge_protocol::Secret;
     use proptest::prelude::*;
 
@@ -262,29 +263,28 @@ mod tests {
         .unwrap();
 
         let identity = options.identity.as_ref().unwrap();
-        assert_eq!(identity.kind, KeyMaterialKind::Pkcs12);
-        assert_eq!(identity.password, Some(Secret("hush".to_owned())));
+        assert_eq!(identity.kind, KeyMaterialKind::JksOrPkcs12);
+        assert_eq!(identity.password.value, Some(Secret("hush".to_owned())));
         assert_eq!(options.trust.as_ref().unwrap().kind, KeyMaterialKind::Pem);
         assert!(options.verify_host_name);
         assert!(!format!("{options:?}").contains("hush"));
     }
 
     #[test]
-    fn jks_store_error_suggests_keytool() {
-        let directory = tempfile::tempdir().unwrap();
-        let store = directory.path().join("k.jks");
-        std::fs::write(&store, [JKS_MAGIC.as_slice(), &[0; 8]].concat()).unwrap();
-        let line = format!("zookeeper.ssl.keystore.location={}", store.display());
-
-        let error = tls(&line).unwrap_err().to_string();
-
-        assert!(error.contains("keytool -importkeystore"), "{error}");
-        assert!(error.contains("k.jks.p12"), "{error}");
-        std::fs::write(&store, [0x30, 0x82, 0, 0, 0]).unwrap();
-        assert_eq!(
-            tls(&line).unwrap().identity.unwrap().kind,
-            KeyMaterialKind::Pkcs12
+    fn separate_key_password_error_suggests_keytool() {
+        let store = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/jks/java-17.jks");
+        let settings = format!(
+            "zookeeper.ssl.keystore.location={store}\nzookeeper.ssl.keystore.password=store-password"
         );
+
+        let identity = tls(&settings).unwrap().identity.unwrap();
+
+        let error = load_key_store(&identity).unwrap_err().to_string();
+        assert!(
+            error.contains("wrong key password; check zookeeper.ssl.keystore.password"),
+            "{error}"
+        );
+        assert!(error.contains("keytool -keypasswd"), "{error}");
     }
 
     #[test]

@@ -283,7 +283,7 @@ mod tests {
     use std::ops::Range;
     use std::path::Path;
 
-    use kraft_bridge_config::keystore::{KeyMaterialKind, load_trust_store};
+    use kraft_bridge_config::keystore::load_trust_store;
     use rcgen::{CertificateParams, DnType, KeyPair, date_time_ymd};
     use tempfile::TempDir;
     use tokio_rustls::rustls::pki_types::CertificateDer;
@@ -325,12 +325,8 @@ mod tests {
         /// Creates a key store with `content`, and a trust store.
         fn try_new(content: &str) -> Result<Fixture, TlsError> {
             let dir = tempfile::tempdir().unwrap();
-            let [identity, trust] = ["node.pem", "trust.pem"].map(|name| KeyMaterial {
-                origin: None,
-                path: dir.path().join(name),
-                kind: KeyMaterialKind::Pem,
-                password: None,
-            });
+            let [identity, trust] =
+                ["node.pem", "trust.pem"].map(|name| KeyMaterial::pem(dir.path().join(name)));
             fs::write(&identity.path, content).unwrap();
             fs::write(&trust.path, store("authority", &[], 2090)).unwrap();
             let stores = TlsStores {

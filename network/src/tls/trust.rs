@@ -227,7 +227,6 @@ impl ClientCertVerifier for ClientVerifier {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_config::keystore::KeyMaterialKind;
     use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 
     use super::*;
@@ -256,12 +255,7 @@ mod tests {
     fn trusts(store: &Issuer, certificate: &CertificateDer<'_>) -> (bool, bool) {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), store.pem()).unwrap();
-        let material = KeyMaterial {
-            origin: None,
-            path: file.path().to_owned(),
-            kind: KeyMaterialKind::Pem,
-            password: None,
-        };
+        let material = KeyMaterial::pem(file.path());
         let trust = || TrustStore::read(Some(&material)).unwrap();
         let now = UnixTime::since_unix_epoch(std::time::Duration::from_millis(wall().0.try_into().unwrap()));
         let client = trust()

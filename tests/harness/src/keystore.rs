@@ -1,20 +1,35 @@
-//! Creates keystores for the brokers' TLS listener with the JDK's `keytool`.
+//! Creates key stores and trust stores with the JDK's `keytool`: JKS if the file name ends in `.jks`,
+//! otherwise PKCS12.
 
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, ensure};
 
-/// Creates a PKCS12 keystore with a self-signed certificate for `CN=broker`.
+/// Arguments that create a key with a self-signed certificate for `CN=broker` and `127.0.0.1`.
+const GENERATE: &str =
+    "-genkeypair -alias broker -dname CN=broker -keyalg EC -validity 3650 -ext san=ip:127.0.0.1";
+
+/// Creates a keystore with a self-signed certificate for `CN=broker`, valid only for `127.0.0.1`.
 ///
 /// # Errors
 ///
 /// Fails if `keytool` is missing or fails.
 pub fn create(path: &Path, password: &str) -> anyhow::Result<()> {
+    keytool(path, password, &format!("{GENERATE} -keypass {password}"))
+}
+
+/// Like [`create`], but also valid for `localhost`, and with a password for the key (`ssl.key.password`). It
+/// can differ from `password` only in a JKS store, and ZooKeeper cannot open such a store.
+///
+/// # Errors
+///
+/// See [`create`].
+pub fn create_for_localhost(path: &Path, password: &str, key_password: &str) -> anyhow::Result<()> {
     keytool(
         path,
         password,
-        "-genkeypair -alias broker -dname CN=broker -keyalg EC -validity 3650 -ext san=ip:127.0.0.1",
+        &format!("{GENERATE},dns:localhost -keypass {key_password}"),
     )
 }
 
@@ -39,9 +54,11 @@ pub fn create_truststore(path: &Path, keystore: &Path, password: &str) -> anyhow
 }
 
 fn keytool(keystore: &Path, password: &str, arguments: &str) -> anyhow::Result<()> {
+    let is_jks = keystore.extension().is_some_and(|extension| extension == "jks");
+    let kind = if is_jks { "JKS" } else { "PKCS12" };
     let output = Command::new("keytool")
         .args(arguments.split_whitespace())
-        .args(["-storetype", "PKCS12", "-storepass", password, "-keystore"])
+        .args(["-storetype", kind, "-storepass", password, "-keystore"])
         .arg(keystore)
         .output()
         .context("cannot start keytool; run `apt-get install openjdk-17-jre-headless`")?;

@@ -19,6 +19,7 @@ use kraft_bridge_protocol::{Epoch, NodeId};
 use tokio::time::timeout;
 
 const PASSWORD: &str = "made-up-secret";
+const KEY_PASSWORD: &str = "made-up-key-secret";
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 /// Timeout for events that are expected immediately.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -55,9 +56,9 @@ impl JvmController {
 }
 
 fn settings(dir: &Path, port: u16) -> Properties {
-    let store = dir.join("node.p12");
-    let trust = dir.join("trusts-nodes.p12");
-    keystore::create(&store, PASSWORD).unwrap();
+    let store = dir.join("node.jks");
+    let trust = dir.join("trusts-nodes.jks");
+    keystore::create_for_localhost(&store, PASSWORD, KEY_PASSWORD).unwrap();
     keystore::create_truststore(&trust, &store, PASSWORD).unwrap();
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
     Properties::new()
@@ -72,9 +73,8 @@ fn settings(dir: &Path, port: u16) -> Properties {
         .with("controller.quorum.request.timeout.ms", TIMEOUT.as_millis())
         .with("listener.name.quorum.ssl.keystore.location", store.display())
         .with("listener.name.quorum.ssl.keystore.password", PASSWORD)
-        .with("listener.name.quorum.ssl.key.password", PASSWORD)
+        .with("listener.name.quorum.ssl.key.password", KEY_PASSWORD)
         .with("ssl.truststore.location", trust.display())
-        .with("ssl.truststore.password", PASSWORD)
         .with("ssl.client.auth", "required")
         .with("sasl.mechanism.controller.protocol", "PLAIN")
         .with("listener.name.quorum.sasl.enabled.mechanisms", "PLAIN")

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind};
+use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind, StorePassword};
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::zk::{ConnectOptions, TlsOptions, WatchedEnsemble};
@@ -50,12 +50,17 @@ fn start_tls(
     (server, options(&format!("127.0.0.1:{port}")))
 }
 
-fn material(path: &Path, kind: KeyMaterialKind, password: Option<&str>) -> Option<KeyMaterial> {
+fn java_store(path: &Path, password: Option<&str>) -> Option<KeyMaterial> {
+    let password = StorePassword {
+        key: "password".to_owned(),
+        value: password.map(|text| Secret(text.to_owned())),
+    };
     Some(KeyMaterial {
         origin: None,
         path: path.to_owned(),
-        kind,
-        password: password.map(|text| Secret(text.to_owned())),
+        kind: KeyMaterialKind::JksOrPkcs12,
+        key_password: password.clone(),
+        password,
     })
 }
 
@@ -117,7 +122,7 @@ impl Pem {
     }
 
     fn material(&self, name: &str) -> Option<KeyMaterial> {
-        material(&self.file(name), KeyMaterialKind::Pem, None)
+        Some(KeyMaterial::pem(self.file(name)))
     }
 }
 
@@ -234,7 +239,7 @@ fn mutual_tls_works_with_pkcs12_stores() {
         &dir.join("server.p12"),
         &dir.join("server-trust.p12"),
     );
-    let store = |name: &str, password| material(&dir.join(name), KeyMaterialKind::Pkcs12, Some(password));
+    let store = |name: &str, password| java_store(&dir.join(name), Some(password));
     options.tls = tls(store("client-trust.p12", PASSWORD), store("client.p12", PASSWORD));
     let (captured, _) = capture(options.clone()).unwrap();
     assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));

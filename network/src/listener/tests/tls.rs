@@ -163,7 +163,8 @@ async fn invalid_store_error_names_the_file() {
         .unwrap_err()
         .to_string();
     let expected = format!(
-        "listener CONTROLLER: server.properties: ssl.keystore.location={}: wrong store password",
+        "listener CONTROLLER: server.properties: ssl.keystore.location={}: wrong store password; check \
+         ssl.keystore.password",
         store("server.p12")
     );
     assert_eq!(error, expected);

@@ -49,7 +49,7 @@ pub(super) const SUPPORTED_KEYS: &[(&str, &[Key])] = &[
         ("queued.max.request.bytes", "-1", "Memory for requests; -1 for twice `socket.request.max.bytes`"),
     ]),
     ("Security", &[
-        ("ssl.*", "", "TLS: PEM and PKCS12 stores, client authentication, protocols, ciphers, principals"),
+        ("ssl.*", "", "TLS: JKS, PKCS12 and PEM stores, client authentication, protocols, ciphers, principals"),
         ("sasl.*", "", "SASL: `PLAIN`, `SCRAM-SHA-256` and `SCRAM-SHA-512`"),
         ("connection.failed.authentication.delay.ms", "100", "Delay before closing after a failed attempt"),
         ("connections.max.reauth.ms", "0", "Must be 0: re-authentication is not supported"),
