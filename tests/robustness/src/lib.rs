@@ -49,7 +49,7 @@ impl InputKind {
 }
 
 /// Every kind of input.
-pub const KINDS: [InputKind; 15] = [
+pub const KINDS: [InputKind; 16] = [
     CAPTURE,
     ENCRYPTED_CAPTURE,
     SNAPSHOT,
@@ -63,6 +63,7 @@ pub const KINDS: [InputKind; 15] = [
     METADATA_RECORD,
     QUORUM_STATE,
     META_PROPERTIES,
+    JKS,
     REQUEST,
     RESPONSE,
 ];
@@ -106,6 +107,8 @@ kinds! {
     QUORUM_STATE = quorum_state, noop;
     /// The content of `meta.properties`.
     META_PROPERTIES = meta_properties, noop;
+    /// A JKS store.
+    JKS = jks, noop;
     /// A request to a quorum node, with its header.
     REQUEST = request, noop;
     /// A response, preceded by two bytes for the API key and version, as split by [`feed::response`].

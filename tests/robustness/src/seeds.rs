@@ -244,6 +244,11 @@ pub fn meta_properties() -> Vec<Vec<u8>> {
     contents("logs", |name| name == "meta.properties")
 }
 
+/// Returns JKS stores written by keytool.
+pub fn jks() -> Vec<Vec<u8>> {
+    contents("jks", |name| name.ends_with(".jks"))
+}
+
 fn fixtures(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../../fixtures")

@@ -5,12 +5,16 @@ mod rpc;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_config::keystore::{
+    KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
+};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::capture::data_dir::{SnapshotReader, StoredZnode, TxnLogReader};
 use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureFile, DataDir};
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
+use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
@@ -237,6 +241,27 @@ pub fn meta_properties(bytes: &[u8]) -> Outcome {
     let properties = MetaProperties::decode(bytes).map_err(|error| error.to_string())?;
     let _text = properties.encode();
     Ok(())
+}
+
+/// Loads a JKS store as a key store and as a trust store. No store password is set, so the digest does not
+/// stop corrupted input.
+pub fn jks(bytes: &[u8]) -> Outcome {
+    if !bytes.starts_with(&[0xFE, 0xED, 0xFE, 0xED]) {
+        return Err("not a JKS store".to_owned());
+    }
+    with_temp_file(bytes, |path| {
+        let mut store = KeyMaterial::pem(path);
+        store.kind = KeyMaterialKind::JksOrPkcs12;
+        store.key_password.value = Some(Secret("key-password".to_owned()));
+        let check = |error: KeyMaterialError| {
+            let text = error.to_string();
+            assert!(text.starts_with(&path.display().to_string()), "{text}");
+            text
+        };
+        // A valid store need not contain a usable key.
+        let _outcome = load_key_store(&store).map_err(check);
+        load_trust_store(&store).map(drop).map_err(check)
+    })
 }
 
 /// A sink that discards everything.
