@@ -6,7 +6,8 @@
 //! [`KraftCluster`] starts Apache Kafka in KRaft mode on the same data directories. [`DualWrite`] runs
 //! Kafka's own migration. [`Churn`] changes metadata, [`Load`] produces records, and [`kcat`] does so with a
 //! non-Java client. [`Znodes`] edits ZooKeeper directly, [`Proxy`] cuts connections, and [`describe()`]
-//! collects the output of Kafka's tools. [`Kdc`] is a Kerberos realm.
+//! collects the output of Kafka's tools. [`Kdc`] is a Kerberos realm, and [`IdentityProvider`] issues
+//! OAuth tokens.
 
 pub mod brokers;
 pub mod churn;
@@ -24,6 +25,7 @@ pub mod keystore;
 pub mod kraft;
 pub mod legacy;
 pub mod load;
+pub mod oauth;
 pub mod observation;
 pub mod process;
 pub mod properties;
@@ -49,6 +51,7 @@ pub use kdc::{Kdc, Keytab};
 pub use kraft::KraftCluster;
 pub use legacy::{LegacyCluster, Shutdown};
 pub use load::{Load, LoadResult};
+pub use oauth::IdentityProvider;
 pub use observation::{Observation, replica_directories, witness};
 pub use process::{Process, cluster_lock, free_port, wait_for};
 pub use properties::Properties;

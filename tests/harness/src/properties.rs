@@ -35,17 +35,20 @@ impl Properties {
         self.0.get(key).map(String::as_str)
     }
 
+    /// Returns the contents of the file.
+    pub fn text(&self) -> String {
+        let entries = self.0.iter();
+        entries
+            .map(|(key, value)| format!("{key}={}\n", value.replace('\\', "\\\\")))
+            .collect()
+    }
+
     /// Writes the file.
     ///
     /// # Errors
     ///
     /// Fails if the file cannot be written.
     pub fn write(&self, path: &Path) -> anyhow::Result<()> {
-        let lines: String = self
-            .0
-            .iter()
-            .map(|(key, value)| format!("{key}={}\n", value.replace('\\', "\\\\")))
-            .collect();
-        std::fs::write(path, lines).with_context(|| format!("{}", path.display()))
+        std::fs::write(path, self.text()).with_context(|| format!("{}", path.display()))
     }
 }

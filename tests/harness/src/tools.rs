@@ -187,6 +187,13 @@ impl Tools {
         })
     }
 
+    /// Adds an option for the tools' JVM.
+    #[must_use]
+    pub fn with_jvm_argument(mut self, argument: String) -> Tools {
+        self.jvm_arguments.push(argument);
+        self
+    }
+
     /// Runs the calls in order in one JVM and returns the stdout of each.
     ///
     /// # Errors
