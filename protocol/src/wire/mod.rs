@@ -77,7 +77,7 @@ pub enum WireErrorKind {
         /// The tag.
         tag: u32,
     },
-    /// Decoding an array would exceed the reader's memory budget.
+    /// Decoding an array would exceed the reader's memory budget, or Kafka's limit.
     #[error("{field} has too many elements")]
     TooMany {
         /// Field name.
@@ -106,6 +106,8 @@ const EXPANSION_BYTES_MAX: usize = 512 * 1024;
 const FRAME_EXPANSION: usize = 8;
 /// Maximum string length in bytes that Kafka reads or writes. A longer one in a record is fatal to JVM nodes.
 pub const STRING_BYTES_MAX: usize = 32_767;
+/// Maximum number of array elements that Kafka 4.2.2, 4.3.2 and later read, in requests and in records.
+const ARRAY_ELEMENTS_MAX: usize = 1_000_000;
 
 /// Reads primitives sequentially from a slice.
 ///
@@ -118,6 +120,8 @@ pub struct Reader<'a> {
     budget: usize,
     /// Maximum accepted string length, in bytes.
     string_bytes_max: usize,
+    /// Maximum accepted number of elements in an array.
+    array_elements_max: usize,
     /// The buffer that contains the slice, if large values may reference it without copying.
     shared: Option<&'a Bytes>,
 }
@@ -130,6 +134,7 @@ impl<'a> Reader<'a> {
             position: 0,
             budget: bytes.len() + EXPANSION_BYTES_MAX,
             string_bytes_max: usize::MAX,
+            array_elements_max: usize::MAX,
             shared: None,
         }
     }
@@ -145,8 +150,8 @@ impl<'a> Reader<'a> {
     /// Creates a reader for the content of a frame, which may have many small elements.
     ///
     /// A broker that leads 10,000 partitions lists them all in one AlterPartition request, at 40 bytes each
-    /// on the wire and four times that in memory. The frame size limit bounds the total. Strings are limited
-    /// to Kafka's maximum length because request values end up in records.
+    /// on the wire and four times that in memory. The frame size limit bounds the total. Strings and arrays
+    /// are limited to Kafka's maximum lengths because request values end up in records.
     pub fn for_frame(bytes: &'a [u8]) -> Reader<'a> {
         Reader {
             budget: bytes
@@ -154,6 +159,7 @@ impl<'a> Reader<'a> {
                 .saturating_mul(FRAME_EXPANSION)
                 .saturating_add(EXPANSION_BYTES_MAX),
             string_bytes_max: STRING_BYTES_MAX,
+            array_elements_max: ARRAY_ELEMENTS_MAX,
             ..Reader::new(bytes)
         }
     }
@@ -481,6 +487,18 @@ mod tests {
             length,
         };
         assert_eq!(read(length).unwrap_err().problem, problem);
+    }
+
+    #[test]
+    fn frame_array_over_kafka_limit_is_rejected() {
+        let read = |count| {
+            let mut bytes = Vec::new();
+            vec![0_i32; count].write(&mut bytes);
+            Vec::<i32>::read(&mut Reader::for_frame(&bytes), "ids").map(|ids| ids.len())
+        };
+        assert_eq!(read(1_000_000), Ok(1_000_000));
+        let problem = WireErrorKind::TooMany { field: "ids" };
+        assert_eq!(read(1_000_001).unwrap_err().problem, problem);
     }
 
     proptest! {

@@ -240,7 +240,7 @@ byte_string!(
     }
 );
 
-/// Reads an array length and checks it against the remaining input and the memory budget.
+/// Reads an array length and checks it against the remaining input and the reader's limits.
 fn read_count<T>(
     form: WireFormat,
     reader: &mut Reader<'_>,
@@ -257,6 +257,9 @@ fn read_count<T>(
             needed: u64::from(length),
             left,
         }));
+    }
+    if count > reader.array_elements_max {
+        return Err(reader.error(WireErrorKind::TooMany { field }));
     }
     reader.charge::<T>(count, field)?;
     Ok(Some(count))
