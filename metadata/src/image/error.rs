@@ -53,6 +53,12 @@ pub enum ReplayError {
         /// Epoch.
         epoch: BrokerEpoch,
     },
+    /// The controller is not registered.
+    #[error("record unregisters controller {controller}, which is not registered")]
+    UnknownController {
+        /// Controller.
+        controller: NodeId,
+    },
     /// No ACL has this id.
     #[error("record removes unknown ACL {id}")]
     UnknownAcl {

@@ -96,6 +96,11 @@ impl MetadataImage {
             MetadataRecord::RegisterController(record) => {
                 Arc::make_mut(&mut self.controllers).insert(record.controller_id, record);
             }
+            MetadataRecord::UnregisterController(record) => {
+                let controller = record.controller_id;
+                let removed = Arc::make_mut(&mut self.controllers).remove(&controller);
+                removed.ok_or(ReplayError::UnknownController { controller })?;
+            }
             MetadataRecord::Topic(record) => self.topics.create(record)?,
             MetadataRecord::Partition(record) => self.topics.set_partition(record)?,
             MetadataRecord::PartitionChange(record) => self.topics.change_partition(record)?,

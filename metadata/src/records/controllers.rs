@@ -1,4 +1,4 @@
-//! Controller registrations (KIP-919).
+//! Controller registrations (KIP-919, KIP-1312).
 
 use kraft_bridge_protocol::{NodeId, Uuid, messages};
 
@@ -19,5 +19,13 @@ messages! {
         end_points: Vec<ListenerRecord>, since 0;
         /// Supported features.
         features: Vec<FeatureRangeRecord>, since 0;
+    }
+
+    /// Removes a controller's registration.
+    ///
+    /// Source: `UnregisterControllerRecord.json`, Kafka 4.4.
+    UnregisterControllerRecord (key 29, versions 0..=0) {
+        /// Controller.
+        controller_id: NodeId, since 0;
     }
 }

@@ -9,7 +9,7 @@
 //!
 //! Each record is declared as a table in the module for its subject; [`MetadataRecord`] lists them all.
 //!
-//! Source: KIP-500, KIP-746; the schemas in Kafka's `metadata` jar, 3.9 to 4.3.
+//! Source: KIP-500, KIP-746; the schemas in Kafka's `metadata` jar, 3.9 to 4.4.
 
 mod acls;
 mod brokers;
@@ -137,6 +137,7 @@ records! {
     RemoveDelegationToken(RemoveDelegationTokenRecord),
     RegisterController(RegisterControllerRecord),
     ClearElr(ClearElrRecord),
+    UnregisterController(UnregisterControllerRecord),
 }
 
 impl MetadataRecord {

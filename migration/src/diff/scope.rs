@@ -71,6 +71,7 @@ impl Scope {
             MetadataRecord::FeatureLevel(_)
                 | MetadataRecord::ZkMigrationState(_)
                 | MetadataRecord::RegisterController(_)
+                | MetadataRecord::UnregisterController(_)
         );
         if !is_kraft_only {
             Scope::add_record(record, image, scopes);
@@ -116,6 +117,7 @@ impl Scope {
             MetadataRecord::FeatureLevel(_)
             | MetadataRecord::ZkMigrationState(_)
             | MetadataRecord::RegisterController(_)
+            | MetadataRecord::UnregisterController(_)
             | MetadataRecord::ClearElr(_)
             | MetadataRecord::BeginTransaction(_)
             | MetadataRecord::EndTransaction(_)

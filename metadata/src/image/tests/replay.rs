@@ -255,6 +255,7 @@ fn record_for_unknown_metadata_fails_and_changes_nothing() {
         }
         .into(),
         UnregisterBrokerRecord::default().into(),
+        UnregisterControllerRecord::default().into(),
     ] {
         assert!(image.replay(record).is_err());
     }
