@@ -151,6 +151,9 @@ impl Controller {
             Q::ControllerRegistration(body) => {
                 A::ControllerRegistration(controllers::register(&mut draft, body))
             }
+            Q::UnregisterController(body) => {
+                A::UnregisterController(controllers::unregister(&mut draft, body))
+            }
             Q::AlterPartition(body) => {
                 partitions::alter(&mut draft, body).map_or_else(rejected, A::AlterPartition)
             }

@@ -1,8 +1,14 @@
-//! ControllerRegistration: records each controller's endpoints and supported features (KIP-919).
+//! ControllerRegistration and UnregisterController: record and remove each controller's endpoints and
+//! supported features.
+//!
+//! Source: KIP-919, KIP-1312.
 
-use kraft_bridge_metadata::records::RegisterControllerRecord;
+use kraft_bridge_metadata::records::{RegisterControllerRecord, UnregisterControllerRecord};
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_protocol::rpc::{ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode};
+use kraft_bridge_protocol::rpc::{
+    ControllerRegistrationRequest, ControllerRegistrationResponse, ErrorCode, UnregisterControllerRequest,
+    UnregisterControllerResponse,
+};
 
 use crate::draft::Draft;
 use crate::registrations;
@@ -36,6 +42,42 @@ pub(crate) fn register(
         ..Default::default()
     });
     ControllerRegistrationResponse::default()
+}
+
+/// Unregisters a controller, whether or not it is a voter. If it is still running, it registers again.
+pub(crate) fn unregister(
+    draft: &mut Draft<'_>,
+    request: &UnregisterControllerRequest,
+) -> UnregisterControllerResponse {
+    let controller_id = request.controller_id;
+    let rejected = |error_code, message: &str| UnregisterControllerResponse {
+        error_code,
+        error_message: Some(message.to_owned()),
+        ..Default::default()
+    };
+    if controller_id == draft.settings.node_id {
+        return rejected(
+            ErrorCode::InvalidRequest,
+            "Controller cannot unregister itself while it is active.",
+        );
+    }
+    if draft.metadata_version() < MetadataVersion::CONTROLLER_UNREGISTRATION {
+        return rejected(
+            ErrorCode::UnsupportedVersion,
+            "The current MetadataVersion is too old to support controller unregistration.",
+        );
+    }
+    if !draft.image.controllers.contains_key(&controller_id) {
+        return rejected(
+            ErrorCode::ControllerIdNotRegistered,
+            &format!("Controller ID {controller_id} is not currently registered."),
+        );
+    }
+    draft.push(UnregisterControllerRecord {
+        controller_id,
+        ..Default::default()
+    });
+    UnregisterControllerResponse::default()
 }
 
 fn error_response(error_code: ErrorCode, message: String) -> ControllerRegistrationResponse {

@@ -8,6 +8,7 @@ mod apis;
 mod broker_modes;
 mod brokers;
 mod configs;
+mod controllers;
 mod describe_configs;
 mod elections;
 mod features;

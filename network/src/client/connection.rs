@@ -29,7 +29,7 @@ use crate::error::ConnectionError;
 use crate::stream::{BoxedStream, open_stream, read_frame};
 use crate::tls::{TlsError, connector, reloading_connector};
 
-/// ApiVersions version that is tried first. Only version 4 lists features whose minimum level is 0.
+/// ApiVersions version that is tried first, the lowest that lists features whose minimum level is 0.
 const API_VERSIONS_MAX: i16 = 4;
 /// Lowest ApiVersions version to fall back to. Every release with KRaft supports it.
 const API_VERSIONS_MIN: i16 = 3;

@@ -2,7 +2,7 @@
 //!
 //! Most APIs require one operation on the cluster. The exceptions map to [`RequiredPermission::PerResource`].
 //!
-//! Source: the checks in `ControllerApis` of Kafka 3.9 and 4.3.
+//! Source: the checks in `ControllerApis` of Kafka 3.9 and 4.4.
 
 use kraft_bridge_metadata::acls::CLUSTER_NAME;
 use kraft_bridge_metadata::authorizer::Requester;
@@ -50,6 +50,7 @@ pub(super) fn required_permission(request: &AnyRequest) -> RequiredPermission {
         | R::AlterUserScramCredentials(_)
         | R::UpdateFeatures(_)
         | R::UnregisterBroker(_)
+        | R::UnregisterController(_)
         | R::OnlineMigration(_)
         | R::AddRaftVoter(_)
         | R::RemoveRaftVoter(_) => RequiredPermission::Cluster(AclOperation::Alter),

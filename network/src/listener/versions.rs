@@ -5,11 +5,14 @@
 //! | a supported version | all APIs and features, in that version |
 //! | an unsupported version | `UNSUPPORTED_VERSION` in version 0, listing only ApiVersions |
 //! | an invalid client software name or version | `INVALID_REQUEST` |
+//! | a cluster id without a node id, or the reverse | `INVALID_REQUEST` |
 //!
-//! Before version 4, features with minimum level 0 are omitted, since older clients fail on them.
+//! Before version 4, features with minimum level 0 are omitted, since older clients fail on them. Like
+//! Kafka's controllers, the listener does not compare the cluster id and the node id with its own.
 //!
-//! Source: KIP-511; responses of Kafka 3.9.2 and 4.3.1.
+//! Source: KIP-511, KIP-1242; responses of Kafka 3.9.2 and 4.4.0.
 
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
     APIS, AnyResponse, Api, ApiVersion, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, Handler,
@@ -58,7 +61,8 @@ pub(super) fn build_response(
     let is_valid = [&request.client_software_name, &request.client_software_version]
         .into_iter()
         .all(|text| is_software_name(text));
-    if version >= SOFTWARE_SINCE && !is_valid {
+    let has_only_one_id = request.cluster_id.is_some() != (request.node_id != NodeId(-1));
+    if (version >= SOFTWARE_SINCE && !is_valid) || has_only_one_id {
         return ApiVersionsResponse {
             error_code: ErrorCode::InvalidRequest,
             ..Default::default()
@@ -166,6 +170,24 @@ mod tests {
     }
 
     #[test]
+    fn cluster_id_and_node_id_are_valid_only_together() {
+        for (cluster_id, node_id, expected) in [
+            (None, -1, ErrorCode::None),
+            (Some("c"), 0, ErrorCode::None),
+            (Some("c"), -1, ErrorCode::InvalidRequest),
+            (None, 0, ErrorCode::InvalidRequest),
+        ] {
+            let request = ApiVersionsRequest {
+                cluster_id: cluster_id.map(str::to_owned),
+                node_id: NodeId(node_id),
+                ..request("a", "1")
+            };
+            let error = build_response(&request, 5, &[], features()).error_code;
+            assert_eq!(error, expected, "{cluster_id:?} {node_id}");
+        }
+    }
+
+    #[test]
     fn unsupported_version_gets_the_supported_range() {
         let header = |api_key, api_version| RequestHeader {
             api_key,
@@ -173,9 +195,9 @@ mod tests {
             correlation_id: 7,
             client_id: None,
         };
-        assert_eq!(unsupported_version_response(&header(18, 4)), None);
+        assert_eq!(unsupported_version_response(&header(18, 5)), None);
         assert_eq!(unsupported_version_response(&header(1, 99)), None);
-        let Some(AnyResponse::ApiVersions(response)) = unsupported_version_response(&header(18, 5)) else {
+        let Some(AnyResponse::ApiVersions(response)) = unsupported_version_response(&header(18, 6)) else {
             panic!("expected an error response");
         };
         assert_eq!(response.error_code, ErrorCode::UnsupportedVersion);
@@ -183,6 +205,6 @@ mod tests {
         let known: Vec<_> = known
             .map(|api| (api.api_key, api.min_version, api.max_version))
             .collect();
-        assert_eq!(known, [(18, 0, 4)]);
+        assert_eq!(known, [(18, 0, 5)]);
     }
 }

@@ -4,22 +4,27 @@
 //! supported versions.
 
 use super::ErrorCode;
+use crate::NodeId;
 
 crate::messages! {
     /// Requests a node's supported API versions.
     ///
-    /// Source: `ApiVersionsRequest.json`, Kafka 4.3.
-    ApiVersionsRequest (key 18, versions 0..=4, flexible since 3) -> ApiVersionsResponse {
+    /// Source: `ApiVersionsRequest.json`, Kafka 4.4.
+    ApiVersionsRequest (key 18, versions 0..=5, flexible since 3) -> ApiVersionsResponse {
         /// Client software name: letters, digits, `-` and `.`.
         client_software_name: String, since 3;
         /// Client software version, with the same character set.
         client_software_version: String, since 3;
+        /// The cluster that the client expects to reach, if known (KIP-1242).
+        cluster_id: Option<String>, since 5 or dropped;
+        /// The node that the client expects to reach, or −1 if `cluster_id` is `None`.
+        node_id: NodeId = NodeId(-1), since 5 or dropped;
     }
 
     /// A node's supported API versions and features.
     ///
-    /// Source: `ApiVersionsResponse.json`, Kafka 4.3.
-    ApiVersionsResponse (key 18, versions 0..=4, flexible since 3) {
+    /// Source: `ApiVersionsResponse.json`, Kafka 4.4.
+    ApiVersionsResponse (key 18, versions 0..=5, flexible since 3) {
         /// The error code.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The supported APIs, in no particular order.

@@ -260,6 +260,7 @@ apis! {
         AddRaftVoter (AddRaftVoterRequest)                               Raft,       true,  code;
         RemoveRaftVoter (RemoveRaftVoterRequest)                         Raft,       true,  code;
         UpdateRaftVoter (UpdateRaftVoterRequest)                         Raft,       false, code;
+        UnregisterController (UnregisterControllerRequest)               Controller, true,  code_and_message;
         LeaderAndIsr (LeaderAndIsrRequest)                               Broker,     false, code;
         StopReplica (StopReplicaRequest)                                 Broker,     false, code;
         UpdateMetadata (UpdateMetadataRequest)                           Broker,     false, code;

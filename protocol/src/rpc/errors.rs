@@ -1,6 +1,6 @@
 //! Kafka's protocol error codes.
 //!
-//! Source: the protocol guide's table of error codes, Kafka 4.3.
+//! Source: the protocol guide's table of error codes, Kafka 4.4.
 
 use std::fmt;
 
@@ -52,7 +52,8 @@ crate::codes! {
         InvalidShareSessionEpoch = 123, FencedStateEpoch = 124, InvalidVoterKey = 125, DuplicateVoter = 126,
         VoterNotFound = 127, InvalidRegularExpression = 128, RebootstrapRequired = 129,
         StreamsInvalidTopology = 130, StreamsInvalidTopologyEpoch = 131, StreamsTopologyFenced = 132,
-        ShareSessionLimitReached = 133,
+        ShareSessionLimitReached = 133, GroupDeletionFailed = 134,
+        StreamsTopologyDescriptionUpdateFailed = 135, ControllerIdNotRegistered = 136,
     }
 }
 
@@ -72,7 +73,7 @@ impl fmt::Display for ErrorCode {
 mod tests {
     use super::ErrorCode;
 
-    /// One `code NAME` line per error, as listed by Kafka 4.3.1.
+    /// One `code NAME` line per error, as listed by the newest tested Kafka.
     const KAFKA_ERRORS: &str = include_str!("../../../fixtures/rpc/errors.txt");
 
     #[test]

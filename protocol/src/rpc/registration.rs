@@ -1,9 +1,9 @@
-//! BrokerRegistration, ControllerRegistration and UnregisterBroker: node registration with the active
-//! controller.
+//! BrokerRegistration, ControllerRegistration, UnregisterBroker and UnregisterController: node registration
+//! with the active controller.
 //!
 //! Source: KIP-631; KIP-866 (BrokerRegistration version 1: ZooKeeper-mode brokers); KIP-858 (version 2: log
 //! directories); KIP-966 (version 3: the epoch before a clean shutdown); KAFKA-17492 (version 4: features
-//! with minimum level 0); KIP-919 (ControllerRegistration).
+//! with minimum level 0); KIP-919 (ControllerRegistration); KIP-1312 (UnregisterController).
 
 use super::{ErrorCode, SupportedFeature};
 use crate::{BrokerEpoch, NodeId, Uuid};
@@ -97,6 +97,26 @@ crate::messages! {
     ///
     /// Source: `UnregisterBrokerResponse.json`, Kafka 4.3.
     UnregisterBrokerResponse (key 64, versions 0..=0) {
+        /// Throttle time in milliseconds.
+        throttle_time_ms: i32, since 0;
+        /// The error code.
+        error_code: ErrorCode = ErrorCode::None, since 0;
+        /// The error message, if any.
+        error_message: Option<String>, since 0;
+    }
+
+    /// Unregisters a controller.
+    ///
+    /// Source: `UnregisterControllerRequest.json`, Kafka 4.4.
+    UnregisterControllerRequest (key 94, versions 0..=0) -> UnregisterControllerResponse {
+        /// The controller id.
+        controller_id: NodeId, since 0;
+    }
+
+    /// The result of unregistering a controller.
+    ///
+    /// Source: `UnregisterControllerResponse.json`, Kafka 4.4.
+    UnregisterControllerResponse (key 94, versions 0..=0) {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// The error code.

@@ -116,7 +116,8 @@ mod tests {
     use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::messages::Message;
     use kraft_bridge_protocol::rpc::{
-        AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, VoteRequest,
+        AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, UnregisterControllerRequest,
+        VoteRequest,
     };
 
     use super::*;
@@ -150,6 +151,7 @@ mod tests {
             AnyRequest::AddRaftVoter(AddRaftVoterRequest::default()),
             AnyRequest::RemoveRaftVoter(RemoveRaftVoterRequest::default()),
             AnyRequest::UnregisterBroker(UnregisterBrokerRequest::default()),
+            AnyRequest::UnregisterController(UnregisterControllerRequest::default()),
         ] {
             let forwarded = decode(&broker(), &envelope(&request))
                 .map(|forwarded| (forwarded.context.principal, forwarded.request));

@@ -81,10 +81,11 @@ fn implemented_apis_support_every_version_of_the_newest_release() {
 /// A broker advertises only the versions that its controller also supports.
 #[test]
 fn forwardable_apis_support_the_lowest_version_of_the_oldest_release() {
-    let oldest = &releases()[0];
+    let releases = releases();
     for api in APIS.iter().filter(|api| api.is_forwardable) {
         let known = api.known.as_ref().unwrap();
-        assert_eq!(known.start(), oldest[&api.key].versions.start(), "{}", api.name);
+        let oldest = releases.iter().find_map(|release| release.get(&api.key)).unwrap();
+        assert_eq!(known.start(), oldest.versions.start(), "{}", api.name);
     }
 }
 

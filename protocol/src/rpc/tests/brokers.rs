@@ -84,6 +84,18 @@ fn registrations_match_kafka() {
             ..Default::default()
         },
     );
+    assert_matches_kafka(
+        |_| UnregisterControllerRequest {
+            controller_id: NodeId(7),
+            ..Default::default()
+        },
+        |_| UnregisterControllerResponse {
+            throttle_time_ms: 1,
+            error_code: ErrorCode::ControllerIdNotRegistered,
+            error_message: error_message(),
+            ..Default::default()
+        },
+    );
 }
 
 fn broker_registration(version: i16) -> BrokerRegistrationRequest {

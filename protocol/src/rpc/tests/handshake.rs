@@ -10,6 +10,8 @@ fn api_versions_matches_kafka() {
             _ => ApiVersionsRequest {
                 client_software_name: "kraft-bridge".to_owned(),
                 client_software_version: "0.1.0".to_owned(),
+                cluster_id: since(5, version, Some("c".to_owned())),
+                node_id: NodeId(if version >= 5 { 7 } else { -1 }),
                 ..Default::default()
             },
         },

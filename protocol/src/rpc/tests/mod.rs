@@ -16,7 +16,7 @@ use crate::control::VoterEndpoint;
 use crate::wire::{Blob, Reader, WireError};
 use crate::{BrokerEpoch, PartitionId};
 
-/// One `message version bytes` line per frame, from Kafka 4.3.1, or 3.9.2 for versions removed since.
+/// One `message version bytes` line per frame, from the newest Kafka, or 3.9.2 for versions removed since.
 const FRAMES: &str = concat!(
     include_str!("../../../../fixtures/rpc/frames.hex"),
     include_str!("../../../../fixtures/rpc/frames-3.9.2.hex")
