@@ -12,6 +12,7 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{NodeId, Offset};
 
+use crate::configs::config_release;
 use crate::decision::ApiError;
 use crate::delta_boundary::{self, DeltaKind};
 use crate::settings::ControllerSettings;
@@ -149,9 +150,9 @@ impl<'a> Draft<'a> {
         self.image.metadata_version()
     }
 
-    /// Returns the release whose config definitions apply at the current metadata version.
+    /// Returns the release whose config definitions apply.
     pub(crate) fn release(&self) -> Release {
-        self.metadata_version().first_release()
+        config_release(self.image)
     }
 
     /// Returns true if the broker is registered, unfenced and not in controlled shutdown.

@@ -15,7 +15,7 @@
 //! Modules have the same names as the corresponding record modules: `brokers`, `partitions`, `topics`,
 //! `configs`.
 //!
-//! Source: KIP-631 (the quorum controller), and the behaviour of Apache Kafka 3.9 and 4.3.
+//! Source: KIP-631 (the quorum controller), and the behaviour of Apache Kafka 3.9 and 4.4.
 //!
 //! # Example
 //!

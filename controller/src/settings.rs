@@ -24,6 +24,8 @@ pub struct ControllerSettings {
     pub inherited: BTreeMap<String, String>,
     /// Static bounds for group configs, listed by [`group_limit_keys`](crate::group_limit_keys).
     pub group_limits: BTreeMap<String, i32>,
+    /// `group.streams.assignors`, a comma-separated list
+    pub streams_assignors: String,
     /// `delete.topic.enable`
     pub delete_topic_enabled: bool,
     /// `remote.log.storage.system.enable`
@@ -67,6 +69,7 @@ impl ControllerSettings {
             partitions: 1,
             inherited: BTreeMap::new(),
             group_limits: BTreeMap::new(),
+            streams_assignors: "sticky".to_owned(),
             delete_topic_enabled: true,
             remote_storage: false,
             session_timeout: Duration::from_secs(9),

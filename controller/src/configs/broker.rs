@@ -1,6 +1,6 @@
 //! Definitions of static and dynamic broker configs.
 //!
-//! Source: `AbstractKafkaConfig` and `DynamicBrokerConfig` of Kafka 3.9.2 and 4.3.1. `fixtures/configs/make`
+//! Source: `AbstractKafkaConfig` and `DynamicBrokerConfig` of Kafka 3.9.2 and 4.4.0. `fixtures/configs/make`
 //! generates the tables.
 
 use std::collections::BTreeMap;
@@ -30,13 +30,13 @@ pub(super) const THROTTLES: [&str; 3] = [
 pub(super) type BrokerConfigs = BTreeMap<&'static str, BrokerConfig>;
 
 static KAFKA_3_9: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-3.9.2.txt")));
-static KAFKA_4_3: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-4.3.1.txt")));
+static KAFKA_4: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-4.4.0.txt")));
 
 /// Returns all broker config definitions. A release without a table uses that of the next one.
 pub(super) fn broker_configs(release: Release) -> &'static BrokerConfigs {
     match release {
         Release::V3_6 | Release::V3_7 | Release::V3_8 | Release::V3_9 => &KAFKA_3_9,
-        Release::V4_0 | Release::V4_1 | Release::V4_2 | Release::V4_3 | Release::V4_4 => &KAFKA_4_3,
+        Release::V4_0 | Release::V4_1 | Release::V4_2 | Release::V4_3 | Release::V4_4 => &KAFKA_4,
     }
 }
 
@@ -113,7 +113,7 @@ mod tests {
     #[test]
     fn defaults_depend_on_the_release() {
         for (release, threads, protocol) in
-            [(Release::V3_9, "1", Some("3.9-IV0")), (Release::V4_3, "4", None)]
+            [(Release::V3_9, "1", Some("3.9-IV0")), (Release::V4_4, "4", None)]
         {
             let configs = broker_configs(release);
             assert_eq!(configs["group.coordinator.threads"].default, Some(threads));

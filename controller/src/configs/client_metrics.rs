@@ -1,8 +1,10 @@
 //! Validates the configs of client metrics subscriptions.
 //!
-//! Source: KIP-714; `ClientMetricsConfigs` of Kafka 3.9 and 4.3.
+//! Source: KIP-714; `ClientMetricsConfigs` of Kafka 3.9 and 4.4.
 
 use std::collections::BTreeMap;
+
+use kraft_bridge_protocol::rpc::ConfigType;
 
 use super::value::{list_elements, parse};
 use crate::decision::{ApiError, invalid_config, invalid_request};
@@ -10,6 +12,12 @@ use crate::decision::{ApiError, invalid_config, invalid_request};
 const METRICS: &str = "metrics";
 const INTERVAL: &str = "interval.ms";
 const MATCH: &str = "match";
+/// The name and type of every client metrics config.
+pub(super) const CLIENT_METRICS_CONFIGS: [(&str, ConfigType); 3] = [
+    (INTERVAL, ConfigType::Int),
+    (MATCH, ConfigType::List),
+    (METRICS, ConfigType::List),
+];
 /// Allowed push intervals in milliseconds: 100 ms to 1 hour.
 const INTERVALS: std::ops::RangeInclusive<i32> = 100..=3_600_000;
 /// Client attributes that a subscription can match on.
@@ -21,6 +29,11 @@ const SELECTORS: [&str; 6] = [
     "client_source_address",
     "client_source_port",
 ];
+
+/// Returns true if `name` is a client metrics config.
+pub(super) fn is_known(name: &str) -> bool {
+    CLIENT_METRICS_CONFIGS.iter().any(|(known, _)| *known == name)
+}
 
 /// Validates a subscription's configs.
 pub(crate) fn check_client_metrics(configs: &BTreeMap<String, String>) -> Result<(), ApiError> {

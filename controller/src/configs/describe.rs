@@ -7,7 +7,7 @@
 //! `documentation` is always empty.
 //!
 //! Source: KIP-133, KIP-226 (synonyms), KIP-569 (types), KIP-919 (requests to controllers); the responses of
-//! Kafka 3.9 and 4.3.
+//! Kafka 3.9 and 4.4.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,6 +23,7 @@ use kraft_bridge_protocol::rpc::{
 
 use super::broker::{BrokerConfig, BrokerConfigs, THROTTLES, broker_configs, strip_listener_prefix};
 use super::effective::{ConfigLayers, inherited, inherited_from, with_fallbacks};
+use super::known::config_release;
 use super::resource::{check_not_empty, check_permission, check_topic_exists};
 use super::topic::topic_configs;
 use crate::decision::{ApiError, invalid_request};
@@ -298,7 +299,7 @@ impl ConfigDescriber<'_> {
     }
 
     fn release(&self) -> Release {
-        self.image.metadata_version().first_release()
+        config_release(self.image)
     }
 }
 

@@ -37,7 +37,7 @@ type Synonym = (&'static str, &'static str, Unit);
 
 /// Broker synonyms of topic configs, sorted by topic config and then by precedence.
 ///
-/// Source: `ServerTopicConfigSynonyms` of Kafka 3.9 and 4.3.
+/// Source: `ServerTopicConfigSynonyms` of Kafka 3.9 and 4.4.
 const SYNONYMS: &[Synonym] = &[
     ("cleanup.policy", "log.cleanup.policy", Same),
     ("compression.gzip.level", "compression.gzip.level", Same),
@@ -53,6 +53,11 @@ const SYNONYMS: &[Synonym] = &[
     ("local.retention.bytes", "log.local.retention.bytes", Same),
     ("local.retention.ms", "log.local.retention.ms", Same),
     ("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", Same),
+    (
+        "max.decompressed.message.bytes",
+        "max.decompressed.message.bytes",
+        Same,
+    ),
     ("max.message.bytes", "message.max.bytes", Same),
     (
         "message.downconversion.enable",
@@ -84,6 +89,8 @@ const SYNONYMS: &[Synonym] = &[
     ("min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", Same),
     (MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, Same),
     ("preallocate", "log.preallocate", Same),
+    ("remote.copy.lag.bytes", "log.remote.copy.lag.bytes", Same),
+    ("remote.copy.lag.ms", "log.remote.copy.lag.ms", Same),
     ("retention.bytes", "log.retention.bytes", Same),
     ("retention.ms", "log.retention.ms", Same),
     ("retention.ms", "log.retention.minutes", Minutes),

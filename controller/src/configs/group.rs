@@ -1,50 +1,74 @@
 //! Validates group configs.
 //!
-//! Source: KIP-848, KIP-932, KIP-1071; `GroupConfig` of Kafka 4.3, and its default broker limits.
+//! Source: KIP-848, KIP-932, KIP-1071; `GroupConfig` of Kafka 4.4, and its default broker limits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 
 use super::broker::broker_configs;
-use super::value::{self, check_range, parse};
+use super::value::{self, check_range, list_elements, parse};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::draft::Draft;
+use crate::settings::ControllerSettings;
 
-enum Kind {
+/// Type and valid values of a group config.
+pub(super) enum Kind {
     /// An integer with this minimum, also bounded by broker configs: see [`limit_key`].
     Number(i32),
-    Boolean,
-    /// One of these values. Brokers compare them case-sensitively.
-    OneOf(&'static [&'static str]),
+    /// A value that is validated like that of a topic config.
+    Plain(value::Kind),
     /// `latest`, `earliest`, or `by_duration:` followed by an ISO 8601 duration.
     OffsetReset,
+    /// The name of a dead-letter queue topic, which must not be internal.
+    DeadLetterTopic,
+    /// The name of an assignor in `group.streams.assignors`.
+    Assignor,
+    /// A list of distinct client tags.
+    Tags,
 }
 
-use Kind::{Boolean, Number, OffsetReset, OneOf};
+use Kind::{Assignor, DeadLetterTopic, Number, OffsetReset, Plain, Tags};
+use value::Kind::{Boolean, Long, OneOf};
 
-/// All group configs.
-const GROUP_CONFIGS: &[(&str, Kind)] = &[
+/// All group configs, including those that Kafka marks as internal.
+pub(super) const GROUP_CONFIGS: &[(&str, Kind)] = &[
     ("consumer.assignment.interval.ms", Number(0)),
+    ("consumer.assignor.offload.enable", Plain(Boolean)),
     ("consumer.heartbeat.interval.ms", Number(1)),
     ("consumer.session.timeout.ms", Number(1)),
+    ("errors.deadletterqueue.copy.record.enable", Plain(Boolean)),
+    ("errors.deadletterqueue.topic.name", DeadLetterTopic),
     ("share.assignment.interval.ms", Number(0)),
+    ("share.assignor.offload.enable", Plain(Boolean)),
     ("share.auto.offset.reset", OffsetReset),
     ("share.delivery.count.limit", Number(2)),
     ("share.heartbeat.interval.ms", Number(1)),
     (
         "share.isolation.level",
-        OneOf(&["read_committed", "read_uncommitted"]),
+        Plain(OneOf(&["read_committed", "read_uncommitted"])),
     ),
     ("share.partition.max.record.locks", Number(100)),
     ("share.record.lock.duration.ms", Number(1000)),
-    ("share.renew.acknowledge.enable", Boolean),
+    ("share.renew.acknowledge.enable", Plain(Boolean)),
     ("share.session.timeout.ms", Number(1)),
+    ("streams.acceptable.recovery.lag", Plain(Long(0..=i64::MAX))),
     ("streams.assignment.interval.ms", Number(0)),
+    ("streams.assignor.name", Assignor),
+    ("streams.assignor.offload.enable", Plain(Boolean)),
     ("streams.heartbeat.interval.ms", Number(1)),
     ("streams.initial.rebalance.delay.ms", Number(0)),
     ("streams.num.standby.replicas", Number(0)),
+    ("streams.num.warmup.replicas", Number(0)),
+    ("streams.rack.aware.assignment.tags", Tags),
     ("streams.session.timeout.ms", Number(1)),
+    ("streams.task.offset.interval.ms", Number(1)),
+];
+
+/// Limits that Kafka marks as internal, with their defaults. The table of broker configs omits them.
+const INTERNAL_LIMITS: [(&str, i32); 2] = [
+    ("group.streams.max.warmup.replicas", 20),
+    ("group.streams.min.task.offset.interval.ms", 15_000),
 ];
 
 /// Session timeout and heartbeat interval keys, without their protocol prefix.
@@ -53,7 +77,7 @@ const TIMEOUTS: [&str; 2] = ["session.timeout.ms", "heartbeat.interval.ms"];
 /// Returns the static broker configs that bound group configs.
 pub fn group_limit_keys() -> impl Iterator<Item = &'static str> {
     let brokers = broker_configs(Release::NEWEST).keys().copied();
-    brokers.filter(|key| {
+    brokers.chain(INTERNAL_LIMITS.map(|(key, _)| key)).filter(|key| {
         let limits = |name| ["min", "max"].map(|bound| limit_key(name, bound));
         // A group's timeouts are compared with each other, and either may come from the file.
         let is_timeout = |name: &str| {
@@ -77,11 +101,10 @@ pub(crate) fn check_group(draft: &Draft<'_>, configs: &BTreeMap<String, String>)
     if draft.metadata_version() < MetadataVersion::KAFKA_4 {
         return Err(invalid_request("group configs require Kafka 4.0 or later"));
     }
-    let limits = &draft.settings.group_limits;
     configs
         .iter()
-        .try_for_each(|(name, value)| check(limits, name, value))
-        .and_then(|()| check_timeouts(limits, configs))
+        .try_for_each(|(name, value)| check(draft.settings, name, value))
+        .and_then(|()| check_timeouts(&draft.settings.group_limits, configs))
         .map_err(invalid_config)
 }
 
@@ -101,17 +124,27 @@ fn check_timeouts(limits: &BTreeMap<String, i32>, configs: &BTreeMap<String, Str
     Ok(())
 }
 
-fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), String> {
+/// Returns true if `name` is a group config.
+pub(super) fn is_known(name: &str) -> bool {
+    GROUP_CONFIGS.iter().any(|(known, _)| *known == name)
+}
+
+fn check(settings: &ControllerSettings, name: &str, value: &str) -> Result<(), String> {
     let known = GROUP_CONFIGS.iter().find(|(known, _)| *known == name);
     let (_, kind) = known.ok_or_else(|| format!("Unknown group config name: {name}"))?;
     match kind {
         Number(min) => {
             let number = parse(name, value, "INT")?;
             check_range(name, number, &(*min..=i32::MAX))?;
-            check_limits(limits, name, number)
+            check_limits(&settings.group_limits, name, number)
         }
-        Boolean => value::Kind::Boolean.check(name, value, Release::NEWEST),
-        OneOf(values) => value::Kind::OneOf(values).check(name, value, Release::NEWEST),
+        Plain(kind) => kind.check(name, value, Release::NEWEST),
+        DeadLetterTopic if value.trim().starts_with("__") => {
+            Err(format!("{name}: DLQ topic name must not start with '__'"))
+        }
+        DeadLetterTopic => Ok(()),
+        Assignor => check_assignor(&settings.streams_assignors, name, value.trim()),
+        Tags => check_tags(name, value.trim()),
         OffsetReset if is_offset_reset(value.trim()) => Ok(()),
         OffsetReset => Err(value::invalid_value(
             name,
@@ -125,21 +158,51 @@ fn check(limits: &BTreeMap<String, i32>, name: &str, value: &str) -> Result<(), 
     }
 }
 
+/// Checks that the assignor is registered. With a custom assignor, which is registered by its class name, every
+/// name is accepted: only a JVM can find out its short name.
+fn check_assignor(registered: &str, name: &str, assignor: &str) -> Result<(), String> {
+    let registered: Vec<&str> = list_elements(registered).collect();
+    if registered
+        .iter()
+        .any(|known| *known == assignor || known.contains('.'))
+    {
+        return Ok(());
+    }
+    Err(format!(
+        "{name} '{assignor}' is not a registered task assignor. Registered assignors are: [{}].",
+        registered.join(", ")
+    ))
+}
+
+fn check_tags(name: &str, list: &str) -> Result<(), String> {
+    let mut tags = BTreeSet::new();
+    if !list.split(',').all(|tag| tags.insert(tag.trim())) {
+        Err(format!("{name} must not contain duplicate tag keys."))
+    } else if !list.is_empty() && tags.contains("") {
+        Err(format!("Configuration '{name}' values must not be empty."))
+    } else {
+        Ok(())
+    }
+}
+
 /// Checks a number against the minimum and the maximum in the broker configs.
 fn check_limits(limits: &BTreeMap<String, i32>, name: &str, number: i32) -> Result<(), String> {
-    let [min, max] = ["min", "max"].map(|bound| limit_key(name, bound));
-    if broker_value(limits, &min).is_some_and(|limit| number < limit) {
-        return Err(format!("{name} must be greater than or equal to {min}"));
+    match ["min", "max"].map(|bound| broker_value(limits, &limit_key(name, bound))) {
+        [Some(min), Some(max)] if !(min..=max).contains(&number) => {
+            Err(format!("{name} must be in the range {min} to {max} inclusive."))
+        }
+        [Some(min), None] if number < min => Err(format!("{name} must be greater than or equal to {min}")),
+        [None, Some(max)] if number > max => Err(format!("{name} must be less than or equal to {max}")),
+        _ => Ok(()),
     }
-    if broker_value(limits, &max).is_some_and(|limit| number > limit) {
-        return Err(format!("{name} must be less than or equal to {max}"));
-    }
-    Ok(())
 }
 
 /// Returns a broker config from this node's configuration file, or its default.
 fn broker_value(limits: &BTreeMap<String, i32>, key: &str) -> Option<i32> {
-    let default = || broker_configs(Release::NEWEST).get(key)?.default?.parse().ok();
+    let default = || match INTERNAL_LIMITS.iter().find(|(internal, _)| *internal == key) {
+        Some((_, default)) => Some(*default),
+        None => broker_configs(Release::NEWEST).get(key)?.default?.parse().ok(),
+    };
     limits.get(key).copied().or_else(default)
 }
 
@@ -185,10 +248,16 @@ fn is_units(mut text: &str, units: &[char]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_protocol::NodeId;
+
     use super::*;
 
     fn accepted<'a>(limits: &BTreeMap<String, i32>, name: &str, values: &[&'a str]) -> Vec<&'a str> {
-        let is_accepted = |value: &&&str| check(limits, name, value).is_ok();
+        let settings = ControllerSettings {
+            group_limits: limits.clone(),
+            ..ControllerSettings::new(NodeId(1), "cluster")
+        };
+        let is_accepted = |value: &&&str| check(&settings, name, value).is_ok();
         values.iter().filter(is_accepted).copied().collect()
     }
 
@@ -212,6 +281,18 @@ mod tests {
             "by_duration:PT99999999999999999999S",
         ];
         assert_eq!(filter("share.auto.offset.reset", &resets), resets[..4]);
+        let tags = ["", "zone", "zone, rack", "zone, zone", "zone,", ","];
+        assert_eq!(filter("streams.rack.aware.assignment.tags", &tags), tags[..3]);
+        let topics = ["", "dlq.orders", "_orders", "__orders", " __orders"];
+        assert_eq!(filter("errors.deadletterqueue.topic.name", &topics), topics[..3]);
+    }
+
+    #[test]
+    fn assignor_must_be_registered_unless_one_is_custom() {
+        let is_accepted = |registered, assignor| check_assignor(registered, "name", assignor).is_ok();
+        assert!(is_accepted("sticky", "sticky"));
+        assert!(!is_accepted("sticky", "custom"));
+        assert!(is_accepted("sticky, com.example.CustomAssignor", "custom"));
     }
 
     #[test]
@@ -243,7 +324,9 @@ mod tests {
             ("share.delivery.count.limit", &values[2..4]),
             ("streams.initial.rebalance.delay.ms", &values[..]),
             ("streams.num.standby.replicas", &values[..3]),
+            ("streams.num.warmup.replicas", &values[..4]),
             ("streams.session.timeout.ms", &values[5..7]),
+            ("streams.task.offset.interval.ms", &values[4..]),
         ] {
             assert_eq!(accepted(&BTreeMap::new(), name, &values), expected, "{name}");
         }

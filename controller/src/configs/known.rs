@@ -1,6 +1,7 @@
 //! The config keys that each release of Apache Kafka defines.
 
-use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage};
+use kraft_bridge_metadata::release::{MetadataVersion, Release};
 
 use super::broker::{THROTTLES, broker_configs, strip_listener_prefix};
 use super::topic_configs;
@@ -13,6 +14,29 @@ const INTRODUCED: [(&str, Release); 5] = [
     ("remote.log.copy.disable", Release::V3_9),
     ("remote.log.delete.on.disable", Release::V3_9),
 ];
+
+/// Returns the release whose config definitions apply to the cluster.
+///
+/// New configs do not depend on the metadata version, so within Kafka 4 the newest broker decides.
+pub(crate) fn config_release(image: &MetadataImage) -> Release {
+    let release = image.metadata_version().first_release();
+    if release.is_at_least_4() && release < Release::NEWEST {
+        newest_supported(image).first_release()
+    } else {
+        release
+    }
+}
+
+/// Returns the highest metadata version that any broker supports. Brokers are upgraded before the version is
+/// raised.
+pub(super) fn newest_supported(image: &MetadataImage) -> MetadataVersion {
+    let features = image.brokers.values().flat_map(|broker| &broker.features);
+    let ranges = features.filter(|feature| feature.name == METADATA_VERSION);
+    let newest = ranges
+        .map(|feature| MetadataVersion(feature.max_supported_version))
+        .max();
+    newest.unwrap_or_else(|| image.metadata_version())
+}
 
 /// Returns whether the release defines this topic config.
 pub fn is_topic_config(key: &str, release: Release) -> bool {

@@ -22,6 +22,7 @@ pub use effective::{inherited_keys, inheriting_topic_config};
 pub(crate) use group::check_group;
 pub use group::group_limit_keys;
 pub(crate) use incremental::alter;
+pub(crate) use known::config_release;
 pub use known::{is_broker_config, is_topic_config};
 pub(crate) use legacy_alter::replace;
 pub use topic::is_accepted_by_brokers;

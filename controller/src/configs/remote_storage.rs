@@ -1,6 +1,6 @@
 //! Validates the tiered storage configs of topics.
 //!
-//! Source: KIP-405, KIP-950; `LogConfig` of Kafka 3.9 and 4.3.
+//! Source: KIP-405, KIP-950, KIP-1241; `LogConfig` of Kafka 3.9 and 4.4.
 
 use std::collections::BTreeMap;
 
@@ -67,6 +67,9 @@ pub(super) fn check(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Re
         };
         return invalid(&invalid_value(&format!("local.{name}"), local, reason));
     }
+    for unit in ["bytes", "ms"] {
+        check_copy_lag(draft, configs, unit)?;
+    }
     match retentions
         .clone()
         .find(|(_, local, total)| is_on(COPY_DISABLE) && local != total)
@@ -76,6 +79,20 @@ pub(super) fn check(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Re
              identical value because there will be no more logs copied to the remote storage."
         )),
         None => Ok(()),
+    }
+}
+
+/// Checks that segments are copied before the local retention deletes them. `unit` is `bytes` or `ms`.
+fn check_copy_lag(draft: &Draft<'_>, configs: &BTreeMap<String, String>, unit: &str) -> Result<(), ApiError> {
+    let number = |prefix| number(draft, configs, &format!("{prefix}.{unit}"));
+    let local = number("local.retention").filter(|local| *local != SAME_AS_TOTAL);
+    match (number("remote.copy.lag"), local.or_else(|| number("retention"))) {
+        (Some(lag), Some(retention @ 0..)) if lag > retention => invalid(&invalid_value(
+            &format!("remote.copy.lag.{unit}"),
+            lag,
+            format!("Value must not exceed local.retention.{unit} (effective value: {retention})"),
+        )),
+        _ => Ok(()),
     }
 }
 

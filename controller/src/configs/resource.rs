@@ -17,7 +17,7 @@ use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 use super::effective::MIN_INSYNC_REPLICAS;
 use super::value::{VALUE_TOO_LONG, list_elements};
 use super::zk_compat::check_zk_compatible;
-use super::{check_client_metrics, check_group, check_topic_change};
+use super::{check_client_metrics, check_group, check_topic_change, client_metrics, group, topic};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::draft::{Draft, Size};
@@ -148,16 +148,20 @@ fn check_changes(
         }
         ConfigResource::Topic => {
             check_topic_name(name)?;
-            check_topic_change(draft, name, merged(draft, kind, name, changes))?;
+            let release = draft.release();
+            let configs = merged(draft, kind, name, changes, |key| {
+                topic::kind(key, release).is_some()
+            });
+            check_topic_change(draft, name, &configs)?;
             check_topic_exists(draft.image, name)
         }
         ConfigResource::ClientMetrics => {
             check_not_empty(name, "Subscription name can't be empty")?;
-            check_client_metrics(&merged(draft, kind, name, changes))
+            check_client_metrics(&merged(draft, kind, name, changes, client_metrics::is_known))
         }
         ConfigResource::Group => {
             check_not_empty(name, "Default group resources are not allowed.")?;
-            check_group(draft, &merged(draft, kind, name, changes))
+            check_group(draft, &merged(draft, kind, name, changes, group::is_known))
         }
     }
 }
@@ -217,19 +221,25 @@ fn check_broker(draft: &Draft<'_>, name: &str) -> Result<(), ApiError> {
 }
 
 /// Returns the resource's configs with the changes applied.
+///
+/// Omits unknown configs that keep their value, so that they do not block other changes. An older or a newer
+/// release wrote them, and brokers that do not know them ignore them.
 fn merged(
     draft: &Draft<'_>,
     kind: ConfigResource,
     name: &str,
     changes: &Changes,
+    is_known: impl Fn(&str) -> bool,
 ) -> BTreeMap<String, String> {
-    let mut configs = draft.image.configs.get(kind, name).cloned().unwrap_or_default();
+    let current = draft.image.configs.get(kind, name);
+    let mut configs = current.cloned().unwrap_or_default();
     for (name, value) in changes {
         match value {
             Some(value) => configs.insert(name.clone(), value.clone()),
             None => configs.remove(name),
         };
     }
+    configs.retain(|key, value| is_known(key) || current.and_then(|current| current.get(key)) != Some(value));
     configs
 }
 

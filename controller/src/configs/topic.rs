@@ -1,17 +1,17 @@
 //! Definitions and validation of topic configs.
 //!
-//! Source: `LogConfig` of Kafka 3.9 and 4.3, whose definitions are in `fixtures/configs`.
+//! Source: `LogConfig` of Kafka 3.9 and 4.4, whose definitions are in `fixtures/configs`.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType};
 
 use super::effective::inherited;
+use super::known::newest_supported;
 use super::remote_storage;
 use super::value::{Kind, VALUE_TOO_LONG};
 use crate::decision::{ApiError, invalid_config};
@@ -29,7 +29,7 @@ enum Releases {
 }
 
 use Kind::{Boolean, GzipLevel, Int, Long, MessageFormat, OneOf, Ratio, Replicas, SomeOf};
-use Release::V4_0;
+use Release::{V4_0, V4_2, V4_4};
 use Releases::{All, Before, Since};
 
 const ANY_LONG: RangeInclusive<i64> = i64::MIN..=i64::MAX;
@@ -50,6 +50,12 @@ const TOPIC_CONFIGS: &[Row] = &[
     ("compression.type", OneOf(COMPRESSIONS), All, "producer"),
     ("compression.zstd.level", Int(-131_072..=22), All, "3"),
     ("delete.retention.ms", Long(NOT_NEGATIVE), All, "86400000"),
+    (
+        "errors.deadletterqueue.group.enable",
+        Boolean,
+        Since(V4_4),
+        "false",
+    ),
     ("file.delete.delay.ms", Long(NOT_NEGATIVE), All, "60000"),
     ("flush.messages", Long(POSITIVE), All, NO_LIMIT),
     ("flush.ms", Long(NOT_NEGATIVE), All, NO_LIMIT),
@@ -59,6 +65,13 @@ const TOPIC_CONFIGS: &[Row] = &[
     ("local.retention.bytes", Long(-2..=i64::MAX), All, "-2"),
     ("local.retention.ms", Long(-2..=i64::MAX), All, "-2"),
     ("max.compaction.lag.ms", Long(POSITIVE), All, NO_LIMIT),
+    // Added by the patch releases 4.2.2 and 4.3.2, which a broker's registration does not distinguish.
+    (
+        "max.decompressed.message.bytes",
+        Int(1..=2_147_483_639),
+        Since(V4_2),
+        "2147483639",
+    ),
     ("max.message.bytes", Int(0..=i32::MAX), All, "1048588"),
     ("message.downconversion.enable", Boolean, Before(V4_0), "true"),
     ("message.format.version", MessageFormat, Before(V4_0), "3.0-IV1"),
@@ -96,6 +109,8 @@ const TOPIC_CONFIGS: &[Row] = &[
     ("min.compaction.lag.ms", Long(NOT_NEGATIVE), All, "0"),
     ("min.insync.replicas", Int(1..=i32::MAX), All, "1"),
     ("preallocate", Boolean, All, "false"),
+    ("remote.copy.lag.bytes", Long(-1..=i64::MAX), Since(V4_4), "-1"),
+    ("remote.copy.lag.ms", Long(-1..=i64::MAX), Since(V4_4), "0"),
     ("remote.log.copy.disable", Boolean, All, "false"),
     ("remote.log.delete.on.disable", Boolean, All, "false"),
     ("remote.storage.enable", Boolean, All, "false"),
@@ -117,7 +132,7 @@ const TOPIC_CONFIGS: &[Row] = &[
 /// Validates a topic's configs, individually and in combination.
 pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>) -> Result<(), ApiError> {
     let release = draft.release();
-    let newest = newest_supported(draft);
+    let newest = newest_supported(draft.image);
     for (name, value) in configs {
         check_value(name, value, release)?;
         if !is_accepted_by_brokers(name, value, newest) {
@@ -129,30 +144,16 @@ pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>)
     check_combination(draft, configs)
 }
 
-/// Returns the highest metadata version that any broker supports. Brokers are upgraded before the version is
-/// raised.
-fn newest_supported(draft: &Draft<'_>) -> MetadataVersion {
-    let features = draft.image.brokers.values().flat_map(|broker| &broker.features);
-    let ranges = features.filter(|feature| feature.name == METADATA_VERSION);
-    let newest = ranges
-        .map(|feature| MetadataVersion(feature.max_supported_version))
-        .max();
-    newest.unwrap_or_else(|| draft.metadata_version())
-}
-
 /// Validates the new configs of an existing topic.
 pub(crate) fn check_topic_change(
     draft: &Draft<'_>,
     topic: &str,
-    mut configs: BTreeMap<String, String>,
+    configs: &BTreeMap<String, String>,
 ) -> Result<(), ApiError> {
     let overrides = draft.image.configs.get(ConfigResource::Topic, topic);
     let previous = |name: &str| overrides.and_then(|overrides| overrides.get(name));
-    // Brokers ignore configs that were removed from Kafka, so an unchanged one must not fail the request.
-    let release = draft.release();
-    configs.retain(|name, value| kind(name, release).is_some() || previous(name) != Some(value));
-    check_topic(draft, &configs)?;
-    remote_storage::check_disable(previous, &configs)
+    check_topic(draft, configs)?;
+    remote_storage::check_disable(previous, configs)
 }
 
 /// Returns true if brokers at this metadata version can start with this topic config. They ignore unknown
@@ -165,7 +166,7 @@ pub fn is_accepted_by_brokers(name: &str, value: &str, version: MetadataVersion)
 /// Returns the default of a list config, or `None` if `name` is not a list config.
 pub(super) fn default_list(name: &str, release: Release) -> Option<&'static str> {
     let (_, kind, _, default) = row(name, release)?;
-    (config_type(kind) == ConfigType::List).then_some(default)
+    (kind.config_type() == ConfigType::List).then_some(default)
 }
 
 /// Returns a config's default value.
@@ -178,21 +179,10 @@ fn default(draft: &Draft<'_>, name: &str) -> &'static str {
 pub(crate) fn topic_configs(
     release: Release,
 ) -> impl Iterator<Item = (&'static str, ConfigType, &'static str)> {
-    rows(release).map(|(name, kind, _, default)| (*name, config_type(kind), *default))
+    rows(release).map(|(name, kind, _, default)| (*name, kind.config_type(), *default))
 }
 
-fn config_type(kind: &Kind) -> ConfigType {
-    match kind {
-        Boolean => ConfigType::Boolean,
-        Int(_) | GzipLevel => ConfigType::Int,
-        Long(_) => ConfigType::Long,
-        Ratio => ConfigType::Double,
-        OneOf(_) | MessageFormat => ConfigType::String,
-        SomeOf(_) | Replicas => ConfigType::List,
-    }
-}
-
-fn kind(name: &str, release: Release) -> Option<&'static Kind> {
+pub(super) fn kind(name: &str, release: Release) -> Option<&'static Kind> {
     row(name, release).map(|(_, kind, _, _)| kind)
 }
 

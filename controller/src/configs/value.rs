@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::rpc::ConfigType;
 
 /// Kafka's error message for a value that does not fit in a record.
 pub(super) const VALUE_TOO_LONG: &str =
@@ -32,6 +33,17 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    pub(super) fn config_type(&self) -> ConfigType {
+        match self {
+            Kind::Boolean => ConfigType::Boolean,
+            Kind::Int(_) | Kind::GzipLevel => ConfigType::Int,
+            Kind::Long(_) => ConfigType::Long,
+            Kind::Ratio => ConfigType::Double,
+            Kind::OneOf(_) | Kind::MessageFormat => ConfigType::String,
+            Kind::SomeOf(_) | Kind::Replicas => ConfigType::List,
+        }
+    }
+
     /// Checks a value of the config `name`, and returns Kafka's error message if it is invalid.
     pub(super) fn check(&self, name: &str, value: &str, release: Release) -> Result<(), String> {
         let trimmed = value.trim();

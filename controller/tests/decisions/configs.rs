@@ -1,7 +1,7 @@
 //! Configs of topics and brokers.
 
 use kraft_bridge_controller::ControllerSettings;
-use kraft_bridge_metadata::records::ConfigResource;
+use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     AlterableConfig, AlterableResource, AnyRequest, AnyResponse, CreateTopicsRequest, ErrorCode,
@@ -15,10 +15,14 @@ use crate::migration::zk_topic;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
+const CLIENT_METRICS: i8 = 16;
+const GROUP: i8 = 32;
 const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
+/// 4.3-IV0.
+const KAFKA_4_3: i16 = 30;
 
 fn change(resource_type: i8, name: &str, key: &str, operation: i8, value: Option<&str>) -> AlterableResource {
     AlterableResource {
@@ -281,6 +285,45 @@ fn configs_removed_by_an_upgrade_do_not_block_changes() {
 }
 
 #[test]
+fn config_of_a_newer_release_does_not_block_changes() {
+    for (kind, code, known) in [
+        (ConfigResource::Topic, TOPIC, "retention.ms"),
+        (ConfigResource::Group, GROUP, "share.session.timeout.ms"),
+        (ConfigResource::ClientMetrics, CLIENT_METRICS, "interval.ms"),
+    ] {
+        let mut fixture = ControllerFixture::new(NEWEST, &[1]);
+        fixture.create(topic("t", &[&[1]]));
+        let record = ConfigRecord::new(kind, "t", "future", Some("1".to_owned()));
+        fixture.replica.replay(record.into()).unwrap();
+        let mut fixture = fixture.fail_over();
+        let mut set = |key, value| fixture.configure(change(code, "t", key, SET, Some(value)));
+        assert_eq!(set(known, "50000"), ErrorCode::None, "{kind:?}");
+        assert_ne!(set("future", "2"), ErrorCode::None, "{kind:?}");
+        assert_eq!(fixture.config(kind, "t", "future"), Some("1"), "{kind:?}");
+    }
+}
+
+#[test]
+fn new_topic_config_is_accepted_once_a_broker_supports_it() {
+    let mut old = registration(1, 1);
+    old.features[0].max_version = KAFKA_4_3;
+    let mut fixture = ControllerFixture::new(KAFKA_4_3, &[]);
+    fixture.join_as(old);
+    fixture.create(topic("t", &[&[1]]));
+    let set = |key| change(TOPIC, "t", key, SET, Some("1000"));
+    assert_eq!(
+        fixture.configure(set("max.decompressed.message.bytes")),
+        ErrorCode::None
+    );
+    assert_eq!(
+        fixture.configure(set("remote.copy.lag.ms")),
+        ErrorCode::InvalidConfig
+    );
+    fixture.join(2);
+    assert_eq!(fixture.configure(set("remote.copy.lag.ms")), ErrorCode::None);
+}
+
+#[test]
 fn config_is_rejected_if_an_upgraded_broker_would_not_start() {
     let mut old = registration(1, 1);
     old.features[0].max_version = LEVEL;
@@ -333,7 +376,7 @@ fn throttles_are_set_and_removed_on_many_topics() {
 #[test]
 fn cordoning_requires_forwarding_and_a_supported_version() {
     let cordon = |operation, directories| change(BROKER, "1", "cordoned.log.dirs", operation, directories);
-    let mut old = ControllerFixture::new(NEWEST - 1, &[1]);
+    let mut old = ControllerFixture::new(KAFKA_4_3 - 1, &[1]);
     let set = vec![cordon(SET, Some("/a"))];
     assert_eq!(
         old.configure_as(&Permissions::AllForwarded, set.clone()),
@@ -392,6 +435,27 @@ fn local_retention_is_checked_against_inherited_retention() {
             accepted,
             "{value} of {hours} h"
         );
+    }
+}
+
+#[test]
+fn copy_lag_must_not_exceed_the_effective_local_retention() {
+    for (total, local, lag, accepted) in [
+        ("10", "-2", "10", true),
+        ("10", "-2", "11", false),
+        ("10", "5", "6", false),
+        ("10", "5", "-1", true),
+        ("-1", "-2", "11", true),
+    ] {
+        for unit in ["bytes", "ms"] {
+            let [total_key, local_key] =
+                ["log", "log.local"].map(|prefix| format!("{prefix}.retention.{unit}"));
+            let (mut fixture, _) = with_remote_storage(&[(&total_key, total), (&local_key, local)]);
+            fixture.upgrade(&[("metadata.version", NEWEST, 1)], false);
+            let set = change(TOPIC, "t", &format!("remote.copy.lag.{unit}"), SET, Some(lag));
+            let is_accepted = fixture.configure(set) == ErrorCode::None;
+            assert_eq!(is_accepted, accepted, "{lag} of {local} of {total} {unit}");
+        }
     }
 }
 

@@ -17,8 +17,8 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, Now, Offset, PartitionId, Times
 pub(crate) const CLUSTER: &str = "cluster";
 /// 3.9-IV0.
 pub(crate) const LEVEL: i16 = 21;
-/// 4.3-IV0.
-pub(crate) const NEWEST: i16 = 30;
+/// 4.4-IV2.
+pub(crate) const NEWEST: i16 = 33;
 
 /// Alice's permissions.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -280,6 +280,7 @@ pub(crate) fn registration(id: i32, incarnation: u128) -> BrokerRegistrationRequ
         features: vec![
             feature("metadata.version", 1, NEWEST),
             feature("eligible.leader.replicas.version", 0, 1),
+            feature("share.version", 0, 2),
         ],
         log_dirs: vec![Uuid::from_u128(1_000_000 + u128::try_from(id).unwrap())],
         ..Default::default()

@@ -206,6 +206,9 @@ pub(crate) fn controller(
             .unwrap_or(default.partitions),
         inherited: inherited(properties)?,
         group_limits: group_limits(properties)?,
+        streams_assignors: properties
+            .string("group.streams.assignors")?
+            .map_or_else(|| default.streams_assignors.clone(), str::to_owned),
         delete_topic_enabled: flag_or_true(properties, "delete.topic.enable")?,
         remote_storage: properties.flag("remote.log.storage.system.enable")?,
         session_timeout: duration("broker.session.timeout.ms", default.session_timeout)?,

@@ -72,6 +72,7 @@ pub(super) const SUPPORTED_KEYS: &[(&str, &[Key])] = &[
         ("leader.imbalance.check.interval.seconds", "300", "Time between those moves"),
         ("unclean.leader.election.interval.ms", "300000", "Time between checks for unclean elections"),
         ("remote.log.storage.system.enable", "false", "Allow topics to use tiered storage"),
+        ("group.streams.assignors", "sticky", "Assignors that streams groups may select; any, if one is a class name"),
     ]),
     ("Online migration", &[
         ("zookeeper.*", "", "`zookeeper.metadata.migration.enable`, `zookeeper.set.acl` and the connection"),
