@@ -129,7 +129,7 @@ fn broker(id: NodeId) -> BrokerRegistrationRequest {
             feature("group.version", 0, 1),
             feature("transaction.version", 0, 2),
             feature("eligible.leader.replicas.version", 0, 1),
-            feature("share.version", 0, 1),
+            feature("share.version", 0, 2),
             feature("streams.version", 0, 1),
             feature("kraft.version", 0, 1),
         ],

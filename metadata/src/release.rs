@@ -187,6 +187,10 @@ impl fmt::Display for MetadataVersion {
 /// Feature that keeps replicas eligible for leadership after they leave the ISR (KIP-966).
 pub const ELR_FEATURE: &str = "eligible.leader.replicas.version";
 
+/// Feature levels that require a metadata version: the feature, its level, and the lowest metadata version.
+pub const FEATURE_DEPENDENCIES: &[(&str, i16, MetadataVersion)] =
+    &[(ELR_FEATURE, 1, MetadataVersion::ELIGIBLE_LEADER_REPLICAS)];
+
 macro_rules! releases {
     ($( $release:ident $name:literal, $latest:literal, $features:expr; )*) => {
         /// A release line of Kafka that a migrated cluster can run on.
@@ -381,5 +385,8 @@ mod tests {
                 ("transaction.version", 2),
             ]
         );
+        let mut expected = Release::V4_3.default_features();
+        expected.insert("share.version", 2);
+        assert_eq!(Release::V4_4.default_features(), expected);
     }
 }

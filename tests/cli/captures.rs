@@ -11,7 +11,7 @@ fn fixture(version: &str, suffix: &str) -> PathBuf {
     captures.join(format!("kafka-{version}.{suffix}"))
 }
 
-/// Returns the JSON output of `migrate --dry-run` for Kafka 4.3.
+/// Returns the JSON output of `migrate --dry-run` for the default target.
 fn migrate(version: &str) -> serde_json::Value {
     let assert = assert_cmd::Command::cargo_bin("kraft-bridge")
         .unwrap()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_harness::assert_snapshot;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use serde_json::Value;
@@ -30,7 +31,7 @@ fn fixtures(directory: &str, suffixes: &[&str]) -> Vec<PathBuf> {
 
 /// Lists the segments and snapshots written by Apache Kafka.
 fn logs() -> Vec<PathBuf> {
-    ["logs/3.9.2", "logs/4.3.1"]
+    ["logs/3.9.2", "logs/4.4.0"]
         .iter()
         .flat_map(|version| {
             let partition = format!("{version}/__cluster_metadata-0");
@@ -97,7 +98,7 @@ fn every_record_is_printed_and_round_trips() {
 
 #[test]
 fn kafka_logs_contain_every_admin_record_type() {
-    for (version, partition_version) in [("3.9.2", 1), ("4.3.1", 2)] {
+    for (version, partition_version) in [("3.9.2", 1), ("4.4.0", 2)] {
         let partition = format!("logs/{version}/__cluster_metadata-0");
         let [segment] = fixtures(&partition, &[".log"]).try_into().unwrap();
         let mut count = BTreeMap::new();
@@ -134,10 +135,9 @@ fn kafka_logs_contain_every_admin_record_type() {
 
 #[test]
 fn snapshot_matches_golden_text() {
-    let partition = "logs/4.3.1/__cluster_metadata-0";
+    let partition = "logs/4.4.0/__cluster_metadata-0";
     let newest = fixtures(partition, &[".checkpoint"]).pop().unwrap();
-    let text = dump(&newest);
-    assert_eq!(text, include_str!("checkpoint-4.3.1.txt"));
+    assert_snapshot("fixtures/output/dump-snapshot.txt", &dump(&newest));
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn meta_properties_and_quorum_state_print_one_line() {
         dump(&files[0]),
         "quorum-state version 0: epoch 2, leader 1, voted for none, voters [1]\n"
     );
-    let files = fixtures("logs/4.3.1", &["meta.properties"]);
+    let files = fixtures("logs/4.4.0", &["meta.properties"]);
     let [line] = dump_json(&files[0]).try_into().unwrap();
     assert_eq!(line["kind"], "metaProperties");
     assert_eq!(line["nodeId"], 1);
@@ -184,7 +184,7 @@ fn meta_properties_and_quorum_state_print_one_line() {
 #[test]
 fn corrupt_segment_is_printed_up_to_the_bad_batch() {
     let dir = tempfile::tempdir().unwrap();
-    let [segment] = fixtures("logs/4.3.1/__cluster_metadata-0", &[".log"])
+    let [segment] = fixtures("logs/4.4.0/__cluster_metadata-0", &[".log"])
         .try_into()
         .unwrap();
     let intact = dump(&segment);
@@ -306,10 +306,10 @@ fn encrypted_capture_needs_its_passphrase() {
 
 #[test]
 fn directory_or_unknown_file_is_rejected_with_a_hint() {
-    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/logs/4.3.1");
+    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/logs/4.4.0");
     let (_, error) = dump_failure(&logs);
     assert!(
-        error.contains("__cluster_metadata-0/quorum-state, bootstrap.checkpoint, meta.properties"),
+        error.contains("__cluster_metadata-0/quorum-state, meta.properties"),
         "{error}"
     );
     let (_, error) = dump_failure(Path::new("Cargo.toml"));

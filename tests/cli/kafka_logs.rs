@@ -53,7 +53,8 @@ fn assert_log_matches_snapshots(release: &str, snapshots: usize) {
     for entry in std::fs::read_dir(log(release)).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_string_lossy().into_owned();
-        let Some(id) = file_names::parse_snapshot(&name) else {
+        // The file at offset 0 holds bootstrap records (KIP-1170), not the state at that offset.
+        let Some(id) = file_names::parse_snapshot(&name).filter(|id| id.offset > Offset(0)) else {
             continue;
         };
         let (log, snapshot) = (image(&segment, id.offset), image(&path, Offset(i64::MAX)));
@@ -70,7 +71,7 @@ fn kafka_3_9_log_replays_to_its_snapshots() {
 
 #[test]
 fn newest_kafka_log_replays_to_its_snapshots() {
-    assert_log_matches_snapshots(KAFKA_NEWEST, 2);
+    assert_log_matches_snapshots(KAFKA_NEWEST, 1);
 }
 
 /// Snapshots a Kafka log while appending to it. The snapshot must hold the image from before the appends.

@@ -212,6 +212,31 @@ fn downgrade_is_allowed_only_without_metadata_loss() {
     );
 }
 
+/// As observed with a Kafka 4.4.0 controller.
+#[test]
+fn only_the_first_metadata_version_of_4_4_can_be_downgraded() {
+    for (from, to, expected) in [
+        (33, 32, ErrorCode::InvalidUpdateVersion),
+        (33, 30, ErrorCode::InvalidUpdateVersion),
+        (32, 31, ErrorCode::InvalidUpdateVersion),
+        (31, 30, ErrorCode::None),
+    ] {
+        for kind in [SAFE, UNSAFE] {
+            let error = ControllerFixture::new(from, &[1]).upgrade(&[(METADATA, to, kind)], false);
+            assert_eq!(error, expected, "{from} to {to}, type {kind}");
+        }
+    }
+}
+
+#[test]
+fn share_version_2_does_not_depend_on_the_metadata_version() {
+    let mut fixture = ControllerFixture::new(30, &[1]);
+    let updates = [(3, UPGRADE), (2, UPGRADE), (1, SAFE)];
+    let errors = updates.map(|(level, kind)| fixture.upgrade(&[("share.version", level, kind)], false));
+    let expected = [ErrorCode::InvalidUpdateVersion, ErrorCode::None, ErrorCode::None];
+    assert_eq!(errors, expected);
+}
+
 #[test]
 fn metadata_version_is_frozen_until_migration_is_finalized() {
     let mut fixture = ControllerFixture::pre_migration(&[]);

@@ -1,7 +1,7 @@
 //! Runs Kafka's tools and the Java helpers, with many calls per JVM.
 //!
 //! [`Tool`] maps each tool to its main class, which differs between releases. The test client
-//! `java/Witness.java` uses the 3.9.2 client library, which works with every release from 0.11 to 4.3.
+//! `java/Witness.java` uses the 3.9.2 client library, which works with every release from 0.11 to 4.4.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::Write;
@@ -79,13 +79,10 @@ pub enum Tool {
 }
 
 impl Tool {
-    /// Returns the main class in a release. Most moved to another package in 3.x, some in 4.0.
+    /// Returns the main class in a release. Most moved to another package in 3.x, some in 4.x.
     fn main_class(self, version: &str) -> &'static str {
-        let major = version
-            .split('.')
-            .next()
-            .and_then(|number| number.parse().ok())
-            .unwrap_or(0);
+        let mut numbers = version.split('.').map_while(|number| number.parse::<u32>().ok());
+        let [major, minor] = [numbers.next(), numbers.next()].map(Option::unwrap_or_default);
         let moved = |in_major: u32, old, new| if major < in_major { old } else { new };
         match self {
             Tool::Topics => moved(
@@ -93,7 +90,8 @@ impl Tool {
                 "kafka.admin.TopicCommand",
                 "org.apache.kafka.tools.TopicCommand",
             ),
-            Tool::Configs => "kafka.admin.ConfigCommand",
+            Tool::Configs if (major, minor) < (4, 4) => "kafka.admin.ConfigCommand",
+            Tool::Configs => "org.apache.kafka.tools.ConfigCommand",
             Tool::Acls => moved(4, "kafka.admin.AclCommand", "org.apache.kafka.tools.AclCommand"),
             Tool::Groups => moved(
                 3,

@@ -10,7 +10,7 @@ use std::path::Path;
 /// The last release with ZooKeeper mode.
 pub const KAFKA_3_9: &str = "3.9.2";
 /// The tested patch release of the newest release that kraft-bridge supports.
-pub const KAFKA_NEWEST: &str = "4.3.1";
+pub const KAFKA_NEWEST: &str = "4.4.0";
 
 /// [`KAFKA_NEWEST`] without its patch number, for `--release-version`.
 pub const NEWEST_RELEASE: &str = {

@@ -331,6 +331,8 @@ fn features(generator: &mut Generator<'_>) -> UpdateFeaturesRequest {
         ("metadata.version", newest_metadata_version()),
         ("metadata.version", newest_metadata_version() - 1),
         ("group.version", 1),
+        ("share.version", 1),
+        ("share.version", 2),
         ("transaction.version", 1),
         ("transaction.version", 2),
         ("eligible.leader.replicas.version", 1),

@@ -36,7 +36,8 @@ pub(crate) fn compare(release: &'static Release) {
     for side in [&mut bridge, &mut kafka] {
         wait_for_authorizer(release, side);
     }
-    let requests = requests(release);
+    let mut requests = requests(release);
+    requests.retain(|request| controller_api_versions(release.version, request.api().key).is_some());
     let tested: BTreeSet<&str> = requests.iter().map(|request| request.api().name).collect();
     let exempt = EXEMPT_APIS.into_iter().collect();
     assert_eq!(tested.union(&exempt).copied().collect::<BTreeSet<_>>(), served);
@@ -135,6 +136,7 @@ fn requests(release: &Release) -> Vec<AnyRequest> {
         R::BrokerHeartbeat(Default::default()),
         R::ControllerRegistration(Default::default()),
         R::UnregisterBroker(Default::default()),
+        R::UnregisterController(Default::default()),
         R::UpdateFeatures(Default::default()),
         brokers::register(release, id, 1, BrokerEpoch(-1)),
         R::AlterClientQuotas(AlterClientQuotasRequest {

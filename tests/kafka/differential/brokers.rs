@@ -128,7 +128,7 @@ pub(crate) fn register(release: &Release, id: i32, generation: u64, previous: Br
         features.push(feature("eligible.leader.replicas.version", 0, 1));
         features.push(feature("group.version", 0, 1));
         features.push(feature("transaction.version", 0, 2));
-        features.push(feature("share.version", 0, 1));
+        features.push(feature("share.version", 0, 2));
         features.push(feature("streams.version", 0, 1));
     }
     AnyRequest::BrokerRegistration(BrokerRegistrationRequest {

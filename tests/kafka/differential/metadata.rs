@@ -19,6 +19,9 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
         broker.log_dirs.sort();
         lines.insert(format!("broker {id}"), format!("{broker:?}"));
     }
+    for id in image.controllers.keys() {
+        lines.insert(format!("controller {id}"), String::new());
+    }
     for (name, topic) in image.topics.iter() {
         lines.insert(format!("topic {name}"), String::new());
         for (number, partition) in &topic.partitions {

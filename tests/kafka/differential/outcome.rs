@@ -14,6 +14,8 @@ pub(crate) fn summarize(response: &AnyResponse) -> Vec<String> {
             response.error_code, response.is_caught_up, response.is_fenced, response.should_shut_down
         )],
         A::UnregisterBroker(response) => vec![response.error_code.to_string()],
+        A::ControllerRegistration(response) => vec![response.error_code.to_string()],
+        A::UnregisterController(response) => vec![response.error_code.to_string()],
         A::AllocateProducerIds(response) => vec![format!(
             "{} from {} {}",
             response.error_code, response.producer_id_start, response.producer_id_len

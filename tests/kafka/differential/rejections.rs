@@ -2,16 +2,17 @@
 
 use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AddRaftVoterRequest, AlterableConfig, AlterableResource, AnyRequest, CreatableConfig,
-    CreatablePartition, CreatableTopic, CreateAclsRequest, CreatePartitionsRequest, CreatePartitionsTopic,
-    CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest, DescribeClusterRequest, DescribeConfigsRequest,
-    DescribeConfigsResource, FeatureUpdate, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
-    UnregisterBrokerRequest, UpdateFeaturesRequest,
+    AclCreation, AddRaftVoterRequest, AlterableConfig, AlterableResource, AnyRequest,
+    ControllerRegistrationRequest, CreatableConfig, CreatablePartition, CreatableTopic, CreateAclsRequest,
+    CreatePartitionsRequest, CreatePartitionsTopic, CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest,
+    DescribeClusterRequest, DescribeConfigsRequest, DescribeConfigsResource, FeatureUpdate,
+    IncrementalAlterConfigsRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest,
+    UnregisterControllerRequest, UpdateFeaturesRequest,
 };
 use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
 
-use super::side::{Release, Side, versions};
-use super::{messages, outcome};
+use super::side::{CONTROLLER, Release, Side, versions};
+use super::{messages, metadata, outcome};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -20,7 +21,7 @@ const GROUP: i8 = 32;
 const TIMEOUT_MS: i32 = 60_000;
 
 /// Topic configs, as `key=value` separated by spaces.
-const TOPIC_CONFIGS: [&str; 9] = [
+const TOPIC_CONFIGS: [&str; 13] = [
     "delete.retention.ms=-1",
     "min.cleanable.dirty.ratio=2",
     "min.compaction.lag.ms=9 max.compaction.lag.ms=8",
@@ -29,9 +30,13 @@ const TOPIC_CONFIGS: [&str; 9] = [
     "remote.storage.enable=true retention.bytes=5 local.retention.bytes=-1",
     "remote.storage.enable=true remote.log.copy.disable=true retention.ms=7 local.retention.ms=6",
     "remote.storage.enable=true remote.log.copy.disable=true local.retention.bytes=6",
+    "remote.storage.enable=true retention.ms=5 remote.copy.lag.ms=6",
+    "remote.storage.enable=true local.retention.bytes=5 remote.copy.lag.bytes=6",
+    "remote.storage.enable=true remote.copy.lag.bytes=6",
+    "max.decompressed.message.bytes=2147483640",
     "no.such=1",
 ];
-const GROUP_CONFIGS: [&str; 9] = [
+const GROUP_CONFIGS: [&str; 18] = [
     "consumer.session.timeout.ms=0",
     "consumer.session.timeout.ms=60001",
     "share.record.lock.duration.ms=999",
@@ -41,12 +46,29 @@ const GROUP_CONFIGS: [&str; 9] = [
     "share.renew.acknowledge.enable=yes",
     "share.auto.offset.reset=never",
     "streams.initial.rebalance.delay.ms=-1",
+    "streams.acceptable.recovery.lag=-1",
+    "streams.assignor.name=unknown",
+    "streams.num.standby.replicas=3",
+    "streams.num.warmup.replicas=21",
+    "streams.rack.aware.assignment.tags=zone,zone",
+    "streams.rack.aware.assignment.tags=zone,",
+    "streams.task.offset.interval.ms=14999",
+    "errors.deadletterqueue.topic.name=__orders",
+    "errors.deadletterqueue.topic.name=orders streams.assignor.name=sticky",
 ];
 
-/// Sends each request to both controllers and describes every difference in error codes or messages.
+/// Sends each request to both controllers and describes every difference in errors and metadata.
 pub(crate) fn differences(release: &Release, sides: &mut [Side; 2]) -> Vec<String> {
     let mut differences = Vec::new();
-    for request in [topics(), configs(release), others(), voters()].concat() {
+    for request in [
+        topics(),
+        configs(release),
+        others(),
+        controllers(release),
+        voters(),
+    ]
+    .concat()
+    {
         let version = *versions(release, request.api()).end();
         let [bridge, kafka] = sides.each_mut().map(|side| side.call(version, &request));
         if outcome::summarize(&bridge) != outcome::summarize(&kafka) {
@@ -56,6 +78,7 @@ pub(crate) fn differences(release: &Release, sides: &mut [Side; 2]) -> Vec<Strin
         }
         differences.extend(messages::differences(release, &bridge, &kafka));
     }
+    differences.extend(metadata::differences(sides[0].image(), sides[1].image()));
     differences
 }
 
@@ -242,7 +265,10 @@ fn others() -> Vec<AnyRequest> {
         ("metadata.version", 14, 1),
         ("metadata.version", 14, 2),
         ("metadata.version", 14, 3),
+        ("metadata.version", 32, 2),
+        ("metadata.version", 30, 3),
         ("metadata.version", 99, 1),
+        ("share.version", 3, 1),
         ("metadata.version", -1, 2),
         ("no.such", 1, 1),
     ];
@@ -274,6 +300,25 @@ fn others() -> Vec<AnyRequest> {
         &[unregister, allow(["alice".to_owned()])],
     ]
     .concat()
+}
+
+/// Returns requests that register a controller, and unregister it, the active controller and an unknown one.
+fn controllers(release: &Release) -> Vec<AnyRequest> {
+    if !release.is_4 {
+        return Vec::new();
+    }
+    let retired = NodeId(3001);
+    let register = AnyRequest::ControllerRegistration(ControllerRegistrationRequest {
+        controller_id: retired,
+        ..Default::default()
+    });
+    let unregister = [CONTROLLER, NodeId(77), retired, retired].map(|controller_id| {
+        AnyRequest::UnregisterController(UnregisterControllerRequest {
+            controller_id,
+            ..Default::default()
+        })
+    });
+    [register].into_iter().chain(unregister).collect()
 }
 
 /// Returns voter changes, which a static quorum rejects.

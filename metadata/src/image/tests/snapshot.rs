@@ -62,6 +62,8 @@ fn snapshots(release: &str) -> Vec<(String, Vec<Vec<u8>>)> {
         path.extension()
             .is_some_and(|extension| extension == "checkpoint")
     });
+    // The file at offset 0 holds bootstrap records (KIP-1170), which are not written from an image.
+    let snapshots = snapshots.filter(|path| !path.ends_with("00000000000000000000-0000000000.checkpoint"));
     snapshots
         .map(|path| (path.display().to_string(), values(&path)))
         .collect()
@@ -88,7 +90,7 @@ fn kafka_3_9_snapshots_round_trip_byte_for_byte() {
 
 #[test]
 fn newest_kafka_snapshots_round_trip_byte_for_byte() {
-    let newest = "4.3.1";
+    let newest = "4.4.0";
     assert_eq!(newest.parse(), Ok(Release::NEWEST));
     assert_matches_kafka_snapshots(newest, 66);
 }

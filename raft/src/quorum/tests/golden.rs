@@ -14,12 +14,12 @@ use crate::quorum::testing_setup::config;
 use crate::quorum::{Listener, RaftConfig, ReplicaKey, Voter, VoterSet};
 use crate::storage::file_names;
 
-/// The output of Kafka 4.3.1's `format --standalone` and the node's first records; see `fixtures/logs/make`.
+/// The output of Kafka 4.4.0's `format --standalone` and the node's first records; see `fixtures/logs/make`.
 const FORMATTED: &[u8] = include_bytes!(
-    "../../../../fixtures/logs/4.3.1/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
+    "../../../../fixtures/logs/4.4.0/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
 );
 const LOG: &[u8] =
-    include_bytes!("../../../../fixtures/logs/4.3.1/__cluster_metadata-0/00000000000000000000.log");
+    include_bytes!("../../../../fixtures/logs/4.4.0/__cluster_metadata-0/00000000000000000000.log");
 
 fn voters_record(batch: &Batch<'_>) -> Voters {
     let decoded = batch

@@ -16,15 +16,8 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};
 use crate::differential::rejections::{
     allow, alter, assigned, configured, counted, create, delete, grow, set,
 };
-use crate::differential::side::{NEWEST, Permissions, Release, Side, versions};
+use crate::differential::side::{Permissions, Release, Side, versions};
 use crate::differential::{brokers, messages, metadata};
-
-/// Kafka 4.4 on a directory that is formatted for the release before it.
-pub(crate) const V4_4: Release = Release {
-    version: "4.4.0",
-    name: "4.3",
-    is_4: true,
-};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -74,9 +67,7 @@ pub(crate) fn compare(release: &'static Release) {
 
 /// Returns the highest version of a request that both controllers support.
 fn highest_version(release: &Release, request: &AnyRequest) -> i16 {
-    // `fixtures/rpc` has no list for Kafka 4.4, which supports the same versions of these requests.
-    let is_listed = release.version != V4_4.version;
-    *versions(if is_listed { release } else { &NEWEST }, request.api()).end()
+    *versions(release, request.api()).end()
 }
 
 impl Comparison {
@@ -128,8 +119,8 @@ impl Comparison {
 
     fn partitions(&mut self) {
         self.send("10,000 more partitions", &grow(&[("t0", 5_010), ("t1", 5_010)]));
-        // Earlier releases have no limit for the request as a whole.
-        if self.release.version == V4_4.version {
+        // Kafka 3.9 has no limit for the request as a whole.
+        if self.release.is_4 {
             self.send("10,001 more partitions", &grow(&[("t0", 5_010), ("t1", 5_011)]));
         }
         self.send(

@@ -51,9 +51,3 @@ fn size_limits_match_kafka_3_9() {
 fn size_limits_match_newest_kafka() {
     limits::compare(&side::NEWEST);
 }
-
-#[test]
-#[ignore = "soak test"]
-fn size_limits_match_kafka_4_4() {
-    limits::compare(&limits::V4_4);
-}
