@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 
 use kraft_bridge_metadata::image::{METADATA_VERSION, supported_levels};
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, FeatureLevelRecord, MetadataRecord};
-use kraft_bridge_metadata::release::{ELR_FEATURE, MetadataVersion, Release};
+use kraft_bridge_metadata::release::{ELR_FEATURE, FEATURE_DEPENDENCIES, MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     ErrorCode, FeatureUpdate, UpdatableFeatureResult, UpdateFeaturesRequest, UpdateFeaturesResponse,
@@ -88,16 +88,14 @@ fn try_update(
             .copied()
             .unwrap_or_else(|| finalized_level(draft, feature))
     };
-    let required = MetadataVersion::ELIGIBLE_LEADER_REPLICAS.0;
-    if let Some(&elr) = requested
-        .get(ELR_FEATURE)
-        .filter(|elr| **elr > 0 && level_of(METADATA_VERSION) < required)
-    {
-        let reason = format!(
-            "{ELR_FEATURE} could not be set to {elr} because it depends on {METADATA_VERSION} level \
-             {required}"
-        );
-        return Err(invalid_update(ELR_FEATURE, elr, &reason));
+    for &(feature, level, MetadataVersion(required)) in FEATURE_DEPENDENCIES {
+        if requested.get(feature) == Some(&level) && level_of(METADATA_VERSION) < required {
+            let reason = format!(
+                "{feature} could not be set to {level} because it depends on {METADATA_VERSION} level \
+                 {required}"
+            );
+            return Err(invalid_update(feature, level, &reason));
+        }
     }
     if !request.validate_only {
         let enables_elr = requested.get(ELR_FEATURE) == Some(&1) && finalized_level(draft, ELR_FEATURE) == 0;

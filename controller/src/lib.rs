@@ -82,8 +82,9 @@ pub use activation::{Activation, ActivationError};
 pub use active::{ActiveController, ControllerConfig, Leadership};
 pub use brokers::fast_heartbeat_response;
 pub use configs::{
-    ConfigDescriber, group_limit_keys, inherited_keys, inheriting_topic_config, is_accepted_by_brokers,
-    is_broker_config, is_sensitive_broker_config, is_topic_config,
+    ConfigDefinition, ConfigDescriber, config_definitions, group_limit_keys, inherited_keys,
+    inheriting_topic_config, is_accepted_by_brokers, is_broker_config, is_sensitive_broker_config,
+    is_topic_config,
 };
 pub use controller::Controller;
 pub use decision::Decision;

@@ -25,6 +25,7 @@ mod network;
 mod offline;
 mod online;
 mod pages;
+mod tables;
 mod verify;
 mod zookeeper;
 

@@ -2,6 +2,7 @@
 
 mod broker;
 mod client_metrics;
+mod definitions;
 mod describe;
 mod effective;
 mod group;
@@ -16,6 +17,7 @@ mod zk_compat;
 
 pub use broker::is_sensitive_broker_config;
 pub(crate) use client_metrics::check_client_metrics;
+pub use definitions::{ConfigDefinition, config_definitions};
 pub use describe::ConfigDescriber;
 pub(crate) use effective::MIN_INSYNC_REPLICAS;
 pub use effective::{inherited_keys, inheriting_topic_config};
