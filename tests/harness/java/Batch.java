@@ -2,9 +2,9 @@ import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
 import java.lang.reflect.InvocationTargetException;
+import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
-import org.apache.kafka.common.utils.Exit;
 
 /**
  * Runs many programs in one JVM, because JVM startup takes longer than most of Kafka's tools.
@@ -21,12 +21,7 @@ public class Batch {
     private static Integer status;
 
     public static void main(String[] arguments) throws Exception {
-        Exit.Procedure trap = (requested, message) -> {
-            status = status == null ? requested : status;
-            throw new Exited();
-        };
-        Exit.setExitProcedure(trap);
-        Exit.setHaltProcedure(trap);
+        trapExits();
         // Exit with the test process, which does not wait for its tools after a failure.
         ProcessHandle.current().parent().ifPresent(test -> test.onExit().thenRun(() -> Runtime.getRuntime().halt(1)));
         PrintStream out = System.out;
@@ -40,6 +35,23 @@ public class Batch {
         }
         // Threads that a tool left running must not keep the JVM alive.
         System.exit(0);
+    }
+
+    /** Uses reflection, because Kafka 4.4 moved the class {@code Exit}. */
+    private static void trapExits() throws ReflectiveOperationException {
+        Class<?> exit;
+        try {
+            exit = Class.forName("org.apache.kafka.common.utils.Exit");
+        } catch (ClassNotFoundException moved) {
+            exit = Class.forName("org.apache.kafka.common.utils.internals.Exit");
+        }
+        Class<?> procedure = Class.forName(exit.getName() + "$Procedure");
+        Object trap = Proxy.newProxyInstance(exit.getClassLoader(), new Class<?>[] {procedure}, (proxy, method, arguments) -> {
+            status = status == null ? (Integer) arguments[0] : status;
+            throw new Exited();
+        });
+        exit.getMethod("setExitProcedure", procedure).invoke(null, trap);
+        exit.getMethod("setHaltProcedure", procedure).invoke(null, trap);
     }
 
     private static int run(String mainClass, String[] arguments) throws Exception {

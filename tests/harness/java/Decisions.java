@@ -19,7 +19,6 @@ import org.apache.kafka.common.resource.ResourcePattern;
 import org.apache.kafka.common.resource.ResourceType;
 import org.apache.kafka.common.security.auth.KafkaPrincipal;
 import org.apache.kafka.common.security.auth.SecurityProtocol;
-import org.apache.kafka.common.utils.SecurityUtils;
 import org.apache.kafka.metadata.authorizer.StandardAcl;
 import org.apache.kafka.metadata.authorizer.StandardAuthorizer;
 import org.apache.kafka.security.authorizer.AclEntry;
@@ -81,12 +80,18 @@ public class Decisions {
     private static boolean authorize(Authorizer authorizer, String[] fields) throws Exception {
         var resource = new ResourcePattern(ResourceType.fromCode(Byte.parseByte(fields[4])), fields[5], PatternType.LITERAL);
         var action = new Action(AclOperation.fromCode(Byte.parseByte(fields[3])), resource, 1, false, false);
-        var context = new RequestContext(SecurityUtils.parseKafkaPrincipal(fields[1]), InetAddress.getByName(fields[2]));
+        var context = new RequestContext(parsePrincipal(fields[1]), InetAddress.getByName(fields[2]));
         return authorizer.authorize(context, List.of(action)).get(0) == AuthorizationResult.ALLOWED;
     }
 
     private static Map<String, String> settings(String superUsers, boolean allowEveryone) {
         return Map.of("super.users", superUsers, "allow.everyone.if.no.acl.found", Boolean.toString(allowEveryone));
+    }
+
+    /** Parses {@code TYPE:NAME}. Kafka's {@code SecurityUtils} is not in the same package in every release. */
+    private static KafkaPrincipal parsePrincipal(String text) {
+        String[] parts = text.split(":", 2);
+        return new KafkaPrincipal(parts[0], parts[1]);
     }
 
     private record RequestContext(KafkaPrincipal principal, InetAddress clientAddress) implements AuthorizableRequestContext {
@@ -153,7 +158,7 @@ public class Decisions {
             var authorizer = new AclAuthorizer();
             Set<KafkaPrincipal> principals = new HashSet<>();
             for (String principal : superUsers.split(";")) {
-                principals.add(SecurityUtils.parseKafkaPrincipal(principal));
+                principals.add(parsePrincipal(principal));
             }
             set(authorizer, "superUsers", immutable(principals));
             set(authorizer, "shouldAllowEveryoneIfNoAclIsFound", allowEveryone);
