@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use kraft_bridge_metadata::image::{DelegationToken, MetadataImage, Partition};
 use kraft_bridge_protocol::{BrokerEpoch, Uuid};
 
+use super::side::CONTROLLER;
+
 /// Returns a comparable description of each entity.
 pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
     let mut lines = BTreeMap::new();
@@ -19,7 +21,8 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
         broker.log_dirs.sort();
         lines.insert(format!("broker {id}"), format!("{broker:?}"));
     }
-    for id in image.controllers.keys() {
+    // Kafka cannot register itself without permissions.
+    for id in image.controllers.keys().filter(|id| **id != CONTROLLER) {
         lines.insert(format!("controller {id}"), String::new());
     }
     for (name, topic) in image.topics.iter() {
