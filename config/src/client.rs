@@ -169,7 +169,7 @@ impl ClientConfig {
             request_timeout: milliseconds(properties, "request.timeout.ms")?
                 .unwrap_or(default.request_timeout),
             api_timeout: milliseconds(properties, "default.api.timeout.ms")?.unwrap_or(default.api_timeout),
-            tls: is_tls.then(|| tls(properties)).transpose()?,
+            tls: is_tls.then(|| ClientTls::decode(properties)).transpose()?,
             credentials: is_sasl.then(|| credentials(properties)).transpose()?,
         })
     }
@@ -241,13 +241,20 @@ pub(super) fn trust_store(properties: &Properties) -> Result<Option<KeyMaterial>
     key_material(properties, TRUST_STORE, DefaultStoreType::Jks)
 }
 
-fn tls(properties: &Properties) -> Result<ClientTls, ConfigError> {
-    let identification = properties.get("ssl.endpoint.identification.algorithm");
-    Ok(ClientTls {
-        trust: trust_store(properties)?,
-        identity: key_store(properties)?,
-        verify_host_name: identification.is_none_or(|algorithm| !algorithm.is_empty()),
-    })
+impl ClientTls {
+    /// Parses the `ssl.*` keys. The stores are not read.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] with the file, the key and the fix.
+    pub fn decode(properties: &Properties) -> Result<ClientTls, ConfigError> {
+        let identification = properties.get("ssl.endpoint.identification.algorithm");
+        Ok(ClientTls {
+            trust: trust_store(properties)?,
+            identity: key_store(properties)?,
+            verify_host_name: identification.is_none_or(|algorithm| !algorithm.is_empty()),
+        })
+    }
 }
 
 fn credentials(properties: &Properties) -> Result<SaslCredentials, ConfigError> {

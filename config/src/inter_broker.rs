@@ -17,7 +17,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::client::milliseconds;
 use crate::listeners::parse_protocol;
-use crate::{ClientConfig, ConfigError, KafkaConfig};
+use crate::{ClientConfig, ConfigError, KafkaConfig, Properties};
 
 const CONTROL_PLANE: &str = "control.plane.listener.name";
 const INTER_BROKER: &str = "inter.broker.listener.name";
@@ -81,6 +81,18 @@ impl KafkaConfig {
     }
 }
 
+/// Returns the name, in upper case, of the listener on which a ZooKeeper-mode broker with this configuration
+/// receives control requests.
+pub fn legacy_control_listener(file: &Properties) -> String {
+    let mut names = [CONTROL_PLANE, INTER_BROKER, INTER_BROKER_PROTOCOL]
+        .into_iter()
+        .filter_map(|key| file.get(key));
+    names
+        .find(|name| !name.is_empty())
+        .unwrap_or("PLAINTEXT")
+        .to_uppercase()
+}
+
 /// Listener on which the controller sends control requests to ZooKeeper-mode brokers.
 #[derive(Clone, Debug)]
 pub struct InterBrokerListener {
@@ -95,7 +107,6 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::Properties;
 
     fn brokers(extra: &str) -> Result<(String, ClientConfig), ConfigError> {
         let text = format!(

@@ -58,7 +58,7 @@ pub use controller_listener::{
     ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };
 pub use error::ConfigError;
-pub use inter_broker::InterBrokerListener;
+pub use inter_broker::{InterBrokerListener, legacy_control_listener};
 pub use jaas::{DigestCredentials, JaasError, zookeeper_credentials};
 pub use kafka::{KafkaConfig, log_dirs};
 pub use listeners::protocol_for_listener_name;

@@ -18,7 +18,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::client::{JAAS, MECHANISM, PROTOCOL, milliseconds};
 use crate::listeners::protocol_name;
-use crate::{ClientConfig, ConfigError, KafkaConfig, SaslMechanism, listener_prefix};
+use crate::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslMechanism, listener_prefix};
 
 const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const TIMEOUT_MS: u64 = 2_000;
@@ -73,8 +73,13 @@ impl KafkaConfig {
             .chain(cleared)
             .chain(mechanism_values)
             .chain(derived);
-        ClientConfig::decode(&self.properties.with_overrides(values))
-            .map_err(|error| with_source_key(error, mechanism_key, &format!("{mechanism_prefix}{JAAS}")))
+        let mut config = ClientConfig::decode(&self.properties.with_overrides(values))
+            .map_err(|error| with_source_key(error, mechanism_key, &format!("{mechanism_prefix}{JAAS}")))?;
+        if let Some(tls) = &mut config.tls {
+            // The settings are the same, but errors about a store then name its keys with their prefix.
+            *tls = ClientTls::decode(&self.properties.for_listener(listener))?;
+        }
+        Ok(config)
     }
 }
 
@@ -159,6 +164,10 @@ mod tests {
         let identity = overridden.identity.unwrap();
         assert_eq!(identity.path, Path::new("/own.p12"));
         assert_eq!(identity.password.value, Some(Secret("b".to_owned())));
+        assert_eq!(
+            identity.password.key,
+            "listener.name.quorum.ssl.keystore.password"
+        );
         assert!(!overridden.verify_host_name);
     }
 

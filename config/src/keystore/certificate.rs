@@ -47,6 +47,11 @@ impl CertificateProblem {
         key_problem(&parse(certificate)?)
     }
 
+    /// Returns [`CertificateProblem::Version1`] if that is the version of a DER certificate.
+    pub fn of_version(certificate: &[u8]) -> Option<CertificateProblem> {
+        (parse(certificate)?.version == Version::V1).then_some(CertificateProblem::Version1)
+    }
+
     /// Returns the first problem that prevents verifying a chain of DER certificates, leaf first.
     ///
     /// A self-signed certificate can only be trusted directly, so its version and signature do not matter.

@@ -70,7 +70,7 @@ pub enum KeyMaterialError {
 ///
 /// [`KeyMaterialError`] with the path of the file.
 pub fn load_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
-    read_trust_store(material).map_err(|error| with_origin(material, error))
+    read_trust_store(material).map_err(|error| material.with_origin(error))
 }
 
 fn read_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> {
@@ -106,7 +106,7 @@ fn read_trust_store(material: &KeyMaterial) -> Result<String, KeyMaterialError> 
 ///
 /// [`KeyMaterialError`] with the path of the file.
 pub fn load_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
-    read_key_store(material).map_err(|error| with_origin(material, error))
+    read_key_store(material).map_err(|error| material.with_origin(error))
 }
 
 fn read_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMaterialError> {
@@ -139,23 +139,15 @@ fn read_key_store(material: &KeyMaterial) -> Result<(String, String), KeyMateria
             (chain, to_pem("PRIVATE KEY", key))
         }
     };
-    let leaf = CertificateDer::from_pem_slice(chain.as_bytes()).ok();
-    match leaf.and_then(|leaf| CertificateProblem::of_key(&leaf)) {
+    match pem_certificates(&chain)
+        .first()
+        .and_then(|leaf| CertificateProblem::of_key(leaf))
+    {
         Some(problem) => Err(KeyMaterialError::Unsupported {
             path: material.path.clone(),
             problem,
         }),
         None => Ok((chain, key)),
-    }
-}
-
-fn with_origin(material: &KeyMaterial, error: KeyMaterialError) -> KeyMaterialError {
-    match material.origin.clone() {
-        Some(origin) => KeyMaterialError::Configured {
-            origin,
-            error: Box::new(error),
-        },
-        None => error,
     }
 }
 
@@ -276,6 +268,11 @@ pub fn system_ca_certificates() -> String {
         .collect()
 }
 
+/// Returns the well-formed certificates in a PEM text.
+pub fn pem_certificates(pem: &str) -> Vec<CertificateDer<'static>> {
+    CertificateDer::pem_slice_iter(pem.as_bytes()).flatten().collect()
+}
+
 fn certificates_to_pem<'a>(certificates: impl IntoIterator<Item = &'a [u8]>) -> String {
     let certificates = certificates.into_iter();
     certificates.map(|der| to_pem("CERTIFICATE", der)).collect()
@@ -312,7 +309,19 @@ impl KeyMaterial {
         self.unusable(problem)
     }
 
-    fn unusable(&self, problem: impl Into<String>) -> KeyMaterialError {
+    /// Adds the configuration file and key that name this store to one of its errors.
+    pub fn with_origin(&self, error: KeyMaterialError) -> KeyMaterialError {
+        match self.origin.clone() {
+            Some(origin) => KeyMaterialError::Configured {
+                origin,
+                error: Box::new(error),
+            },
+            None => error,
+        }
+    }
+
+    /// Returns the error for a problem with this store's contents.
+    pub fn unusable(&self, problem: impl Into<String>) -> KeyMaterialError {
         KeyMaterialError::Unusable {
             path: self.path.clone(),
             problem: problem.into(),

@@ -4,6 +4,7 @@ mod certificate;
 mod jks;
 mod keys;
 mod load;
+mod presented;
 #[cfg(test)]
 mod tests;
 
@@ -12,7 +13,10 @@ use std::path::PathBuf;
 pub use certificate::CertificateProblem;
 pub use keys::{DefaultStoreType, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
 use kraft_bridge_protocol::Secret;
-pub use load::{KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates};
+pub use load::{
+    KeyMaterialError, load_key_store, load_trust_store, pem_certificates, system_ca_certificates,
+};
+pub use presented::{PresentedChainError, presented_chain};
 
 /// A key store or trust store.
 #[derive(Clone, Debug)]

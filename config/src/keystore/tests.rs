@@ -5,8 +5,6 @@ use std::path::{Path, PathBuf};
 
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry, PrivateKeyChain};
 use rcgen::{CertificateParams, KeyPair, PublicKeyData, date_time_ymd};
-use tokio_rustls::rustls::pki_types::CertificateDer;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
 use x509_cert::der::{Decode, Encode};
 
 use super::*;
@@ -39,12 +37,6 @@ fn load_trust(path: &Path, settings: &str) -> Result<String, String> {
     load_trust_store(&store.unwrap().unwrap()).map_err(|error| error.to_string())
 }
 
-fn certificates(pem: &str) -> Vec<CertificateDer<'static>> {
-    CertificateDer::pem_slice_iter(pem.as_bytes())
-        .map(Result::unwrap)
-        .collect()
-}
-
 #[test]
 fn jks_key_matches_its_certificate_under_either_type() {
     for (name, length) in [("jks/cn-only.jks", 2), ("jks/java-17.jks", 1)] {
@@ -52,7 +44,7 @@ fn jks_key_matches_its_certificate_under_either_type() {
             let settings = format!("{PASSWORDS}ssl.keystore.type={kind}");
             let (chain, key) = load_keys(&fixture(name), settings).unwrap();
 
-            let chain = certificates(&chain);
+            let chain = pem_certificates(&chain);
             let leaf = x509_cert::Certificate::from_der(&chain[0])
                 .unwrap()
                 .tbs_certificate;
@@ -71,7 +63,7 @@ fn jks_trust_store_password_is_optional_but_checked() {
     let path = fixture("jks/trusts-ca.jks");
     let trusted = load_trust(&path, "").unwrap();
     assert!(trusted.contains(&fs::read_to_string(fixture("jks/ca-cert")).unwrap()));
-    assert_eq!(certificates(&trusted).len(), 2);
+    assert_eq!(pem_certificates(&trusted).len(), 2);
     assert_eq!(
         load_trust(&path, "ssl.truststore.password=store-password"),
         Ok(trusted)
@@ -193,7 +185,7 @@ fn every_truncation_of_a_jks_store_is_corrupt() {
 
 #[test]
 fn chain_problems_are_those_that_prevent_verification() {
-    let chain = |name: &str| certificates(&load_keys(&fixture(name), PASSWORDS).unwrap().0);
+    let chain = |name: &str| pem_certificates(&load_keys(&fixture(name), PASSWORDS).unwrap().0);
     for (name, expected) in [
         ("jks/version-1.jks", Some(CertificateProblem::Version1)),
         (
@@ -207,7 +199,7 @@ fn chain_problems_are_those_that_prevent_verification() {
     }
 
     let mut chain = chain("jks/java-17.jks");
-    chain.extend(certificates(
+    chain.extend(pem_certificates(
         &load_trust(&fixture("jks/rsa-1024.jks"), "").unwrap(),
     ));
     let problem = CertificateProblem::of_chain(&chain).unwrap();

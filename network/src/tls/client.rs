@@ -10,18 +10,20 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::aws_lc_rs;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::{ClientConfig, Error};
+use tokio_rustls::rustls::sign::{CertifiedKey, SingleCertAndKey};
+use tokio_rustls::rustls::{ClientConfig, Error, InconsistentKeys};
 
-use super::error::{TlsError, describe_tls_error};
+use super::error::TlsError;
 use super::reload::{TlsStores, spawn_reloader};
 use super::trust::TrustStore;
+use super::version_1;
 
 /// A certificate chain, leaf first, and its private key.
 pub(crate) struct TlsIdentity {
     /// Path of the key store.
     pub(crate) path: PathBuf,
     pub(crate) chain: Vec<CertificateDer<'static>>,
-    key: PrivateKeyDer<'static>,
+    pub(super) key: PrivateKeyDer<'static>,
 }
 
 impl TlsIdentity {
@@ -40,13 +42,25 @@ impl TlsIdentity {
     }
 
     /// Returns the chain and the key in the form that rustls expects.
-    pub(crate) fn parts(&self) -> (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>) {
-        (self.chain.clone(), self.key.clone_key())
+    ///
+    /// # Errors
+    ///
+    /// [`TlsError`] if the key is unsupported or does not belong to the certificate.
+    pub(crate) fn resolver(&self) -> Result<Arc<SingleCertAndKey>, TlsError> {
+        let key = aws_lc_rs::sign::any_supported_type(&self.key).map_err(|error| self.store_error(&error))?;
+        let certified = CertifiedKey::new(self.chain.clone(), key);
+        let matched = match self.chain.first().and_then(|leaf| version_1::public_key(leaf)) {
+            None => certified.keys_match(),
+            Some(key) if certified.key.public_key().as_ref() == Some(&key) => Ok(()),
+            Some(_) => Err(InconsistentKeys::KeyMismatch.into()),
+        };
+        matched.map_err(|error| self.store_error(&error))?;
+        Ok(Arc::new(certified.into()))
     }
 
     /// Converts a rustls error into one that names this key store.
     pub(crate) fn store_error(&self, error: &Error) -> TlsError {
-        invalid_store(&self.path, &describe_tls_error(error))
+        invalid_store(&self.path, error)
     }
 }
 
@@ -73,12 +87,7 @@ fn build_connector(tls: &ClientTls, identity: Option<&TlsIdentity>) -> Result<Tl
         .with_custom_certificate_verifier(verifier);
     let config = match identity {
         None => builder.with_no_client_auth(),
-        Some(identity) => {
-            let (chain, key) = identity.parts();
-            builder
-                .with_client_auth_cert(chain, key)
-                .map_err(|error| identity.store_error(&error))?
-        }
+        Some(identity) => builder.with_client_cert_resolver(identity.resolver()?),
     };
     Ok(TlsConnector::from(Arc::new(config)))
 }

@@ -1,15 +1,12 @@
 //! TLS configuration errors, and operator-facing descriptions of handshake failures.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use kraft_bridge_config::keystore::KeyMaterialError;
+use kraft_bridge_config::keystore::{CertificateProblem, KeyMaterialError};
 use tokio_rustls::rustls;
-use tokio_rustls::rustls::{CertificateError, OtherError};
+use tokio_rustls::rustls::{AlertDescription, CertificateError, OtherError};
 use x509_cert::time::Time;
-
-/// Fix for a certificate that was created as the Kafka documentation described until 2.5.
-const REISSUE_HINT: &str =
-    "reissue it with `openssl x509 -req -extfile FILE`, where FILE contains subjectAltName=DNS:HOST";
 
 /// A key store or trust store cannot be used for TLS.
 #[derive(Debug, thiserror::Error)]
@@ -41,14 +38,30 @@ pub enum TlsError {
     NoTrustAnchors,
 }
 
-/// Formats a TLS error, adding a fix for certificates that rustls never accepts.
+/// The problem with a peer's certificate, and its fix.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct UnsupportedCertificate(String);
+
+/// Returns the handshake error for an unsupported certificate of the peer. `host` is `None` for a client.
+pub(super) fn unsupported(problem: &CertificateProblem, host: Option<&str>) -> rustls::Error {
+    let mut text = format!("{problem}; on that peer, {}", problem.fix(None, host));
+    if !matches!(
+        problem,
+        CertificateProblem::DsaKey | CertificateProblem::ShortRsaKey(_)
+    ) {
+        text += ". Alternatively, import the peer's own certificate into ssl.truststore.location";
+    }
+    CertificateError::Other(OtherError(Arc::new(UnsupportedCertificate(text)))).into()
+}
+
+/// Formats a TLS error, with the fix if it is due to an unsupported certificate.
 pub(crate) fn describe_tls_error(error: &rustls::Error) -> String {
     match error {
-        // Before OpenSSL 3.2, `openssl x509 -req` creates version 1 certificates unless given extensions.
         rustls::Error::InvalidCertificate(CertificateError::Other(OtherError(cause)))
-            if cause.to_string() == "UnsupportedCertVersion" =>
+            if cause.is::<UnsupportedCertificate>() =>
         {
-            format!("X.509 version 1 certificates are not supported; {REISSUE_HINT}")
+            cause.to_string()
         }
         error => error.to_string(),
     }
@@ -61,13 +74,15 @@ pub(crate) fn explain(error: &rustls::Error) -> String {
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
         ) => "the server certificate is not signed by a trusted CA; check ssl.truststore.location".to_owned(),
-        rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. })
-            if presented.is_empty() =>
-        {
+        rustls::Error::InvalidCertificate(CertificateError::NotValidForNameContext {
+            expected,
+            presented,
+        }) if presented.is_empty() => {
             format!(
-                "the server certificate has no subjectAltName, and the CN is not used for hostname \
-                 verification; {REISSUE_HINT}, or disable the check with an empty \
-                 ssl.endpoint.identification.algorithm"
+                "the server certificate has no subjectAltName for this host, and the CN is not used for an IP \
+                 address or if a CA has name constraints; on the server, {}, or disable the check with an \
+                 empty ssl.endpoint.identification.algorithm",
+                CertificateProblem::reissue(None, Some(&expected.to_str()))
             )
         }
         rustls::Error::InvalidCertificate(
@@ -75,6 +90,12 @@ pub(crate) fn explain(error: &rustls::Error) -> String {
         ) => format!(
             "hostname verification failed ({error}); use a host name from the server certificate, or \
              disable the check with an empty ssl.endpoint.identification.algorithm"
+        ),
+        // Java sends this alert both for a missing client certificate and if no algorithm suits its own key.
+        rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) => format!(
+            "the server rejected the handshake ({error}); check whether it requires a trusted client \
+             certificate (ssl.keystore.location). If it has a DSA key, which is not supported, {}",
+            CertificateProblem::DsaKey.fix(None, None)
         ),
         rustls::Error::AlertReceived(_) => {
             format!(
@@ -86,36 +107,5 @@ pub(crate) fn explain(error: &rustls::Error) -> String {
             format!("the listener does not use TLS ({error}); check security.protocol")
         }
         error => describe_tls_error(error),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio_rustls::rustls::pki_types::pem::PemObject;
-    use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-    use tokio_rustls::rustls::server::ParsedCertificate;
-
-    use super::*;
-
-    #[test]
-    fn legacy_certificate_errors_suggest_reissuing() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/tls/version-1.pem");
-        let certificate = CertificateDer::from_pem_file(path).unwrap();
-        let error = ParsedCertificate::try_from(&certificate).err().unwrap();
-        let text = explain(&error);
-        assert!(
-            text.contains("X.509 version 1") && text.contains("-extfile"),
-            "{text}"
-        );
-
-        let without_names = CertificateError::NotValidForNameContext {
-            expected: ServerName::try_from("broker-1").unwrap(),
-            presented: Vec::new(),
-        };
-        let text = explain(&without_names.into());
-        assert!(
-            text.contains("no subjectAltName") && text.contains("-extfile"),
-            "{text}"
-        );
     }
 }

@@ -334,7 +334,7 @@ mod tests {
                 trust: Some(trust.clone()),
             };
             let build: BuildFn = Box::new(move |identity| {
-                let (chain, _) = identity.unwrap().parts();
+                let chain = &identity.unwrap().chain;
                 Ok((chain[0].clone(), load_trust_store(&trust)?))
             });
             let (reloader, built) = TlsReloader::new(stores, build)?;

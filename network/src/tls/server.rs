@@ -37,7 +37,6 @@ pub(crate) fn reloading_acceptor(
 }
 
 fn acceptor(tls: &ServerTls, identity: &TlsIdentity) -> Result<TlsAcceptor, TlsError> {
-    let (chain, key) = identity.parts();
     let versions = tls.versions.iter().map(|version| match version {
         TlsVersion::V1_2 => &TLS12,
         TlsVersion::V1_3 => &TLS13,
@@ -51,8 +50,7 @@ fn acceptor(tls: &ServerTls, identity: &TlsIdentity) -> Result<TlsAcceptor, TlsE
         .with_protocol_versions(&versions)
         .map_err(|error| identity.store_error(&error))?
         .with_client_cert_verifier(verifier(tls)?)
-        .with_single_cert(chain, key)
-        .map_err(|error| identity.store_error(&error))?;
+        .with_cert_resolver(identity.resolver()?);
     Ok(TlsAcceptor::from(Arc::new(config)))
 }
 

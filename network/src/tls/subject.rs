@@ -62,7 +62,7 @@ fn attribute(attribute: &AttributeTypeAndValue) -> Result<String, String> {
 }
 
 /// Returns the value if it has a string type. Like Java, decodes every string type as UTF-8.
-fn text(attribute: &AttributeTypeAndValue) -> Option<Cow<'_, str>> {
+pub(super) fn text(attribute: &AttributeTypeAndValue) -> Option<Cow<'_, str>> {
     let is_text = matches!(
         attribute.value.tag(),
         Tag::Utf8String | Tag::PrintableString | Tag::Ia5String | Tag::TeletexString | Tag::BmpString

@@ -3,16 +3,22 @@
 //! As in Java, a non-CA certificate in the trust store cannot sign others, and any certificate in the store
 //! is trusted regardless of its contents. Trust stores often hold each node's self-signed certificate.
 //!
+//! Chains are verified only by webpki, so a version 1 certificate is accepted only as a root CA or if it is in
+//! the store itself.
+//!
 //! Source: Java's `PKIXValidator`; RFC 5280, 4.2.1.9 (basic constraints).
 
 use std::path::Path;
 use std::sync::Arc;
 
-use kraft_bridge_config::keystore::{KeyMaterial, load_trust_store, system_ca_certificates};
+use kraft_bridge_config::keystore::{
+    CertificateProblem, KeyMaterial, load_trust_store, system_ca_certificates,
+};
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use tokio_rustls::rustls::client::{WebPkiServerVerifier, verify_server_name};
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use tokio_rustls::rustls::crypto::{
     WebPkiSupportedAlgorithms, aws_lc_rs, verify_tls12_signature, verify_tls13_signature,
+    verify_tls13_signature_with_raw_key,
 };
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -25,7 +31,8 @@ use x509_cert::ext::pkix::{BasicConstraints, KeyUsage};
 use x509_cert::{Certificate, Version};
 
 use super::client::{invalid_store, parse_certificates};
-use super::error::TlsError;
+use super::error::{TlsError, unsupported};
+use super::{common_name, version_1};
 
 /// The contents of a trust store.
 #[derive(Debug)]
@@ -75,11 +82,7 @@ impl TrustStore {
     /// Returns a verifier for servers. `skip_hostname_check` disables hostname verification, like an empty
     /// `ssl.endpoint.identification.algorithm`.
     pub(crate) fn server_verifier(self, skip_hostname_check: bool) -> Arc<dyn ServerCertVerifier> {
-        let provider = Arc::new(aws_lc_rs::default_provider());
-        let builder = WebPkiServerVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
         Arc::new(ServerVerifier {
-            // The builder fails if the store contains no CA.
-            authorities: builder.build().ok(),
             skip_hostname_check,
             trust: self,
         })
@@ -90,6 +93,7 @@ impl TrustStore {
         let provider = Arc::new(aws_lc_rs::default_provider());
         let builder = WebPkiClientVerifier::builder_with_provider(Arc::clone(&self.authorities), provider);
         Arc::new(ClientVerifier {
+            // The builder fails if the store contains no CA.
             authorities: builder.build().ok(),
             is_required,
             trust: self,
@@ -100,10 +104,35 @@ impl TrustStore {
     fn contains(&self, certificate: &CertificateDer<'_>) -> bool {
         self.certificates.contains(certificate)
     }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        match version_1::public_key(certificate) {
+            Some(key) => version_1::verify_tls12_signature(message, &key, signed, &self.algorithms),
+            None => verify_tls12_signature(message, certificate, signed, &self.algorithms),
+        }
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        match version_1::public_key(certificate) {
+            Some(key) => verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms),
+            None => verify_tls13_signature(message, certificate, signed, &self.algorithms),
+        }
+    }
 }
 
-/// Returns whether the certificate may sign others. Version 1 certificates have no such constraints.
-fn can_sign(certificate: &CertificateDer<'_>) -> bool {
+/// Returns whether the certificate may sign others. Version 1 has no extension for that, so only a
+/// self-signed one counts as a CA, as in OpenSSL.
+pub(super) fn can_sign(certificate: &CertificateDer<'_>) -> bool {
     let Ok(certificate) = Certificate::from_der(certificate) else {
         return false;
     };
@@ -113,16 +142,81 @@ fn can_sign(certificate: &CertificateDer<'_>) -> bool {
         Ok(usage) => usage.is_none_or(|(_, usage)| usage.key_cert_sign()),
         Err(_) => false,
     };
-    tbs.version == Version::V1 || is_ca && may_sign
+    tbs.version == Version::V1 && tbs.issuer == tbs.subject || is_ca && may_sign
 }
 
-const UNKNOWN_ISSUER: Error = Error::InvalidCertificate(CertificateError::UnknownIssuer);
+/// Rejects a leaf whose key could not sign the handshake, which would be reported only as a bad signature.
+fn check_key(leaf: &CertificateDer<'_>, host: Option<&str>) -> Result<(), Error> {
+    CertificateProblem::of_key(leaf).map_or(Ok(()), |problem| Err(unsupported(&problem, host)))
+}
+
+/// Replaces the error for a rejected chain with its cause, if that is an unsupported certificate.
+fn chain_error(
+    error: Error,
+    leaf: &CertificateDer<'_>,
+    intermediates: &[CertificateDer<'_>],
+    host: Option<&str>,
+) -> Error {
+    let chain: Vec<_> = std::iter::once(leaf).chain(intermediates).collect();
+    let problem = CertificateProblem::of_chain(&chain).or_else(|| CertificateProblem::of_version(leaf));
+    problem.map_or(error, |problem| unsupported(&problem, host))
+}
 
 #[derive(Debug)]
 struct ServerVerifier {
     trust: TrustStore,
-    authorities: Option<Arc<WebPkiServerVerifier>>,
     skip_hostname_check: bool,
+}
+
+impl ServerVerifier {
+    /// Verifies that the trust store contains the leaf, or that its chain ends at one of `authorities`.
+    fn verify_chain(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        authorities: &RootCertStore,
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        if self.trust.contains(leaf) {
+            return Ok(());
+        }
+        let (leaf, algorithms) = (ParsedCertificate::try_from(leaf)?, self.trust.algorithms.all);
+        verify_server_cert_signed_by_trust_anchor(&leaf, authorities, intermediates, now, algorithms)
+    }
+
+    /// Verifies that a trusted leaf names the host.
+    fn verify_host(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let mismatch = |presented| {
+            let expected = name.to_owned();
+            Error::from(CertificateError::NotValidForNameContext { expected, presented })
+        };
+        let (ServerName::DnsName(host), Some(common_name)) = (name, common_name::fallback_name(leaf)) else {
+            return match version_1::public_key(leaf) {
+                Some(_) => Err(mismatch(Vec::new())),
+                None => verify_server_name(&ParsedCertificate::try_from(leaf)?, name),
+            };
+        };
+        if !common_name::matches_host(&common_name, host.as_ref()) {
+            return Err(mismatch(vec![format!("CN={common_name:?}")]));
+        }
+        // webpki does not apply name constraints to the CN, so the chain must also be valid without the CAs that
+        // have any.
+        let roots = self.trust.authorities.roots.iter();
+        let roots = roots
+            .filter(|root| root.name_constraints.is_none())
+            .cloned()
+            .collect();
+        let mut intermediates = intermediates.to_vec();
+        intermediates.retain(|certificate| common_name::is_unconstrained(certificate));
+        self.verify_chain(leaf, &intermediates, &roots, now)
+            .map_err(|_| mismatch(Vec::new()))
+    }
 }
 
 impl ServerCertVerifier for ServerVerifier {
@@ -131,23 +225,17 @@ impl ServerCertVerifier for ServerVerifier {
         certificate: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
-        ocsp_response: &[u8],
+        _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let verified = if self.trust.contains(certificate) {
-            let parsed = ParsedCertificate::try_from(certificate)?;
-            verify_server_name(&parsed, name).map(|()| ServerCertVerified::assertion())
-        } else {
-            let authorities = self.authorities.as_ref().ok_or(UNKNOWN_ISSUER)?;
-            authorities.verify_server_cert(certificate, intermediates, name, ocsp_response, now)
-        };
-        match verified {
-            // The host name is verified last, so all other checks have passed.
-            Err(Error::InvalidCertificate(
-                CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
-            )) if self.skip_hostname_check => Ok(ServerCertVerified::assertion()),
-            verified => verified,
+        let host = name.to_str();
+        check_key(certificate, Some(&host))?;
+        self.verify_chain(certificate, intermediates, &self.trust.authorities, now)
+            .map_err(|error| chain_error(error, certificate, intermediates, Some(&host)))?;
+        if !self.skip_hostname_check {
+            self.verify_host(certificate, intermediates, name, now)?;
         }
+        Ok(ServerCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
@@ -156,7 +244,7 @@ impl ServerCertVerifier for ServerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signed, &self.trust.algorithms)
+        self.trust.verify_tls12_signature(message, certificate, signed)
     }
 
     fn verify_tls13_signature(
@@ -165,7 +253,7 @@ impl ServerCertVerifier for ServerVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signed, &self.trust.algorithms)
+        self.trust.verify_tls13_signature(message, certificate, signed)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -195,11 +283,14 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
+        check_key(certificate, None)?;
         if self.trust.contains(certificate) {
             return Ok(ClientCertVerified::assertion());
         }
-        let authorities = self.authorities.as_ref().ok_or(UNKNOWN_ISSUER)?;
-        authorities.verify_client_cert(certificate, intermediates, now)
+        let authorities = self.authorities.as_ref().ok_or(CertificateError::UnknownIssuer)?;
+        authorities
+            .verify_client_cert(certificate, intermediates, now)
+            .map_err(|error| chain_error(error, certificate, intermediates, None))
     }
 
     fn verify_tls12_signature(
@@ -208,7 +299,7 @@ impl ClientCertVerifier for ClientVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, certificate, signed, &self.trust.algorithms)
+        self.trust.verify_tls12_signature(message, certificate, signed)
     }
 
     fn verify_tls13_signature(
@@ -217,72 +308,10 @@ impl ClientCertVerifier for ClientVerifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, certificate, signed, &self.trust.algorithms)
+        self.trust.verify_tls13_signature(message, certificate, signed)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.trust.algorithms.supported_schemes()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
-
-    use super::*;
-    use crate::clock::wall;
-
-    type Issuer = CertifiedIssuer<'static, KeyPair>;
-
-    fn params(name: &str, is_ca: IsCa) -> CertificateParams {
-        let mut params = CertificateParams::new(vec!["localhost".to_owned()]).unwrap();
-        params.distinguished_name.push(DnType::CommonName, name);
-        params.is_ca = is_ca;
-        params
-    }
-
-    fn self_signed(name: &str, is_ca: IsCa) -> Issuer {
-        CertifiedIssuer::self_signed(params(name, is_ca), KeyPair::generate().unwrap()).unwrap()
-    }
-
-    fn signed_by(issuer: &Issuer) -> CertificateDer<'static> {
-        let key = KeyPair::generate().unwrap();
-        let signed = params("admin", IsCa::NoCa).signed_by(&key, issuer);
-        signed.unwrap().der().clone()
-    }
-
-    /// Returns whether the certificate is trusted as a client and as a server.
-    fn trusts(store: &Issuer, certificate: &CertificateDer<'_>) -> (bool, bool) {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(file.path(), store.pem()).unwrap();
-        let material = KeyMaterial::pem(file.path());
-        let trust = || TrustStore::read(Some(&material)).unwrap();
-        let now = UnixTime::since_unix_epoch(std::time::Duration::from_millis(wall().0.try_into().unwrap()));
-        let client = trust()
-            .client_verifier(true)
-            .verify_client_cert(certificate, &[], now);
-        let name = ServerName::try_from("localhost").unwrap();
-        let verifier = trust().server_verifier(false);
-        let server = verifier.verify_server_cert(certificate, &[], &name, &[], now);
-        (client.is_ok(), server.is_ok())
-    }
-
-    /// Otherwise the holder of a trusted leaf certificate could issue one for a super user.
-    #[test]
-    fn only_ca_certificates_can_sign_others() {
-        let unconstrained = IsCa::Ca(BasicConstraints::Unconstrained);
-        for (is_ca, trusted) in [
-            (unconstrained, true),
-            (IsCa::NoCa, false),
-            (IsCa::ExplicitNoCa, false),
-        ] {
-            let store = self_signed("alice", is_ca);
-            assert_eq!(trusts(&store, &signed_by(&store)), (trusted, trusted));
-            assert_eq!(trusts(&store, store.der()), (true, true), "itself");
-            assert_eq!(
-                trusts(&store, self_signed("alice", IsCa::NoCa).der()),
-                (false, false)
-            );
-        }
     }
 }

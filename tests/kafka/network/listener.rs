@@ -12,9 +12,17 @@ use kraft_bridge_network::listener::SocketServer;
 use tokio::task::block_in_place;
 
 use super::handler::{PrincipalEcho, TOKEN, TOKEN_OWNER, TOKEN_SECRET};
+use super::jks_stores;
 
 const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\nlistener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
      required user_alice=\"alice-password\";\n";
+
+/// Trusts a version 1 certificate itself. Java presents it only if the listener also names its CA.
+const WITH_VERSION_1: &str = concat!(
+    "ssl.truststore.type=PEM\nssl.truststore.location=",
+    env!("CARGO_MANIFEST_DIR"),
+    "/fixtures/jks/ca-and-version-1.pem\n"
+);
 
 /// A listener configuration and the matching client properties.
 struct Case {
@@ -92,6 +100,15 @@ async fn kafka_tools_authenticate_with_every_protocol() {
     let mut cases = vec![
         (Case::new("PLAINTEXT", "", ""), "User:ANONYMOUS"),
         (mutual_tls, "User:CN=broker"),
+        (
+            jks_case("version-1", WITH_VERSION_1, "TLSv1.2"),
+            "User:CN=localhost",
+        ),
+        (
+            jks_case("version-1", WITH_VERSION_1, "TLSv1.3"),
+            "User:CN=localhost",
+        ),
+        (jks_case("version-1-ca", "", "TLSv1.3"), "User:CN=localhost"),
         (token_case("SCRAM-SHA-256", TOKEN_SECRET), TOKEN_OWNER),
         (token_case("SCRAM-SHA-512", TOKEN_SECRET), TOKEN_OWNER),
     ];
@@ -129,6 +146,14 @@ async fn kafka_tools_show_the_authentication_error() {
         );
         assert!(error.contains(&expected), "{error}");
     }
+}
+
+/// Returns a case of mutual TLS in which both sides use the key store `own`. The listener trusts the CAs,
+/// unless `trust` overrides that.
+fn jks_case(own: &str, trust: &str, version: &str) -> Case {
+    let server = format!("{trust}ssl.client.auth=required\nssl.enabled.protocols={version}");
+    let client = jks_stores(own, "ca") + "ssl.endpoint.identification.algorithm=";
+    Case::new("SSL", jks_stores(own, "ca") + &server, client)
 }
 
 /// Returns a case that authenticates with a delegation token.

@@ -18,6 +18,8 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{Epoch, NodeId};
 use tokio::time::timeout;
 
+use super::old_certificates::OldListeners;
+
 const PASSWORD: &str = "made-up-secret";
 const KEY_PASSWORD: &str = "made-up-key-secret";
 const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
@@ -33,11 +35,14 @@ struct JvmController {
 }
 
 impl JvmController {
-    fn start(version: &str, release: &str) -> JvmController {
+    fn start(version: &str, release: &str, old_listeners: &OldListeners) -> JvmController {
         let dir = tempfile::tempdir().unwrap();
         let port = free_port().unwrap();
         let config = dir.path().join("controller.properties");
-        settings(dir.path(), port).write(&config).unwrap();
+        old_listeners
+            .add_to(settings(dir.path(), port))
+            .write(&config)
+            .unwrap();
         let format = format!(
             "format -c {} -t {CLUSTER_ID} --release-version {release}",
             config.display()
@@ -115,7 +120,9 @@ fn pre_vote() -> AnyRequest {
 /// Sends requests to a controller, then kills it while both connections are idle. Returns the pre-vote
 /// response.
 async fn exercise_peer(version: &str, release: &str) -> Result<AnyResponse, ConnectionError> {
-    let controller = JvmController::start(version, release);
+    let old_listeners = OldListeners::new();
+    let controller = JvmController::start(version, release, &old_listeners);
+    old_listeners.assert_outcomes().await;
     let config = KafkaConfig::load(&controller.config)
         .unwrap()
         .quorum_client()

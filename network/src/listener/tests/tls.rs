@@ -4,12 +4,8 @@ use std::path::Path;
 
 use kraft_bridge_config::{ClientConfig, ClientTls, ListenerConfig, Properties};
 use kraft_bridge_protocol::rpc::{ApiVersionsRequest, ErrorCode};
-use tokio_rustls::rustls::pki_types::CertificateDer;
-use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::server::ParsedCertificate;
 
 use super::{STORE_PASSWORD, TestClient, config, open, server_stores, store};
-use crate::listener::error::CloseReason;
 
 fn listener(security: &str, extra: &str) -> ListenerConfig {
     config(security, &format!("{}{extra}", server_stores()))
@@ -121,33 +117,6 @@ async fn plaintext_client_is_disconnected() {
     let mut client = TestClient::connect(server.address()).await;
     client.send(b"GET / HTTP/1.1\r\n\r\n").await;
     client.wait_for_close().await;
-}
-
-/// An X.509 version 1 certificate, created as the Kafka documentation described until 2.5.
-const VERSION_1_PEM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/tls/version-1.pem");
-
-#[tokio::test]
-async fn version_1_key_store_is_rejected_with_a_fix() {
-    let store = format!("ssl.keystore.location={VERSION_1_PEM}\nssl.keystore.type=PEM");
-    let handler = std::sync::Arc::new(super::StubHandler::default());
-    let error = super::SocketServer::bind(config("SSL", &store), handler)
-        .await
-        .unwrap_err()
-        .to_string();
-    let expected =
-        format!("{VERSION_1_PEM}: cannot be used for TLS: X.509 version 1 certificates are not supported");
-    assert!(error.contains(&expected) && error.contains("-extfile"), "{error}");
-}
-
-#[test]
-fn version_1_client_error_does_not_blame_trust_store() {
-    let certificate = CertificateDer::from_pem_file(VERSION_1_PEM).unwrap();
-    let error = ParsedCertificate::try_from(&certificate).err().unwrap();
-    let reason = CloseReason::Tls(error).to_string();
-    assert!(
-        reason.contains("X.509 version 1") && !reason.contains("truststore"),
-        "{reason}"
-    );
 }
 
 #[tokio::test]
