@@ -63,6 +63,7 @@ pub struct TlsOptions {
     pub trust: Option<KeyMaterial>,
     /// The client certificate and key (`zookeeper.ssl.keystore.*`), for mutual TLS.
     pub identity: Option<KeyMaterial>,
-    /// Whether to verify the server's hostname (`zookeeper.ssl.endpoint.identification.algorithm`).
+    /// False if `zookeeper.ssl.endpoint.identification.algorithm` is empty. The host name is verified anyway,
+    /// and the error for a mismatch mentions this.
     pub verify_host_name: bool,
 }

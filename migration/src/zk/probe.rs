@@ -1,20 +1,25 @@
-//! Diagnoses a failure to open a session by trying plain TCP connections.
+//! Diagnoses a failure to open a session by trying TCP connections and TLS handshakes.
 
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use itertools::Itertools;
 
+use super::options::TlsOptions;
+use super::tls;
+
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+const NO_SESSION: &str = "accepts connections but opens no session: check that both sides use TLS or neither \
+    does, that it trusts the client certificate, and that it has a quorum";
 
 /// Returns a diagnosis for each of `servers` (`host1:2181,host2:2181`). Blocks for a few seconds at most.
-pub(crate) fn diagnose(servers: &str) -> String {
-    let describe = |server| format!("{server} {}", probe(server));
+pub(crate) fn diagnose(servers: &str, tls: Option<&TlsOptions>) -> String {
+    let describe = |server| format!("{server} {}", probe(server, tls));
     servers.split(',').map(describe).join("; ")
 }
 
-fn probe(server: &str) -> String {
+fn probe(server: &str, tls: Option<&TlsOptions>) -> String {
     let addresses = match server.to_socket_addrs() {
         Ok(addresses) => addresses,
         Err(error) => return format!("cannot be resolved ({error})"),
@@ -22,11 +27,11 @@ fn probe(server: &str) -> String {
     let mut problem = "has no address".to_owned();
     for address in addresses {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
-            Ok(_) => {
-                return "accepts connections but opens no session: check that both sides use TLS or neither \
-                     does, that its certificate is trusted and matches the host, that it trusts the client \
-                     certificate, and that it has a quorum"
-                    .to_owned();
+            Ok(socket) => {
+                let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
+                let host = host.trim_matches(['[', ']']);
+                let rejection = tls.and_then(|tls| tls::diagnose(tls, socket, host));
+                return rejection.unwrap_or_else(|| NO_SESSION.to_owned());
             }
             Err(error) => problem = format!("does not accept connections ({error})"),
         }
@@ -49,7 +54,7 @@ mod tests {
             .local_addr()
             .unwrap()
             .to_string();
-        let text = diagnose(&format!("{open},{closed}"));
+        let text = diagnose(&format!("{open},{closed}"), None);
         let (first, second) = text.split_once("; ").unwrap();
         assert!(
             first.starts_with(&open) && first.contains("accepts connections"),

@@ -451,8 +451,8 @@ async fn with_connection_timeout<T>(
     if let Ok(result) = timeout(waited, connecting).await {
         return result;
     }
-    let servers = options.servers.clone();
-    let reasons = spawn_blocking(move || probe::diagnose(&servers)).await;
+    let (servers, tls) = (options.servers.clone(), options.tls.clone());
+    let reasons = spawn_blocking(move || probe::diagnose(&servers, tls.as_ref())).await;
     let reasons = reasons.unwrap_or_default();
     let problem = format!("no server could be reached within {waited:?}: {reasons}");
     Err(ensemble_error(options, problem))

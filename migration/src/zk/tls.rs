@@ -1,10 +1,25 @@
-//! Converts the brokers' key material to the ZooKeeper client's TLS options.
+//! Converts the brokers' key material to the ZooKeeper client's TLS options, and explains why it rejects a
+//! server.
+//!
+//! `zookeeper-client` accepts no custom verifier, and disabling its host name check is `unsafe`. Unlike a
+//! connection to Kafka, this one therefore always requires X.509 version 3 on both sides, and the server's host
+//! as a subject alternative name.
+
+use std::net::TcpStream;
 
 use kraft_bridge_config::keystore::{
-    KeyMaterial, KeyMaterialError, load_key_store, load_trust_store, system_ca_certificates,
+    CertificateProblem, KeyMaterial, KeyMaterialError, PresentedChainError, load_key_store, load_trust_store,
+    pem_certificates, presented_chain, system_ca_certificates,
 };
+use tokio_rustls::rustls::RootCertStore;
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use tokio_rustls::rustls::crypto::aws_lc_rs;
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use tokio_rustls::rustls::server::ParsedCertificate;
 
 use super::options::TlsOptions;
+
+const OFFLINE_ALTERNATIVE: &str = "The offline migration can read ZooKeeper's data directory instead";
 
 /// An invalid TLS configuration. The messages never contain a password.
 #[derive(Debug, thiserror::Error)]
@@ -18,13 +33,6 @@ pub(crate) enum TlsError {
          zookeeper.ssl.truststore.location"
     )]
     NoAuthorities,
-    /// Hostname verification is disabled, which is insecure.
-    #[error(
-        "disabling hostname verification (zookeeper.ssl.endpoint.identification.algorithm) is not \
-         supported; enable it in this configuration file and use the hostnames in the servers' \
-         certificates, adding them to /etc/hosts if necessary"
-    )]
-    NoHostNameVerification,
 }
 
 /// Builds the client's TLS options.
@@ -33,9 +41,6 @@ pub(crate) enum TlsError {
 ///
 /// [`TlsError`], with the path of the unusable file.
 pub(crate) fn client_options(tls: &TlsOptions) -> Result<zookeeper_client::TlsOptions, TlsError> {
-    if !tls.verify_host_name {
-        return Err(TlsError::NoHostNameVerification);
-    }
     let options = zookeeper_client::TlsOptions::new();
     let options = match &tls.trust {
         Some(trust) => options
@@ -48,6 +53,17 @@ pub(crate) fn client_options(tls: &TlsOptions) -> Result<zookeeper_client::TlsOp
     match &tls.identity {
         Some(identity) => {
             let (certificates, key) = load_key_store(identity)?;
+            let chain = pem_certificates(&certificates);
+            if let Some(problem) = chain
+                .first()
+                .and_then(|leaf| CertificateProblem::of_version(leaf))
+            {
+                let fix = problem.fix(identity.path.to_str(), None);
+                return Err(unusable(
+                    identity,
+                    format!("{problem} for ZooKeeper; {fix}. {OFFLINE_ALTERNATIVE}"),
+                ));
+            }
             options
                 .with_pem_identity(&certificates, &key)
                 .map_err(|error| unusable(identity, format!("not usable as a key store: {error}")))
@@ -57,26 +73,69 @@ pub(crate) fn client_options(tls: &TlsOptions) -> Result<zookeeper_client::TlsOp
 }
 
 fn unusable(material: &KeyMaterial, problem: String) -> TlsError {
-    TlsError::Material(KeyMaterialError::Unusable {
-        path: material.path.clone(),
-        problem,
-    })
+    TlsError::Material(material.with_origin(material.unusable(problem)))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Returns the reason that the client rejects the server at `socket`, as the rest of a sentence that starts with
+/// its address. Returns `None` if no such reason is found. Blocks for a few seconds at most.
+pub(super) fn diagnose(tls: &TlsOptions, socket: TcpStream, host: &str) -> Option<String> {
+    let (problem, fix) = match presented_chain(socket, host) {
+        Ok(chain) => {
+            let (leaf, intermediates) = chain.split_first()?;
+            let problem =
+                CertificateProblem::of_version(leaf).or_else(|| CertificateProblem::of_chain(&chain));
+            let Some(problem) = problem else {
+                return verification_failure(tls, leaf, intermediates, host);
+            };
+            (problem.to_string(), problem.fix(None, Some(host)))
+        }
+        Err(error @ PresentedChainError::NoCommonAlgorithm) => (
+            error.to_string(),
+            CertificateProblem::DsaKey.fix(None, Some(host)),
+        ),
+        Err(PresentedChainError::Io(error)) => {
+            tracing::debug!(host, %error, "ZooKeeper server presented no certificate");
+            return None;
+        }
+    };
+    Some(format!(
+        "failed TLS negotiation: {problem}; on that server, {fix}. {OFFLINE_ALTERNATIVE}"
+    ))
+}
 
-    #[test]
-    fn host_names_are_always_verified() {
-        let tls = TlsOptions {
-            trust: None,
-            identity: None,
-            verify_host_name: false,
-        };
-        assert!(matches!(
-            client_options(&tls),
-            Err(TlsError::NoHostNameVerification)
+/// Repeats the client's verification, whose error it does not return.
+fn verification_failure(
+    tls: &TlsOptions,
+    leaf: &CertificateDer<'_>,
+    intermediates: &[CertificateDer<'_>],
+    host: &str,
+) -> Option<String> {
+    let trusted = match &tls.trust {
+        Some(trust) => load_trust_store(trust).ok()?,
+        None => system_ca_certificates(),
+    };
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(pem_certificates(&trusted));
+    let algorithms = aws_lc_rs::default_provider()
+        .signature_verification_algorithms
+        .all;
+    let leaf = ParsedCertificate::try_from(leaf).ok()?;
+    let verified =
+        verify_server_cert_signed_by_trust_anchor(&leaf, &roots, intermediates, UnixTime::now(), algorithms);
+    if let Err(error) = verified {
+        return Some(format!(
+            "presents a certificate that is not trusted ({error}); check zookeeper.ssl.truststore.location"
         ));
     }
+    let error = verify_server_name(&leaf, &ServerName::try_from(host).ok()?).err()?;
+    let even_if = if tls.verify_host_name {
+        ""
+    } else {
+        ", even if zookeeper.ssl.endpoint.identification.algorithm is empty"
+    };
+    Some(format!(
+        "failed hostname verification ({error}). A ZooKeeper server's host must be a subject alternative name, \
+         not only the CN{even_if}; connect to such a name, or on that server, {}. {OFFLINE_ALTERNATIVE}",
+        CertificateProblem::reissue(None, Some(host))
+    ))
 }

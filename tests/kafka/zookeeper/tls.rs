@@ -14,7 +14,7 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair}
 
 use super::common::{RecordingSink, Server, Writer, capture, options, start};
 
-const PASSWORD: &str = "made-up-secret";
+const PASSWORD: &str = "store-password";
 
 /// Starts a server with a TLS port, and a plaintext port that the tests write through.
 fn start_tls(
@@ -72,13 +72,12 @@ fn tls(trust: Option<KeyMaterial>, identity: Option<KeyMaterial>) -> Option<TlsO
     })
 }
 
-fn assert_unreachable(mut options: ConnectOptions) {
-    options.connection_timeout = Duration::from_secs(4);
+/// Asserts that no session opens, for the `expected` reason. Returns the error message.
+fn assert_unreachable(mut options: ConnectOptions, expected: &str) -> String {
+    options.connection_timeout = Duration::from_secs(2);
     match capture(options) {
-        Err(CaptureError::Ensemble { problem, .. }) => {
-            assert!(problem.contains("opens no session"), "{problem}");
-        }
-        other => panic!("{other:?}"),
+        Err(CaptureError::Ensemble { problem, .. }) if problem.contains(expected) => problem,
+        other => panic!("expected {expected:?}: {other:?}"),
     }
 }
 
@@ -135,10 +134,10 @@ fn server_is_verified_against_trust_store() {
     assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 
     options.tls = tls(other.material("authority.pem"), None);
-    assert_unreachable(options.clone());
+    assert_unreachable(options.clone(), "a certificate that is not trusted");
 
     options.tls = None;
-    assert_unreachable(options);
+    assert_unreachable(options, "opens no session");
 }
 
 #[test]
@@ -146,7 +145,13 @@ fn certificate_for_another_host_is_rejected() {
     let pem = Pem::new("zookeeper.example");
     let (_server, mut options) = pem.start("none");
     options.tls = tls(pem.material("authority.pem"), None);
-    assert_unreachable(options);
+    assert_unreachable(options.clone(), "failed hostname verification");
+
+    options.tls.as_mut().unwrap().verify_host_name = false;
+    assert_unreachable(
+        options,
+        "even if zookeeper.ssl.endpoint.identification.algorithm is empty",
+    );
 }
 
 #[test]
@@ -158,7 +163,7 @@ fn mutual_tls_works_with_pem_stores() {
     assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 
     options.tls = tls(pem.material("authority.pem"), None);
-    assert_unreachable(options);
+    assert_unreachable(options, "opens no session");
 }
 
 #[test]
@@ -251,4 +256,71 @@ fn mutual_tls_works_with_pkcs12_stores() {
         "{error}"
     );
     assert!(!error.contains("open-sesame"), "{error}");
+}
+
+/// Runs the commands in an error message on a copy of a store in `fixtures/jks`.
+fn run_fix(dir: &Path, store: &str, message: &str) {
+    for command in message.split('`').skip(1).step_by(2) {
+        let mut command = command.replace("STORE", store).replace("ALIAS", "localhost");
+        if command.starts_with("keytool") {
+            command += &format!(" -storepass {PASSWORD}");
+        }
+        let output = Command::new("sh")
+            .current_dir(dir)
+            .args(["-c", &command])
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{command}: {output:?}");
+    }
+}
+
+#[test]
+fn old_certificates_work_after_the_suggested_commands() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/jks");
+    for name in [
+        "ca-cert",
+        "ca-key",
+        "trusts-ca.jks",
+        "version-1.jks",
+        "cn-only.jks",
+    ] {
+        std::fs::copy(fixtures.join(name), dir.join(name)).unwrap();
+    }
+    for store in ["version-1.jks", "cn-only.jks"] {
+        let command = format!(
+            "`keytool -keypasswd -keystore STORE -alias ALIAS -keypass key-password -new {PASSWORD}`"
+        );
+        run_fix(dir, store, &command);
+    }
+    let server_store = dir.join("server.jks");
+    std::fs::copy(dir.join("cn-only.jks"), &server_store).unwrap();
+    let (mut server, mut options) = start_tls("need", "JKS", &server_store, &dir.join("trusts-ca.jks"));
+    let mut restart = || Zookeeper::kill_and_restart(&mut [&mut server.zookeeper], Duration::ZERO).unwrap();
+    let stores = |own| {
+        tls(
+            java_store(&dir.join("trusts-ca.jks"), None),
+            java_store(&dir.join(own), Some(PASSWORD)),
+        )
+    };
+    options.servers = options.servers.replace("127.0.0.1", "localhost");
+
+    options.tls = stores("version-1.jks");
+    assert_unreachable(
+        options.clone(),
+        "version-1.jks: the certificate is X.509 version 1",
+    );
+    options.tls = stores("cn-only.jks");
+    assert_unreachable(options.clone(), "not only the CN");
+
+    std::fs::copy(dir.join("version-1.jks"), &server_store).unwrap();
+    restart();
+    let message = assert_unreachable(options.clone(), "the certificate is X.509 version 1");
+
+    run_fix(dir, "server.jks", &message);
+    restart();
+    options.tls.as_mut().unwrap().verify_host_name = false;
+    let (captured, _) = capture(options).unwrap();
+    assert!(captured.znodes.contains_key("/brokers/topics/topic-19"));
 }
