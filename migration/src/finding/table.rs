@@ -182,6 +182,18 @@ codes! {
     MalformedEndpoint = "malformed-endpoint" was "odd-endpoint", Warning,
         summary: "a broker registration has a malformed endpoint",
         impact: "not migrated; brokers register their listeners again at startup";
+    UnsupportedCertificate = "unsupported-certificate", Blocker(ByCode),
+        summary: "a broker has a certificate that kraft-bridge controllers cannot verify",
+        impact: "TLS connections between the controllers and this broker would fail",
+        fix: "reissue the certificate with the commands that `preflight` prints, or use the offline migration",
+        note: "only `preflight --target` reports it, for the key stores in the broker's configuration file and \
+            for the certificate of each running broker's inter-broker listener. Each broker logs that check as \
+            a failed handshake. Accept the blocker if the controllers' trust stores contain the broker's own \
+            certificate. It is a warning if the controllers may not need the certificate";
+    CertificateNotChecked = "certificate-not-checked", Warning,
+        summary: "a broker's certificate could not be read",
+        impact: "if kraft-bridge controllers do not support it, their connections with this broker will fail",
+        fix: "run `preflight` on the broker's host, with its configuration file";
 
     "Topics and partitions":
 

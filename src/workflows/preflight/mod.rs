@@ -1,5 +1,6 @@
 //! The checks that precede a migration.
 
+mod certificates;
 mod shadow;
 mod standbys;
 
@@ -89,7 +90,14 @@ pub fn preflight(
         min_insync_replicas: broker.map(|broker| broker.min_insync_replicas),
     };
     let mut report = match shadow {
-        Some(_) => report(&captured, &target).for_online_migration(),
+        Some(_) => {
+            let mut report = report(&captured, &target).for_online_migration();
+            let file = broker.map(|broker| &broker.properties);
+            report
+                .findings
+                .extend(certificates::check(&captured.cluster.brokers, file));
+            report
+        }
         None => report(&captured, &target).before_stopping(),
     };
     let found = count_blockers(&report.findings);
