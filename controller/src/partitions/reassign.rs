@@ -76,7 +76,7 @@ fn reassign_one(
     };
     let change = match &requested.replicas {
         Some(target) => {
-            check_replicas(draft, target)?;
+            check_replicas(draft, target, &partition.replicas)?;
             check_factor(partition, target, may_change_factor)?;
             // A reassignment must not lose records, even if the topic allows unclean elections.
             begin(partition, target, change(Election::Online))

@@ -249,8 +249,14 @@ fn assigned(draft: &Draft<'_>, topic: &CreatableTopic) -> Result<Vec<NodeIds>, A
     Ok(partitions.into_values().collect())
 }
 
-/// Validates a manually assigned replica list.
-pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(), ApiError> {
+/// Validates a manually assigned replica list for a partition that has the `current` replicas.
+///
+/// Unlike in Kafka, a cordoned broker may keep its replica, so that the others can be moved or reordered.
+pub(crate) fn check_replicas(
+    draft: &Draft<'_>,
+    replicas: &[NodeId],
+    current: &[NodeId],
+) -> Result<(), ApiError> {
     let reject = |reason: String| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, reason));
     if replicas.is_empty() {
         return reject("The manual partition assignment includes an empty replica list.".to_owned());
@@ -259,9 +265,15 @@ pub(crate) fn check_replicas(draft: &Draft<'_>, replicas: &[NodeId]) -> Result<(
     let mut sorted = replicas.to_vec();
     sorted.sort();
     for (position, id) in sorted.iter().enumerate() {
-        if !draft.image.brokers.contains_key(id) {
+        let Some(broker) = draft.image.brokers.get(id) else {
             return reject(format!(
                 "The manual partition assignment includes broker {id}, but no such broker is registered."
+            ));
+        };
+        if broker.is_cordoned() && !current.contains(id) {
+            return reject(format!(
+                "The manual partition assignment includes broker {id}, but all its log directories are \
+                 cordoned."
             ));
         }
         if sorted[..position].last() == Some(id) {
@@ -280,7 +292,7 @@ pub(crate) fn check_new_replicas(
     replicas: &[NodeId],
     factor: usize,
 ) -> Result<(), ApiError> {
-    check_replicas(draft, replicas)?;
+    check_replicas(draft, replicas, &[])?;
     let reason = if replicas.len() != factor {
         format!(
             "The manual partition assignment includes a partition with {} replica(s), but this is not \

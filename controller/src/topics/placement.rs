@@ -128,16 +128,9 @@ impl Rack {
 }
 
 fn accepts_replicas(broker: &BrokerRegistration) -> bool {
-    let is_cordoned = broker.cordoned_log_dirs.as_ref().is_some_and(|cordoned| {
-        !broker.log_dirs.is_empty()
-            && broker
-                .log_dirs
-                .iter()
-                .all(|directory| cordoned.contains(directory))
-    });
     // A stopped broker may return, but one that is shutting down gets no new replicas.
     let is_stopping = broker.in_controlled_shutdown && !broker.fenced;
-    !is_stopping && !is_cordoned
+    !is_stopping && !broker.is_cordoned()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
 
-use crate::fixture::{CLUSTER, ControllerFixture, LEVEL, Permissions, configured, nodes, topic};
+use crate::fixture::{CLUSTER, ControllerFixture, LEVEL, NEWEST, Permissions, configured, nodes, topic};
 
 fn with_counts(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
     CreatableTopic {
@@ -352,4 +352,34 @@ fn delete_on_the_cluster_allows_deleting_any_topic() {
     );
     let unknown = ErrorCode::UnknownTopicOrPartition;
     assert_eq!(deleted, [ErrorCode::None, ErrorCode::None, unknown]);
+}
+
+#[test]
+fn cordoned_broker_gets_no_new_replica_from_a_manual_assignment() {
+    let mut fixture = ControllerFixture::new(NEWEST, &[1, 2, 3]);
+    fixture.create(topic("kept", &[&[1, 2]]));
+    fixture.create(topic("other", &[&[2]]));
+    let cordon = |fixture: &mut ControllerFixture, directories| {
+        fixture.heartbeat(1, fixture.epoch(1), |request| {
+            request.cordoned_log_dirs = Some(directories)
+        });
+    };
+    let add_replicas = |fixture: &mut ControllerFixture| {
+        [
+            fixture.create(topic("new", &[&[2, 1]])),
+            fixture.create_partitions("other", 2, Some(&[&[1]])),
+            fixture.reassign("other", Some(&[1])),
+        ]
+    };
+    let all = fixture.replica.brokers[&NodeId(1)].log_dirs.clone();
+
+    cordon(&mut fixture, all);
+    assert_eq!(
+        add_replicas(&mut fixture),
+        [ErrorCode::InvalidReplicaAssignment; 3]
+    );
+    assert_eq!(fixture.reassign("kept", Some(&[3, 1])), ErrorCode::None);
+
+    cordon(&mut fixture, Vec::new());
+    assert_eq!(add_replicas(&mut fixture), [ErrorCode::None; 3]);
 }

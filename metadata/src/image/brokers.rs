@@ -15,6 +15,14 @@ pub type BrokerRegistration = RegisterBrokerRecord;
 
 type Brokers = BTreeMap<NodeId, BrokerRegistration>;
 
+impl BrokerRegistration {
+    /// Returns true if all of the broker's online log directories are cordoned (KIP-1066).
+    pub fn is_cordoned(&self) -> bool {
+        let cordoned = self.cordoned_log_dirs.as_deref().unwrap_or_default();
+        !self.log_dirs.is_empty() && self.log_dirs.iter().all(|directory| cordoned.contains(directory))
+    }
+}
+
 pub(super) fn register(brokers: &mut Brokers, record: RegisterBrokerRecord) {
     brokers.insert(record.broker_id, record);
 }

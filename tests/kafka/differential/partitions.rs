@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_metadata::image::Partition;
+use kraft_bridge_metadata::image::{BrokerRegistration, Partition};
 use kraft_bridge_protocol::rpc::{
     AlterPartition, AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterPartitionTopic,
     AnyRequest, AssignReplicasToDirsRequest, AssignedDirectory, AssignedPartition, AssignedTopic,
@@ -296,6 +296,13 @@ fn reassign(generator: &mut Generator<'_>) -> RequestBuilder {
         (None, _) if generator.chance(10) => None,
         (None, _) => Some(generator.some_brokers()),
     };
+    // Only kraft-bridge lets a cordoned broker keep its replica.
+    let keeps_cordoned = |id: &NodeId| {
+        let broker = generator.image.brokers.get(id);
+        broker.is_some_and(BrokerRegistration::is_cordoned)
+            && partition.is_some_and(|partition| partition.replicas.contains(id))
+    };
+    let replicas = replicas.filter(|replicas| !replicas.iter().any(keeps_cordoned));
     let allow_replication_factor_change = !generator.release.is_4 || generator.chance(80);
     Box::new(move |_| {
         AnyRequest::AlterPartitionReassignments(AlterPartitionReassignmentsRequest {

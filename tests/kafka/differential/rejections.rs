@@ -2,17 +2,17 @@
 
 use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::rpc::{
-    AclCreation, AddRaftVoterRequest, AlterableConfig, AlterableResource, AnyRequest,
+    AclCreation, AddRaftVoterRequest, AlterableConfig, AlterableResource, AnyRequest, BrokerHeartbeatRequest,
     ControllerRegistrationRequest, CreatableConfig, CreatablePartition, CreatableTopic, CreateAclsRequest,
     CreatePartitionsRequest, CreatePartitionsTopic, CreateTopicsRequest, DeletableTopic, DeleteTopicsRequest,
     DescribeClusterRequest, DescribeConfigsRequest, DescribeConfigsResource, FeatureUpdate,
     IncrementalAlterConfigsRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest,
     UnregisterControllerRequest, UpdateFeaturesRequest,
 };
-use kraft_bridge_protocol::{NodeId, PartitionId, Uuid};
+use kraft_bridge_protocol::{BrokerEpoch, NodeId, PartitionId, Uuid};
 
 use super::side::{CONTROLLER, Release, Side, versions};
-use super::{messages, metadata, outcome};
+use super::{brokers, messages, metadata, outcome};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -59,16 +59,19 @@ const GROUP_CONFIGS: [&str; 18] = [
 
 /// Sends each request to both controllers and describes every difference in errors and metadata.
 pub(crate) fn differences(release: &Release, sides: &mut [Side; 2]) -> Vec<String> {
-    let mut differences = Vec::new();
-    for request in [
+    let mut requests = [
         topics(),
         configs(release),
         others(),
         controllers(release),
         voters(),
     ]
-    .concat()
-    {
+    .concat();
+    if release.is_4 {
+        requests.push(assignment_to_cordoned_broker(release, sides));
+    }
+    let mut differences = Vec::new();
+    for request in requests {
         let version = *versions(release, request.api()).end();
         let [bridge, kafka] = sides.each_mut().map(|side| side.call(version, &request));
         if outcome::summarize(&bridge) != outcome::summarize(&kafka) {
@@ -80,6 +83,25 @@ pub(crate) fn differences(release: &Release, sides: &mut [Side; 2]) -> Vec<Strin
     }
     differences.extend(metadata::differences(sides[0].image(), sides[1].image()));
     differences
+}
+
+/// Registers another broker, cordons all its directories, and returns a request that assigns a replica to it.
+fn assignment_to_cordoned_broker(release: &Release, sides: &mut [Side; 2]) -> AnyRequest {
+    const ID: i32 = 77;
+    for side in sides {
+        let register = brokers::register(release, ID, 1, BrokerEpoch(-1));
+        side.call(*versions(release, register.api()).end(), &register);
+        let cordon = AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
+            broker_id: NodeId(ID),
+            broker_epoch: brokers::epoch(side, ID, false),
+            current_metadata_offset: side.end,
+            cordoned_log_dirs: Some(vec![brokers::directory(ID, 0), brokers::directory(ID, 1)]),
+            ..Default::default()
+        });
+        side.call(*versions(release, cordon.api()).end(), &cordon);
+        assert!(side.image().brokers[&NodeId(ID)].is_cordoned(), "{}", side.name);
+    }
+    create(vec![assigned("cordoned", [0], &[ID])], true)
 }
 
 /// Returns a topic whose replicas the controller places.
