@@ -31,6 +31,7 @@ pub mod batch;
 pub mod codes;
 pub mod control;
 pub mod endpoint;
+pub mod features;
 mod ids;
 pub mod messages;
 pub mod mutants;

@@ -54,7 +54,8 @@ impl ControllerServer {
         let dir = &config.metadata_log_dir;
         let identity = DirectoryIdentity::read(dir, config.node_id)?;
         let lock = DirLock::try_acquire(dir)?.ok_or_else(|| ServeError::InUse { path: dir.clone() })?;
-        let (raft, driver_exit) = raft::start(config, &identity, keeps_leadership)?;
+        let (raft, driver_exit) =
+            raft::start(config, &identity, keeps_leadership, loader::check_feature_levels)?;
         let (image, replayed, loader_exit) = loader::start(config, &raft)?;
         let node = NodeContext {
             config,

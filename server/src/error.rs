@@ -10,6 +10,7 @@ use kraft_bridge_network::listener::ListenerError;
 use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchError;
+use kraft_bridge_protocol::features::UnsupportedLevelError;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::log::LogError;
 use kraft_bridge_raft::node::NodeError;
@@ -103,6 +104,14 @@ pub enum LoaderError {
         offset: Offset,
         /// The cause.
         error: WireError,
+    },
+    /// A record sets a feature level that this build does not support.
+    #[error("offset {offset}: {error}")]
+    Unsupported {
+        /// Offset of the record.
+        offset: Offset,
+        /// The level.
+        error: UnsupportedLevelError,
     },
     /// A record is inconsistent with the preceding ones.
     #[error("offset {offset}: {error}")]

@@ -5,10 +5,12 @@ use std::path::Path;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_controller::is_delta_boundary;
-use kraft_bridge_metadata::image::Replay;
+use kraft_bridge_metadata::image::{Replay, check_feature_level};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_migration::parity::{KraftInput, KraftSource};
+use kraft_bridge_protocol::control::ControlRecord;
+use kraft_bridge_protocol::features::check_kraft_version;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 
@@ -64,14 +66,26 @@ impl ReplayedLog {
             epoch: location.epoch,
             offset: Offset(location.offset.0 + 1),
         };
-        let Entry::Data(bytes) = entry else { return Ok(()) };
         let offset = location.offset;
         let log = || self.name.clone();
+        let unsupported = |error| KraftReadError::Unsupported {
+            log: log(),
+            offset,
+            error,
+        };
+        let bytes = match entry {
+            Entry::Data(bytes) => bytes,
+            Entry::Control(ControlRecord::KRaftVersion(record)) => {
+                return check_kraft_version(record.kraft_version).map_err(unsupported);
+            }
+            Entry::Control(_) => return Ok(()),
+        };
         let (record, _) = MetadataRecord::decode(bytes).map_err(|error| KraftReadError::Record {
             log: log(),
             offset,
             error,
         })?;
+        check_feature_level(&record).map_err(unsupported)?;
         if !self.scopes.contains(&Scope::All) && !is_delta_boundary(&record, offset, &self.replay) {
             Scope::add_record(&record, self.replay.image(), &mut self.scopes);
         }

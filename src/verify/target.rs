@@ -7,6 +7,7 @@ use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::Offset;
+use kraft_bridge_protocol::features::UnsupportedLevelError;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError, RecordLocation};
 use kraft_bridge_raft::storage::file_names;
@@ -70,6 +71,16 @@ pub(crate) enum KraftReadError {
         offset: Offset,
         /// The cause.
         error: WireError,
+    },
+    /// A record sets a feature level that this build does not support.
+    #[error("{log}, offset {offset}: {error}")]
+    Unsupported {
+        /// The log.
+        log: String,
+        /// Offset of the record.
+        offset: Offset,
+        /// The level.
+        error: UnsupportedLevelError,
     },
     /// The quorum cannot be read.
     #[error(transparent)]

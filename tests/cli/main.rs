@@ -10,6 +10,7 @@ mod combined_voters;
 mod crash;
 mod crash_capture;
 mod dump;
+mod feature_levels;
 mod finalize;
 mod finding_codes;
 mod format;

@@ -12,7 +12,7 @@ use crate::support::{PROGRAM, assert_private, controller, controller_with, get, 
 
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
 /// Timeout for a leader election, and the poll interval.
-const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A controller process, killed on drop.

@@ -247,3 +247,21 @@ fn metadata_version_is_frozen_until_migration_is_finalized() {
     fixture.finalize().unwrap();
     assert_eq!(fixture.upgrade(&newest, false), ErrorCode::None);
 }
+
+#[test]
+fn downgrades_within_4_4_match_kafka() {
+    for kind in [SAFE, UNSAFE] {
+        for (feature, from, to, expected) in [
+            (METADATA, 33, 32, ErrorCode::InvalidUpdateVersion),
+            (METADATA, 33, 30, ErrorCode::InvalidUpdateVersion),
+            (METADATA, 32, 31, ErrorCode::InvalidUpdateVersion),
+            (METADATA, 31, 30, ErrorCode::None),
+            ("share.version", 2, 1, ErrorCode::None),
+        ] {
+            let settings = ControllerSettings::new(NodeId(3000), CLUSTER);
+            let mut fixture = ControllerFixture::with(settings, &[(METADATA, 33), (feature, from)], &[]);
+            let error = fixture.upgrade(&[(feature, to, kind)], false);
+            assert_eq!(error, expected, "{feature} from {from} to {to}");
+        }
+    }
+}

@@ -3,10 +3,14 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use kraft_bridge_protocol::features::{
+    KRAFT_VERSION, UnsupportedLevelError, check_kraft_version, check_level,
+};
+
 use crate::records::{
     FeatureLevelRecord, FeatureRangeRecord, MetadataRecord, ZkMigrationState, ZkMigrationStateRecord,
 };
-use crate::release::MetadataVersion;
+use crate::release::{MetadataVersion, Release};
 
 /// Feature whose level determines the record versions.
 pub const METADATA_VERSION: &str = "metadata.version";
@@ -22,6 +26,30 @@ pub fn supported_levels(registered: &[FeatureRangeRecord], feature: &str) -> Ran
     range.map_or(0..=0, |range| {
         range.min_supported_version..=range.max_supported_version
     })
+}
+
+/// Checks that this build supports the feature level that `record` sets, if any. As in Kafka, an unknown
+/// feature is supported only at level 0.
+///
+/// Call this before decoding the next record, which may be of a type that the level introduced.
+///
+/// # Errors
+///
+/// [`UnsupportedLevelError`] if the level is too high.
+pub fn check_feature_level(record: &MetadataRecord) -> Result<(), UnsupportedLevelError> {
+    let MetadataRecord::FeatureLevel(record) = record else {
+        return Ok(());
+    };
+    let highest = match &*record.name {
+        // Kafka accepts this level in a metadata record too, although only the control record has an effect.
+        KRAFT_VERSION => return check_kraft_version(record.feature_level),
+        ROLLBACK_FEATURE => Features::rollback_record().feature_level,
+        name => Release::NEWEST
+            .supported_features()
+            .get(name)
+            .map_or(0, |(_, highest)| *highest),
+    };
+    check_level(&record.name, record.feature_level, highest)
 }
 
 /// The finalized feature levels and the migration state.
@@ -72,6 +100,24 @@ impl Features {
             self.levels.remove(&record.name);
         } else {
             self.levels.insert(record.name, record.feature_level);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_feature_is_supported_up_to_its_highest_level() {
+        let check = |name, level| check_feature_level(&FeatureLevelRecord::new(name, level).into());
+        let kafka = Release::NEWEST.supported_features().into_iter();
+        let others = [(KRAFT_VERSION, 1), (ROLLBACK_FEATURE, 1), ("future.version", 0)];
+        for (name, highest) in kafka.map(|(name, (_, highest))| (name, highest)).chain(others) {
+            assert!((0..=highest).all(|level| check(name, level).is_ok()), "{name}");
+            assert!(check(name, -1).is_err(), "{name}");
+            let error = check(name, highest + 1).unwrap_err().to_string();
+            assert!(error.contains(&format!("{name}={}", highest + 1)), "{error}");
         }
     }
 }

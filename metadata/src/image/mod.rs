@@ -34,7 +34,7 @@ pub use acls::Acls;
 pub use brokers::BrokerRegistration;
 pub use configs::{Configs, normalize_config_value};
 pub use error::ReplayError;
-pub use features::{Features, METADATA_VERSION, ROLLBACK_FEATURE, supported_levels};
+pub use features::{Features, METADATA_VERSION, ROLLBACK_FEATURE, check_feature_level, supported_levels};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::EncodeError;
 pub use partial::{ImagePart, PartialImage};

@@ -160,15 +160,25 @@ impl MetadataRecord {
     /// [`WireError`] if the type or version is unknown, the body is malformed, or there are trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<(MetadataRecord, i16), WireError> {
         let mut reader = Reader::new(bytes);
-        let frame = reader.unsigned_varint()?;
-        if frame != FRAME_VERSION {
-            return Err(reader.out_of_range("frame version", frame));
-        }
-        let key = reader.unsigned_varint()?;
+        let key = read_key(&mut reader)?;
         let version = reader.unsigned_varint()?;
         let version = i16::try_from(version).map_err(|_| reader.out_of_range("record version", version))?;
         let record = MetadataRecord::decode_body(key, version, &mut reader)?;
         reader.finish()?;
         Ok((record, version))
     }
+
+    /// Returns the type of an encoded record without decoding its body, or `None` if the frame is malformed.
+    pub fn peek_key(bytes: &[u8]) -> Option<u32> {
+        read_key(&mut Reader::new(bytes)).ok()
+    }
+}
+
+/// Reads a frame up to the record type.
+fn read_key(reader: &mut Reader<'_>) -> Result<u32, WireError> {
+    let frame = reader.unsigned_varint()?;
+    if frame != FRAME_VERSION {
+        return Err(reader.out_of_range("frame version", frame));
+    }
+    reader.unsigned_varint()
 }

@@ -35,6 +35,7 @@ mod memory;
 mod outline;
 mod recover;
 mod retention;
+mod scan;
 mod segment;
 mod snapshots;
 mod synced;

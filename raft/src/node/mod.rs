@@ -15,6 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::features::{UnsupportedLevelError, check_kraft_version};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, FetchResponse, FetchSnapshotResponse};
 use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{Now, Offset, OffsetAndEpoch};
@@ -41,6 +42,9 @@ pub enum NodeError {
     /// Continuing would lose data.
     #[error(transparent)]
     Fatal(#[from] FatalError),
+    /// The quorum uses a newer `kraft.version`.
+    #[error(transparent)]
+    Unsupported(#[from] UnsupportedLevelError),
 }
 
 impl From<FileError> for NodeError {
@@ -99,7 +103,6 @@ pub enum Outgoing {
 pub struct Node {
     raft: Raft,
     log: Log,
-    disk: Arc<dyn Disk>,
     /// The snapshot being fetched from the leader.
     download: Option<PartialSnapshot>,
 }
@@ -109,14 +112,22 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// [`NodeError`] if the directory is corrupt or I/O fails.
+    /// [`NodeError`] if the directory is corrupt, its `kraft.version` is not supported, or I/O fails.
     pub fn start(
         config: RaftConfig,
         disk: Arc<dyn Disk>,
         log_config: LogConfig,
         now: Now,
     ) -> Result<(Node, Vec<Outgoing>), NodeError> {
-        let mut log = Log::open(Arc::clone(&disk), log_config)?;
+        Node::with_log(config, Log::open(disk, log_config)?, now)
+    }
+
+    /// Starts a node on an open log. A sole voter becomes the leader immediately.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Node::start`].
+    pub fn with_log(config: RaftConfig, mut log: Log, now: Now) -> Result<(Node, Vec<Outgoing>), NodeError> {
         let voters = loop {
             match read_voters(&log, VoterHistory::new(config.voters.clone())) {
                 Err(NodeError::Snapshot(error)) if log.discard_latest_snapshot()? => {
@@ -125,6 +136,7 @@ impl Node {
                 result => break result?,
             }
         };
+        check_kraft_version(voters.kraft_version())?;
         let recovered = RecoveredState {
             log: log.outline(),
             high_watermark: log.high_watermark(),
@@ -135,7 +147,6 @@ impl Node {
         let mut node = Node {
             raft,
             log,
-            disk,
             download: None,
         };
         let outgoing = node.execute_all(now, effects)?;
@@ -249,6 +260,8 @@ impl Node {
         for effect in effects {
             self.execute(now, effect, &mut outgoing)?;
         }
+        // Checked last: the record is then in the log for the next start, and nothing acknowledges it.
+        check_kraft_version(self.raft.voters().kraft_version())?;
         Ok(outgoing)
     }
 
@@ -309,7 +322,7 @@ impl Node {
             .download
             .as_mut()
             .expect("BeginSnapshot precedes WriteSnapshot");
-        let path = self.disk.path().to_owned();
+        let path = self.log.path().to_owned();
         Ok(file
             .write_all(bytes)
             .map_err(FileError::at(&path, "write snapshot"))?)

@@ -16,9 +16,6 @@ use super::Raft;
 use super::effects::{AppendError, AppendId, Effect};
 use super::roles::{Leader, Role};
 
-/// The minimum and maximum supported `kraft.version`, to be advertised in ApiVersions.
-pub const KRAFT_VERSIONS: (i16, i16) = (0, 1);
-
 impl Raft {
     /// Appends the first batch of an epoch: the LeaderChange record and, if needed, the voter set.
     pub(super) fn begin_epoch(&mut self, granting: &BTreeSet<NodeId>) {

@@ -57,7 +57,6 @@ pub use effects::{
     RequestFailure, RequestId,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Uuid};
-pub use leader::KRAFT_VERSIONS;
 pub use membership::UpgradeError;
 #[cfg(feature = "model")]
 pub use model::{Timer, outline};

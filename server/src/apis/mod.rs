@@ -22,6 +22,7 @@ use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, TokenCredential, deny_unauthorized,
 };
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{
     APIS, AnyRequest, AnyResponse, Api, ApiVersion, DescribeClusterRequest, DescribeClusterResponse,
     EnvelopeRequest, EnvelopeResponse, ErrorCode, FinalizedFeature, Handler, error_response_with_message,
@@ -31,7 +32,7 @@ use parking_lot::RwLockReadGuard;
 use tokio::sync::{Mutex, watch};
 
 use crate::controller::event_loop::{ControllerHandle, ControllerReply};
-use crate::controller::registration::{KRAFT_VERSION, supported_features};
+use crate::controller::registration::supported_features;
 use crate::loader::{LoadedImage, ReplayedWatch, SharedImage};
 use crate::migration::MigrationApi;
 use crate::raft::RaftStatus;

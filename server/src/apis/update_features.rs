@@ -12,6 +12,7 @@
 use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage, supported_levels};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_network::listener::RequestContext;
+use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ErrorCode, FeatureUpdate, UpdatableFeatureResult, UpdateFeaturesRequest,
     UpdateFeaturesResponse,
@@ -21,7 +22,6 @@ use kraft_bridge_raft::quorum::UpgradeError;
 
 use super::ControllerApis;
 use crate::controller::event_loop::ControllerReply;
-use crate::controller::registration::KRAFT_VERSION;
 use crate::raft::RaftStatus;
 use crate::raft::driver::RaftEvent;
 

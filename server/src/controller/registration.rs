@@ -12,11 +12,11 @@ use kraft_bridge_metadata::image::ROLLBACK_FEATURE;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_network::client::PeerPool;
+use kraft_bridge_protocol::features::{KRAFT_VERSION, KRAFT_VERSIONS};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ControllerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
 };
 use kraft_bridge_protocol::{NodeId, Uuid};
-use kraft_bridge_raft::quorum::KRAFT_VERSIONS;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -151,9 +151,6 @@ pub(crate) fn supported_features() -> Vec<SupportedFeature> {
         .map(|(name, (lowest, highest))| SupportedFeature::new(name, lowest, highest))
         .collect()
 }
-
-/// Name of the Raft layer's feature.
-pub(crate) const KRAFT_VERSION: &str = "kraft.version";
 
 #[cfg(test)]
 mod tests {

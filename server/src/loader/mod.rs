@@ -5,6 +5,7 @@
 //!                                         └─ snapshot due ─▶ snapshot writer thread
 //! ```
 
+mod feature_levels;
 mod image_at;
 mod snapshot_generator;
 mod snapshot_loader;
@@ -16,11 +17,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use feature_levels::check_feature_levels;
 pub(super) use image_at::image_at;
 use kraft_bridge_config::{AuthorizerConfig, KafkaConfig};
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::authorizer::Authorizer;
-use kraft_bridge_metadata::image::Replay;
+use kraft_bridge_metadata::image::{Replay, check_feature_level};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_protocol::batch::Batch;
@@ -333,8 +335,10 @@ fn apply(replay: &mut Replay, offset: Offset, record: MetadataRecord) -> Result<
     replayed.map_err(|error| LoaderError::Replay { offset, error })
 }
 
+/// Decodes a record, and rejects an unsupported feature level.
 fn decode(offset: Offset, bytes: &[u8]) -> Result<MetadataRecord, LoaderError> {
     let decoded = MetadataRecord::decode(bytes);
     let (record, _) = decoded.map_err(|error| LoaderError::Record { offset, error })?;
+    check_feature_level(&record).map_err(|error| LoaderError::Unsupported { offset, error })?;
     Ok(record)
 }

@@ -16,7 +16,7 @@ use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_network::clock::{Clock, wall};
 use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::Now;
-use kraft_bridge_raft::log::Directory;
+use kraft_bridge_raft::log::{Directory, Log};
 use kraft_bridge_raft::node::{self, Node, NodeError};
 use kraft_bridge_raft::storage::file_names;
 pub(crate) use log_reader::{CommittedChunk, PendingSnapshot};
@@ -24,6 +24,7 @@ pub(crate) use status::RaftStatus;
 use tokio::runtime::Builder;
 
 use crate::ServeError;
+use crate::error::LoaderError;
 use crate::startup::{DirectoryIdentity, settings};
 use crate::workers::{ThreadExit, start_thread};
 
@@ -37,16 +38,18 @@ pub(crate) struct RaftContext {
     pub(crate) clock: Clock,
 }
 
-/// Opens the log and starts the Raft driver on its own thread.
+/// Opens the log and starts the Raft driver on its own thread. The node joins the quorum only if the log
+/// passes `check_log`.
 pub(crate) fn start(
     config: &KafkaConfig,
     identity: &DirectoryIdentity,
     keeps_leadership: bool,
+    check_log: fn(&Log) -> Result<(), LoaderError>,
 ) -> Result<(RaftContext, ThreadExit<Result<(), NodeError>>), ServeError> {
     let (handle, events) = driver::queue();
     let (peers, lost) = PeerPool::new(&config.quorum_client()?)?;
     let peers = Arc::new(peers);
-    let (node, initial) = start_node(config, identity, keeps_leadership)?;
+    let (node, initial) = start_node(config, identity, keeps_leadership, check_log)?;
     // Start the clock only now: opening the log may take longer than the fetch timeout.
     let clock = Clock::start();
     // Sharing a thread with the peer connections means that a follower wakes up only once per fetch.
@@ -63,19 +66,22 @@ pub(crate) fn start(
     Ok((context, exit))
 }
 
-/// Opens the log directory and starts the Raft node. Returns it with its initial effects.
+/// Opens the log directory, checks it and starts the Raft node. Returns it with its initial effects.
 fn start_node(
     config: &KafkaConfig,
     identity: &DirectoryIdentity,
     keeps_leadership: bool,
+    check_log: fn(&Log) -> Result<(), LoaderError>,
 ) -> Result<(Node, Vec<node::Outgoing>), ServeError> {
     let seed = u64::from_le_bytes(random_bytes()?);
     let raft = settings::raft(config, identity, keeps_leadership, seed)?;
     let log_config = settings::log(&config.properties)?;
     let disk = Directory::open(&config.metadata_log_dir.join(file_names::METADATA_PARTITION))?;
+    let log = Log::open(Arc::new(disk), log_config).map_err(NodeError::from)?;
+    check_log(&log)?;
     let now = Now {
         elapsed: Duration::ZERO,
         wall: wall(),
     };
-    Ok(Node::start(raft, Arc::new(disk), log_config, now)?)
+    Ok(Node::with_log(raft, log, now)?)
 }

@@ -5,8 +5,8 @@ use kraft_bridge_controller::config_definitions;
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::{ConfigResource, MetadataRecord};
 use kraft_bridge_metadata::release::{FEATURE_DEPENDENCIES, MetadataVersion, Release};
+use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::rpc::{APIS, ErrorCode, Handler};
-use kraft_bridge_raft::quorum::KRAFT_VERSIONS;
 
 use super::{Row, Rows, row};
 

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ApiVersionsResponse, RequestHeader, SupportedFeature,
 };
 use kraft_bridge_protocol::wire::Reader;
-use kraft_bridge_raft::quorum::{CallId, Input, KRAFT_VERSIONS, RequestFailure, RequestId};
+use kraft_bridge_raft::quorum::{CallId, Input, RequestFailure, RequestId};
 
 use crate::describe::{describe_request, describe_response};
 use crate::host::{LISTENER, OutstandingRequest, Peer, PendingCall, Process, endpoint};

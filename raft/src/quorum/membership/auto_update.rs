@@ -14,11 +14,11 @@
 
 use kraft_bridge_protocol::control::KRaftVersionRange;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::rpc::{
     AddRaftVoterRequest, AnyRequest, AnyResponse, ErrorCode, RemoveRaftVoterRequest, UpdateRaftVoterRequest,
 };
 
-use crate::quorum::leader::KRAFT_VERSIONS;
 use crate::quorum::outbox::RequestKind;
 use crate::quorum::responses::ResponseOutcome;
 use crate::quorum::roles::Role;

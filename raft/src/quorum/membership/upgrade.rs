@@ -9,10 +9,10 @@
 use std::fmt;
 
 use kraft_bridge_protocol::control::{ControlRecord, KRaftVersion};
+use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use crate::quorum::effects::{AppendId, Effect};
-use crate::quorum::leader::KRAFT_VERSIONS;
 use crate::quorum::roles::{Leader, Role};
 use crate::quorum::{Raft, Voter, VoterSet};
 

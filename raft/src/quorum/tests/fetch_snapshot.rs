@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_bridge_protocol::batch::BatchBuilder;
+use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
+use kraft_bridge_protocol::control::{ControlRecord, KRaftVersion};
+use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BeginEpochPartition, BeginEpochTopic, BeginQuorumEpochRequest, ErrorCode,
     FetchPartitionResponse, FetchResponse, FetchSnapshotRequest, FetchSnapshotResponse, FetchTopicResponse,
@@ -14,7 +16,7 @@ use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestamp};
 
 use crate::log::{Disk as _, Log, LogConfig, MemoryDisk};
-use crate::node::{Node, Outgoing};
+use crate::node::{Node, NodeError, Outgoing};
 use crate::quorum::testing::TestQuorum;
 use crate::quorum::testing_setup::{config, inbound};
 use crate::quorum::{CallId, Input, RequestFailure, RequestId, RoleName};
@@ -328,4 +330,51 @@ fn leader_suspects_snapshot_refetched_after_completion() {
     cluster.run(Duration::ZERO);
     cluster.take_snapshot(1);
     assert!(!cluster.node(1).raft().is_snapshot_suspect());
+}
+
+#[test]
+fn newer_kraft_version_stops_the_follower_and_its_next_start() {
+    let mut follower = Follower::new();
+    let (id, _) = follower.begin_epoch(EPOCH);
+    let version = KRaftVersion {
+        kraft_version: KRAFT_VERSIONS.1 + 1,
+        ..Default::default()
+    };
+    let (key, value) = ControlRecord::KRaftVersion(version).encode();
+    let mut batch = BatchBuilder::default();
+    batch.push(Some(&key), &value);
+    let records = batch.finish(BatchHeader {
+        base_offset: Offset(0),
+        epoch: Epoch(EPOCH),
+        timestamp: Timestamp(0),
+        control: true,
+    });
+    let partition = FetchPartitionResponse {
+        records: Some(LogBytes(records.into())),
+        current_leader: LeaderIdAndEpoch {
+            leader_id: Some(NodeId(LEADER)),
+            leader_epoch: Epoch(EPOCH),
+            ..Default::default()
+        },
+        ..Default::default()
+    };
+    let outcome = Ok(AnyResponse::Fetch(FetchResponse {
+        responses: FetchTopicResponse::metadata_log(partition),
+        ..Default::default()
+    }));
+    let now = now(follower.elapsed);
+
+    let fetched = follower.node.step(now, Input::Response { id, outcome });
+    assert!(matches!(fetched, Err(NodeError::Unsupported(_))), "{fetched:?}");
+
+    let restarted = Node::start(
+        config(1, &[1]),
+        Arc::new(follower.disk),
+        LogConfig::default(),
+        now,
+    );
+    assert!(
+        matches!(restarted, Err(NodeError::Unsupported(_))),
+        "{restarted:?}"
+    );
 }
