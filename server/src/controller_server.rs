@@ -54,6 +54,7 @@ impl ControllerServer {
         let dir = &config.metadata_log_dir;
         let identity = DirectoryIdentity::read(dir, config.node_id)?;
         let lock = DirLock::try_acquire(dir)?.ok_or_else(|| ServeError::InUse { path: dir.clone() })?;
+        let bootstrap = startup::bootstrap::read(dir)?;
         let (raft, driver_exit) =
             raft::start(config, &identity, keeps_leadership, loader::check_feature_levels)?;
         let (image, replayed, loader_exit) = loader::start(config, &raft)?;
@@ -67,6 +68,7 @@ impl ControllerServer {
         let (mut workers, times) = (Workers::new(), QueueTimes::default());
         let controller = controller::start(
             &node,
+            bootstrap,
             keeps_leadership,
             migration.as_ref(),
             times.clone(),

@@ -59,7 +59,7 @@ pub enum ServeError {
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
-    /// `bootstrap.checkpoint` is unreadable or invalid.
+    /// The bootstrap records are unreadable or invalid.
     #[error(transparent)]
     Bootstrap(#[from] BootstrapError),
     /// The HTTP server's address cannot be bound.
@@ -143,12 +143,20 @@ pub enum LoaderError {
     Thread(#[from] io::Error),
 }
 
-/// An error reading `bootstrap.checkpoint`.
+/// An error reading the bootstrap records.
 #[derive(Debug, thiserror::Error)]
 pub enum BootstrapError {
     /// The file cannot be read.
     #[error(transparent)]
     Read(#[from] ReadError),
+    /// A newer release formatted the directory with a level that this build does not support.
+    #[error("{}: {error}, or reformat the unused directory with an older --release-version", path.display())]
+    Unsupported {
+        /// Path of the file.
+        path: PathBuf,
+        /// The level.
+        error: UnsupportedLevelError,
+    },
     /// The records are not a valid start of a log.
     #[error("{}: {problem}; restore the file from another controller, or reformat the directory", path.display())]
     Invalid {

@@ -11,7 +11,7 @@ use kraft_bridge_protocol::features::UnsupportedLevelError;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError, RecordLocation};
 use kraft_bridge_raft::storage::file_names;
-use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError};
+use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError, for_each_state_record};
 
 use super::kraft::ReplayedLog;
 use crate::admin::QuorumError;
@@ -172,12 +172,11 @@ impl LogFiles {
             }
             LogFiles::Snapshot(path) => {
                 let mut bar = FilesBar::new([path.as_path()]);
-                BatchFile::open(path)?
-                    .for_each_in_snapshot(|location, entry| log.push(bar.advance(location), entry))?;
-                let id = path
-                    .file_name()
-                    .and_then(|name| file_names::parse_snapshot(&name.to_string_lossy()));
-                log.end = id.unwrap_or(log.end);
+                let name = path.file_name().unwrap_or_default().to_string_lossy();
+                // `bootstrap.checkpoint` has the same role as the snapshot at offset 0.
+                let id = file_names::parse_snapshot(&name).unwrap_or_default();
+                for_each_state_record(path, id, |location, entry| log.push(bar.advance(location), entry))?;
+                log.end = id;
             }
             LogFiles::Segment(path) => {
                 let mut bar = FilesBar::new([path.as_path()]);

@@ -6,10 +6,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use kraft_bridge_harness::{free_port, pause};
+use kraft_bridge_harness::{free_port, pause, wait_for};
+use kraft_bridge_metadata::image::{MetadataImage, Replay};
+use kraft_bridge_metadata::records::MetadataRecord;
+use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
+use kraft_bridge_raft::storage::log_dir::LogDir;
 
-use crate::support::{PROGRAM, assert_private, controller, controller_with, get, kraft_bridge};
+use crate::support::{PROGRAM, assert_private, controller, controller_with, get, kraft_bridge, tree};
 
+/// The cluster id of `fixtures/formatted`.
 const CLUSTER_ID: &str = "-Yk3vWq1xTLa0hM6tPz8sg";
 /// Timeout for a leader election, and the poll interval.
 pub(crate) const ELECTION_TIMEOUT: Duration = Duration::from_secs(60);
@@ -188,4 +193,71 @@ fn redirected_log_has_no_colors() {
         .code(2);
     let stderr = String::from_utf8_lossy(&output.get_output().stderr).into_owned();
     assert!(stderr.contains("INFO") && !stderr.contains('\x1b'), "{stderr:?}");
+}
+
+/// Copies a directory of `fixtures/formatted` for `node`. Returns its configuration file and the copy.
+fn formatted_by_kafka(dir: &Path, fixture: &str, node: u16, quorum: &str) -> (PathBuf, PathBuf) {
+    let (data, port) = (dir.join(node.to_string()), free_port().unwrap());
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/formatted");
+    fs::create_dir_all(data.join("__cluster_metadata-0")).unwrap();
+    for (name, bytes) in tree(&fixtures.join(fixture)) {
+        fs::write(data.join(name), bytes).unwrap();
+    }
+    let lines =
+        format!("listeners=CONTROLLER://localhost:{port}\n{quorum}").replace("PORT", &port.to_string());
+    (controller_with(dir, node, &lines), data)
+}
+
+/// Waits until the log in `data` has a controller registration, which follows the bootstrap records.
+fn wait_for_registration(data: &Path) -> MetadataImage {
+    let mut replay = Replay::default();
+    let registered = wait_for(ELECTION_TIMEOUT, || {
+        replay = Replay::default();
+        let read = LogDir::open(data).unwrap().for_each(|location, entry| {
+            if let Entry::Data(bytes) = entry {
+                replay
+                    .push(location.offset, MetadataRecord::decode(bytes).unwrap().0)
+                    .unwrap();
+            }
+            Ok::<_, ReadError>(())
+        });
+        read.map_err(|error| error.to_string())?;
+        let is_registered = !replay.image().controllers.is_empty();
+        is_registered
+            .then_some(())
+            .ok_or("no controller is registered".to_owned())
+    });
+    registered.unwrap();
+    replay.image().clone()
+}
+
+#[test]
+fn bootstrap_records_of_kafka_4_4_are_written_to_the_log() {
+    for (fixture, quorum) in [
+        ("static", "controller.quorum.voters=1@localhost:PORT"),
+        ("standalone", "controller.quorum.bootstrap.servers=localhost:PORT"),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let (config, data) = formatted_by_kafka(dir.path(), fixture, 1, quorum);
+
+        let _node = serve(&config, &[]);
+
+        let image = wait_for_registration(&data);
+        assert_eq!(image.metadata_version().name(), "4.0-IV3", "{fixture}");
+        assert_eq!(image.features.levels["transaction.version"], 2, "{fixture}");
+        let users: Vec<_> = image.scram.0.keys().map(|(user, _)| user).collect();
+        assert_eq!(users, ["carol"], "{fixture}");
+    }
+}
+
+#[test]
+fn joining_controller_ignores_its_own_bootstrap_records() {
+    let (dir, voter) = (tempfile::tempdir().unwrap(), free_port().unwrap());
+    let quorum = format!("controller.quorum.bootstrap.servers=localhost:{voter}");
+    let (config, data) = formatted_by_kafka(dir.path(), "no-initial-controllers", 1, &quorum);
+
+    let _nodes = [serve(&formatted(dir.path(), voter), &[]), serve(&config, &[])];
+
+    let image = wait_for_registration(&data);
+    assert!(image.scram.0.is_empty(), "{image:?}");
 }

@@ -21,6 +21,11 @@ pub(super) fn read_voters(log: &Log, mut voters: VoterHistory) -> Result<VoterHi
         }
         Ok(())
     })?;
+    // `kafka-storage format --no-initial-controllers` of 4.4 writes kraft.version 1 without voters. That is no
+    // fact about the quorum that the node joins, which may be static.
+    if snapshot_end == Offset(0) && voters.latest_offset().is_none() {
+        voters.clear();
+    }
     log.scan_batches::<NodeError>(|batch, from| {
         replay_controls(batch, from, &mut voters);
         Ok(())

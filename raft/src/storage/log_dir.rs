@@ -125,7 +125,7 @@ impl LogDir {
     ) -> Result<OffsetAndEpoch, E> {
         let mut end = OffsetAndEpoch::default();
         if let Some((id, path)) = &self.snapshot {
-            BatchFile::open(path)?.for_each_in_snapshot(&mut each)?;
+            for_each_state_record(path, *id, &mut each)?;
             end = *id;
         }
         for (_, path) in self.segments_from(end.offset) {
@@ -161,6 +161,23 @@ impl LogDir {
             .saturating_sub(1);
         &self.segments[first..]
     }
+}
+
+/// Calls `each` for the records of the snapshot `id` that are part of the log's state. The data records of
+/// the snapshot at offset 0 are not: they are bootstrap records, which the first leader appends (KIP-1170).
+///
+/// # Errors
+///
+/// As for [`BatchFile::for_each_in_snapshot`].
+pub fn for_each_state_record<E: From<ReadError>>(
+    path: &Path,
+    id: OffsetAndEpoch,
+    mut each: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
+) -> Result<(), E> {
+    BatchFile::open(path)?.for_each_in_snapshot(|location, entry| match entry {
+        Entry::Data(_) if id.offset == Offset(0) => Ok(()),
+        entry => each(location, entry),
+    })
 }
 
 fn read_meta_properties(root: &Path) -> Result<Option<MetaProperties>, LogDirError> {
@@ -271,6 +288,16 @@ mod tests {
             read(&[snapshot(9, 4, "all")]).unwrap(),
             (vec!["all".to_owned()], end(9, 4))
         );
+    }
+
+    #[test]
+    fn bootstrap_records_are_not_state() {
+        let bootstrap = snapshot(0, 0, "bootstrap");
+        assert_eq!(
+            read(std::slice::from_ref(&bootstrap)).unwrap(),
+            (Vec::new(), end(0, 0))
+        );
+        assert_eq!(read(&[bootstrap, segment(0..2, 1)]).unwrap().0, ["0", "1"]);
     }
 
     #[test]

@@ -9,6 +9,7 @@
 //! A controller starts from the image of everything committed before its epoch and is dropped when the epoch
 //! ends. Decisions that did not reach the log are discarded with it.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use kraft_bridge_controller::{
@@ -180,6 +181,8 @@ pub(crate) struct ControllerEventLoop {
     /// Whether to stay leader when elected, instead of resigning.
     pub(crate) keeps_leadership: bool,
     pub(crate) config: ControllerConfig,
+    /// The source of the bootstrap records, or `None` if they are the default.
+    pub(crate) bootstrap_file: Option<PathBuf>,
     /// The clock that the queue timestamps requests with.
     pub(crate) clock: Clock,
     /// Queue time after which a broker heartbeat counts as timed out.
@@ -264,7 +267,14 @@ impl ControllerEventLoop {
             tracing::info!(%epoch, "Aborting the open transaction of a previous leader");
         }
         if activation.bootstraps {
-            tracing::info!(%epoch, "The log is empty; writing the records from bootstrap.checkpoint");
+            match &self.bootstrap_file {
+                Some(file) => {
+                    tracing::info!(%epoch, file = %file.display(), "The log is empty; writing the bootstrap records")
+                }
+                None => {
+                    tracing::warn!(%epoch, "The log is empty and there are no bootstrap records; writing the latest metadata.version")
+                }
+            }
         }
         let deferred = DeferredResponses::new(self.raft.clone(), epoch, end, &self.runtime);
         deferred.append(activation.batches, None).await;
@@ -420,6 +430,7 @@ mod tests {
         let (epoch_tx, leader_epoch) = watch::channel(Some(epoch));
         let event_loop = ControllerEventLoop {
             keeps_leadership: true,
+            bootstrap_file: None,
             config: ControllerConfig {
                 settings: ControllerSettings {
                     idle_interval: Some(Duration::from_millis(10)),

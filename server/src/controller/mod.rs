@@ -17,12 +17,14 @@ use tokio::runtime::{Builder, Handle};
 use crate::ServeError;
 use crate::context::NodeContext;
 use crate::metrics::QueueTimes;
-use crate::startup::{bootstrap, settings};
+use crate::startup::bootstrap::Bootstrap;
+use crate::startup::settings;
 use crate::workers::Workers;
 
 /// Starts the event loop on its own thread, and the registration task on the current runtime.
 pub(crate) fn start(
     node: &NodeContext<'_>,
+    bootstrap: Bootstrap,
     keeps_leadership: bool,
     migration: Option<&OnlineMigrationConfig>,
     times: QueueTimes,
@@ -47,10 +49,13 @@ pub(crate) fn start(
         status: raft.watch.status.clone(),
     };
     tokio::spawn(registration.run());
-    let bootstrap = bootstrap::read(&config.metadata_log_dir)?;
     let event_loop = ControllerEventLoop {
         keeps_leadership,
-        config: ControllerConfig { settings, bootstrap },
+        config: ControllerConfig {
+            settings,
+            bootstrap: bootstrap.records,
+        },
+        bootstrap_file: bootstrap.file,
         clock: raft.clock,
         heartbeat_timeout: settings::heartbeat_timeout(&config.properties)?,
         times,

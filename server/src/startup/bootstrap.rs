@@ -1,36 +1,70 @@
-//! Reads `bootstrap.checkpoint`: the records that the first leader writes to an empty log.
+//! Reads the bootstrap records, which the first leader writes to an empty log.
 //!
-//! Source: KIP-778; the behavior of Apache Kafka 3.9 and 4.3 controllers with and without the file.
+//! | precedence | source | written by |
+//! |---|---|---|
+//! | 1 | the data records of the snapshot at offset 0 | `kafka-storage format` from 4.4 on |
+//! | 2 | `bootstrap.checkpoint` | older releases, and kraft-bridge |
+//! | 3 | only the latest metadata version | |
+//!
+//! Source: KIP-778, KIP-1170; the behavior of Apache Kafka 3.9 and 4.4 controllers.
 
 use std::error::Error;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage};
+use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage, check_feature_level};
 use kraft_bridge_metadata::records::{FeatureLevelRecord, MetadataRecord};
-use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::OffsetAndEpoch;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use kraft_bridge_raft::storage::file_names;
 
 use crate::error::BootstrapError;
 
-/// Reads the bootstrap records from a metadata log directory. Without the file, returns only the latest
-/// metadata version, as Kafka 4.x does.
+/// The bootstrap records and their source.
+#[derive(Debug, PartialEq)]
+pub(crate) struct Bootstrap {
+    pub(crate) records: Vec<MetadataRecord>,
+    /// The file that contains the records, or `None` if the directory has none.
+    pub(crate) file: Option<PathBuf>,
+}
+
+/// Reads the bootstrap records from a metadata log directory.
 ///
 /// # Errors
 ///
-/// [`BootstrapError`] if the file is unreadable or invalid.
-pub(crate) fn read(dir: &Path) -> Result<Vec<MetadataRecord>, BootstrapError> {
-    let path = dir.join(file_names::BOOTSTRAP_CHECKPOINT);
-    let mut file = match BatchFile::open(&path) {
-        Err(ReadError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => {
-            return Ok(vec![latest_metadata_version()]);
-        }
-        opened => opened?,
+/// [`BootstrapError`] if a file is unreadable or invalid, or sets an unsupported feature level.
+pub(crate) fn read(dir: &Path) -> Result<Bootstrap, BootstrapError> {
+    let snapshot = dir
+        .join(file_names::METADATA_PARTITION)
+        .join(file_names::snapshot(OffsetAndEpoch::default()));
+    let checkpoint = dir.join(file_names::BOOTSTRAP_CHECKPOINT);
+    let (records, path) = match read_records(&snapshot)? {
+        Some(records) if !records.is_empty() => (Some(records), snapshot),
+        _ => (read_records(&checkpoint)?, checkpoint),
     };
-    let invalid = |problem: String| BootstrapError::Invalid {
-        path: path.clone(),
-        problem,
+    let Some(records) = records else {
+        return Ok(Bootstrap {
+            records: vec![latest_metadata_version()],
+            file: None,
+        });
+    };
+    let is_metadata_version = |record: &_| matches!(record, MetadataRecord::FeatureLevel(record) if record.name == METADATA_VERSION && record.feature_level > 0);
+    if !records.iter().any(is_metadata_version) {
+        let problem = format!("{METADATA_VERSION} is not set");
+        return Err(BootstrapError::Invalid { path, problem });
+    }
+    Ok(Bootstrap {
+        records,
+        file: Some(path),
+    })
+}
+
+/// Returns the data records of a file in snapshot format, or `None` if it does not exist.
+fn read_records(path: &Path) -> Result<Option<Vec<MetadataRecord>>, BootstrapError> {
+    let mut file = match BatchFile::open(path) {
+        Err(ReadError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => return Ok(None),
+        opened => opened?,
     };
     let mut records = Vec::new();
     let mut image = MetadataImage::default();
@@ -38,19 +72,22 @@ pub(crate) fn read(dir: &Path) -> Result<Vec<MetadataRecord>, BootstrapError> {
         let Entry::Data(bytes) = entry else {
             return Ok(());
         };
-        let invalid_at = |error: &dyn Error| invalid(format!("offset {}: {error}", position.offset));
-        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| invalid_at(&error))?;
-        image.replay(record.clone()).map_err(|error| invalid_at(&error))?;
-        let level = image.features.metadata_version();
-        let level = level.unwrap_or(MetadataVersion::INITIAL);
-        level.encode(&record).map_err(|error| invalid_at(&error))?;
+        let invalid = |error: &dyn Error| BootstrapError::Invalid {
+            path: path.to_owned(),
+            problem: format!("offset {}: {error}", position.offset),
+        };
+        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| invalid(&error))?;
+        check_feature_level(&record).map_err(|error| BootstrapError::Unsupported {
+            path: path.to_owned(),
+            error,
+        })?;
+        image.replay(record.clone()).map_err(|error| invalid(&error))?;
+        let encoded = image.metadata_version().encode(&record);
+        encoded.map_err(|error| invalid(&error))?;
         records.push(record);
         Ok::<_, BootstrapError>(())
     })?;
-    match image.features.metadata_version() {
-        Some(_) => Ok(records),
-        None => Err(invalid(format!("{METADATA_VERSION} is not set"))),
-    }
+    Ok(Some(records))
 }
 
 fn latest_metadata_version() -> MetadataRecord {
@@ -59,12 +96,64 @@ fn latest_metadata_version() -> MetadataRecord {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_protocol::{Epoch, Timestamp};
+    use kraft_bridge_raft::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
+
     use super::*;
+
+    const SNAPSHOT: &str = "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint";
+
+    /// Writes a file in snapshot format that sets these metadata versions.
+    fn write(path: &Path, levels: &[i16]) -> Bootstrap {
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        let header = SnapshotMetadata {
+            epoch: Epoch(0),
+            timestamp: Timestamp(0),
+            last_contained_log_timestamp: Timestamp(0),
+            voters: None,
+        };
+        let mut writer = SnapshotWriter::new(std::fs::File::create(path).unwrap(), header).unwrap();
+        let to_record = |level: &i16| FeatureLevelRecord::new(METADATA_VERSION, *level).into();
+        let records: Vec<MetadataRecord> = levels.iter().map(to_record).collect();
+        for record in &records {
+            writer
+                .push(&Release::NEWEST.metadata_version().encode(record).unwrap())
+                .unwrap();
+        }
+        writer.finish().unwrap();
+        let file = Some(path.to_owned());
+        Bootstrap { records, file }
+    }
+
+    #[test]
+    fn snapshot_takes_precedence_only_if_it_has_data_records() {
+        let dir = tempfile::tempdir().unwrap();
+        let checkpoint = write(&dir.path().join(file_names::BOOTSTRAP_CHECKPOINT), &[21]);
+        assert_eq!(read(dir.path()).unwrap(), checkpoint);
+        write(&dir.path().join(SNAPSHOT), &[]);
+        assert_eq!(read(dir.path()).unwrap(), checkpoint);
+        let snapshot = write(&dir.path().join(SNAPSHOT), &[25]);
+        assert_eq!(read(dir.path()).unwrap(), snapshot);
+    }
+
+    #[test]
+    fn missing_or_unsupported_metadata_version_is_rejected() {
+        let next = Release::NEWEST.metadata_version().0 + 1;
+        for name in [SNAPSHOT, file_names::BOOTSTRAP_CHECKPOINT] {
+            for (level, expected) in [(0, "is not set"), (next, "unsupported feature level")] {
+                let dir = tempfile::tempdir().unwrap();
+                write(&dir.path().join(name), &[level]);
+                let error = read(dir.path()).unwrap_err().to_string();
+                assert!(error.contains(name) && error.contains(expected), "{error}");
+            }
+        }
+    }
 
     #[test]
     fn missing_file_yields_latest_metadata_version() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(read(dir.path()).unwrap(), [latest_metadata_version()]);
+        let Bootstrap { records, file } = read(dir.path()).unwrap();
+        assert_eq!((records, file), (vec![latest_metadata_version()], None));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::{ControlRecord, Voters};
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Uuid};
+use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestamp, Uuid};
 
 use crate::log::{Disk as _, LogConfig, MemoryDisk};
 use crate::node::Node;
@@ -93,4 +93,23 @@ fn voters_record_matches_kafka() {
         panic!("expected a Voters record")
     };
     assert_eq!(VoterSet::from(&record), set);
+}
+
+#[test]
+fn kraft_version_without_initial_voters_is_ignored() {
+    const JOINING: &[u8] = include_bytes!(
+        "../../../../fixtures/formatted/no-initial-controllers/__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
+    );
+    let disk = MemoryDisk::default();
+    let file = disk.create(&file_names::snapshot(OffsetAndEpoch::default()));
+    file.unwrap().write_at(0, JOINING).unwrap();
+    let now = Now {
+        elapsed: Duration::ZERO,
+        wall: Timestamp(0),
+    };
+
+    let (node, _) = Node::start(config(4, &[1, 2, 3]), Arc::new(disk), LogConfig::default(), now).unwrap();
+
+    let voters = node.raft().voters();
+    assert_eq!((voters.kraft_version(), voters.current().len()), (0, 3));
 }
