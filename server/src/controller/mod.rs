@@ -47,6 +47,7 @@ pub(crate) fn start(
         raft: raft.handle.clone(),
         controller: controller.clone(),
         status: raft.watch.status.clone(),
+        replayed: node.replayed.clone(),
     };
     tokio::spawn(registration.run());
     let event_loop = ControllerEventLoop {

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::event_loop::{ControllerHandle, ControllerReply};
-use crate::loader::SharedImage;
+use crate::loader::{ReplayedWatch, SharedImage};
 use crate::raft::{RaftEvent, RaftHandle, RaftStatus};
 
 /// Interval between registration checks.
@@ -48,7 +48,7 @@ impl Requester for InternalRequester {
     }
 }
 
-/// The task that registers this incarnation of the node.
+/// The task that registers this incarnation of the node, and does so again if it is unregistered (KIP-1312).
 pub(crate) struct RegistrationTask {
     pub(crate) request: ControllerRegistrationRequest,
     pub(crate) peers: Arc<PeerPool>,
@@ -56,12 +56,13 @@ pub(crate) struct RegistrationTask {
     pub(crate) raft: RaftHandle,
     pub(crate) controller: ControllerHandle,
     pub(crate) status: watch::Receiver<RaftStatus>,
+    pub(crate) replayed: ReplayedWatch,
 }
 
 impl RegistrationTask {
     /// Runs until the node stops.
     pub(crate) async fn run(mut self) {
-        while self.status.changed().await.is_ok() {
+        while self.wait_for_change().await {
             let status = *self.status.borrow_and_update();
             let Some(leader) = status.leader.leader else {
                 continue;
@@ -71,6 +72,15 @@ impl RegistrationTask {
             }
             // The status changes with every commit, so throttle the checks.
             sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    /// Waits until the quorum status or the image changes. Returns `false` if the node has stopped.
+    async fn wait_for_change(&mut self) -> bool {
+        // The image lags behind the status, which may not change again if no-op records are disabled.
+        tokio::select! {
+            changed = self.status.changed() => changed.is_ok(),
+            changed = self.replayed.changed() => changed.is_ok(),
         }
     }
 
@@ -156,20 +166,50 @@ pub(crate) fn supported_features() -> Vec<SupportedFeature> {
 mod tests {
     use std::path::Path;
 
-    use kraft_bridge_config::Properties;
+    use kraft_bridge_config::{ClientConfig, Properties};
+    use kraft_bridge_network::clock::Clock;
+    use tokio::time::timeout;
 
     use super::*;
+    use crate::controller::event_loop;
+    use crate::raft::driver;
+    use crate::testing::{LEADER, replay, status};
 
-    #[test]
-    fn request_lists_advertised_listeners_and_protocols() {
+    fn config() -> KafkaConfig {
         let text = "node.id=3000\nprocess.roles=controller\ncontroller.listener.names=A,B\n\
                     controller.quorum.voters=3000@c1:9093\nlisteners=A://:9093,B://c1:9094\n\
                     advertised.listeners=A://c1.example:9193,B://c1:9094\n\
                     listener.security.protocol.map=A:SASL_SSL,B:PLAINTEXT\nlog.dirs=/c\n";
-        let config =
-            KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap());
+        KafkaConfig::decode(Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap()).unwrap()
+    }
 
-        let request = request(&config.unwrap(), Uuid::from_u128(7), false).unwrap();
+    #[tokio::test]
+    async fn missing_registration_is_noticed_without_another_commit() {
+        let (raft, mut raft_events) = driver::queue();
+        let (_status, status) = watch::channel(status(Some(LEADER)));
+        let (on_replayed, replayed) = watch::channel(None);
+        let image = SharedImage::default();
+        let task = RegistrationTask {
+            request: request(&config(), Uuid::from_u128(7), false).unwrap(),
+            peers: Arc::new(PeerPool::new(&ClientConfig::default()).unwrap().0),
+            image: Arc::clone(&image),
+            raft,
+            controller: event_loop::queue(Clock::start()).0,
+            status,
+            replayed,
+        };
+        tokio::spawn(task.run());
+
+        replay(&image);
+        on_replayed.send_replace(image.read().end);
+
+        let event = timeout(Duration::from_mins(1), raft_events.recv()).await.unwrap();
+        assert!(matches!(event, Some(RaftEvent::FindVoter(LEADER, _))));
+    }
+
+    #[test]
+    fn request_lists_advertised_listeners_and_protocols() {
+        let request = request(&config(), Uuid::from_u128(7), false).unwrap();
 
         let mut listeners: Vec<_> = request
             .listeners
