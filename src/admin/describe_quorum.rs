@@ -15,6 +15,8 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_metadata::image::METADATA_VERSION;
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
 use kraft_bridge_protocol::PartitionId;
@@ -192,7 +194,13 @@ async fn query(server: &Endpoint, settings: &ConnectionSettings) -> Result<Query
     let mut connection = ClientConnection::open(server, settings).await?;
     let response = connection.send(&describe_quorum_request()).await?;
     let cluster = describe_controllers(&mut connection).await;
-    Ok(interpret(&response, cluster.as_ref()))
+    let mut result = interpret(&response, cluster.as_ref());
+    if let QueryResult::Leader(status) = &mut result {
+        let mut features = connection.api_versions().finalized_features.iter();
+        let feature = features.find(|feature| feature.name == METADATA_VERSION);
+        status.metadata_version = feature.map(|feature| MetadataVersion(feature.max_version_level));
+    }
+    Ok(result)
 }
 
 /// Builds a DescribeQuorum request for the metadata log.

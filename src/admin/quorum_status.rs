@@ -6,14 +6,19 @@
 //!
 //! Source: KIP-595, KIP-836, KIP-853. The values match `kafka-metadata-quorum describe`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::{
     DescribeClusterResponse, DescribeQuorumPartitionResponse, QuorumNode, QuorumReplica,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
 use serde::Serialize;
+
+/// Milliseconds without a fetch after which an observer counts as stopped. The leader lists it for five
+/// minutes.
+const OBSERVER_SILENCE_MAX_MS: i64 = 10_000;
 
 /// The status of a quorum as reported by its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -35,6 +40,12 @@ pub(crate) struct QuorumStatus {
     pub(crate) voters: Vec<ReplicaStatus>,
     /// The observers that fetched recently, sorted by node ID.
     pub(crate) observers: Vec<ReplicaStatus>,
+    /// The finalized `metadata.version`, or `None` if the leader did not report it.
+    #[serde(skip)]
+    pub(crate) metadata_version: Option<MetadataVersion>,
+    /// The registered controllers, running or not.
+    #[serde(skip)]
+    pub(crate) registered_controllers: BTreeSet<NodeId>,
 }
 
 /// The status of a voter or observer.
@@ -110,6 +121,7 @@ impl QuorumStatus {
                 voter.role = ReplicaRole::Leader;
             }
         }
+        let registered = cluster.into_iter().flat_map(|cluster| &cluster.brokers);
         Some(QuorumStatus {
             cluster_id: cluster.map(|cluster| cluster.cluster_id.clone()),
             leader_id,
@@ -125,6 +137,8 @@ impl QuorumStatus {
             })),
             voters,
             observers: list(&quorum.observers, ReplicaRole::Observer),
+            metadata_version: None,
+            registered_controllers: registered.map(|node| node.broker_id).collect(),
         })
     }
 
@@ -136,6 +150,18 @@ impl QuorumStatus {
     /// Returns the time of the response on the leader's clock.
     pub(crate) fn leader_time(&self) -> Option<Timestamp> {
         self.leader()?.last_fetch_timestamp
+    }
+
+    /// Returns the registered controllers that are neither voters nor running observers.
+    pub(crate) fn retired_controllers(&self) -> impl Iterator<Item = NodeId> {
+        let is_running = |observer: &&ReplicaStatus| {
+            let times = self.leader_time().zip(observer.last_fetch_timestamp);
+            times.is_none_or(|(now, fetched)| now.0.saturating_sub(fetched.0) <= OBSERVER_SILENCE_MAX_MS)
+        };
+        let members = self.voters.iter().chain(self.observers.iter().filter(is_running));
+        let members: BTreeSet<NodeId> = members.map(|member| member.node_id).collect();
+        let registered = self.registered_controllers.iter().copied();
+        registered.filter(move |id| !members.contains(id))
     }
 }
 
@@ -336,6 +362,23 @@ mod tests {
         assert_eq!(summary(&status.observers[0]), ["[::1]:9093"]);
         assert!(summary(&status.voters[0]).is_empty());
         assert_eq!(status.cluster_id.as_deref(), Some("abc"));
+    }
+
+    #[test]
+    fn controller_is_retired_unless_it_is_a_voter_or_fetches() {
+        let node = |id| DescribedNode {
+            broker_id: NodeId(id),
+            ..Default::default()
+        };
+        let cluster = DescribeClusterResponse {
+            brokers: [2, 3, 7, 8, 9].map(node).into(),
+            ..Default::default()
+        };
+        let mut quorum = quorum(voters());
+        quorum.current_voters[0] = replica(3, -1, -1, -1);
+        quorum.observers[0] = replica(9, 40, NOW - 60_000, NOW - 60_000);
+        let status = QuorumStatus::from_responses(&quorum, &[], Some(&cluster)).unwrap();
+        itertools::assert_equal(status.retired_controllers(), [NodeId(7), NodeId(9)]);
     }
 
     #[test]

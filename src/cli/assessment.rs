@@ -66,6 +66,8 @@ pub(super) fn assert_output<T>(name: &str, cases: &[(&str, T)], render: fn(&T, T
         .iter()
         .map(|(title, case)| format!("--- {title}\n{}", render(case, terminal)));
     let text = cases.collect::<Vec<_>>().join("\n");
-    assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+    // A command in backticks is never wrapped.
+    let fits = |line: &str| line.chars().count() <= 80 || line.trim_start().starts_with('`');
+    assert!(text.lines().all(fits), "{text}");
     kraft_bridge_harness::assert_snapshot(&format!("fixtures/output/{name}.txt"), &text);
 }

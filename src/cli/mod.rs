@@ -26,6 +26,7 @@ mod quorum;
 mod random_uuid;
 mod record_offsets;
 mod rehearse;
+mod retired_controllers;
 mod rollback;
 mod serve;
 mod source;

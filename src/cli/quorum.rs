@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 
 use crate::admin::QuorumUri;
@@ -26,5 +27,14 @@ impl QuorumArgs {
     /// Fails if the file is unreadable or invalid.
     pub(super) fn config(&self) -> anyhow::Result<ClientConfig> {
         Ok(ClientConfig::load_or_default(self.command_config.as_deref())?)
+    }
+
+    /// Returns the options with which Kafka's tools connect to the same quorum.
+    pub(super) fn kafka_tool_options(&self) -> String {
+        let servers = format!("--bootstrap-controller {}", self.quorum.servers.iter().join(","));
+        match &self.command_config {
+            Some(file) => format!("{servers} --command-config {}", file.display()),
+            None => servers,
+        }
     }
 }

@@ -12,6 +12,7 @@ use kraft_bridge_protocol::text::{counted, span};
 use serde::Serialize;
 
 use super::quorum::QuorumArgs;
+use super::retired_controllers::RetiredController;
 use super::{Outcome, assessment};
 use crate::admin;
 use crate::admin::{MigrationRequestError, QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
@@ -21,6 +22,9 @@ use crate::output::{Column, Diagnostic, Output, Terminal};
 ///
 /// Prints the same data as `kafka-metadata-quorum describe` with --status and --replication. From Kafka 3.7
 /// on, any one controller is enough; list all of them if the leader may be down.
+///
+/// Warns about each controller that has left the quorum and is still registered, which blocks later upgrades,
+/// and prints the commands that unregister it.
 ///
 /// During an online migration by kraft-bridge controllers, it also prints the migration state, the brokers in
 /// each mode, ZooKeeper's lag in records, the last parity check and whether rollback is possible, or the
@@ -42,6 +46,7 @@ impl Status {
             Err(error) => (None, Some(error.to_string())),
         };
         out.print(&StatusOutput {
+            retired_controllers: RetiredController::find(&quorum, &self.quorum.kafka_tool_options()),
             quorum,
             migration,
             migration_problem,
@@ -74,6 +79,8 @@ impl Status {
 struct StatusOutput {
     #[serde(flatten)]
     quorum: QuorumStatus,
+    #[serde(rename = "retiredControllers")]
+    retired_controllers: Vec<RetiredController>,
     #[serde(skip_serializing_if = "Option::is_none")]
     migration: Option<MigrationSummary>,
     /// Why the migration status could not be retrieved.
@@ -160,6 +167,8 @@ impl StatusOutput {
             ),
             terminal.table(ADDRESSES, replicas().map(address_row)),
         ];
+        let retired = self.retired_controllers.iter();
+        sections.extend(retired.map(|retired| retired.warning().render(terminal)));
         sections.extend(self.migration.iter().map(|migration| migration.render(terminal)));
         if let Some(problem) = &self.migration_problem {
             let warning = Diagnostic::warning(format!("the migration status is unknown: {problem}"));
@@ -222,6 +231,7 @@ fn instant(timestamp: Timestamp) -> Option<jiff::Timestamp> {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_metadata::release::MetadataVersion;
     use kraft_bridge_protocol::rpc::MigrationBlocker;
     use kraft_bridge_protocol::{Epoch, NodeId, Offset, Uuid};
 
@@ -258,12 +268,15 @@ mod tests {
                 replica(3001, ReplicaRole::Leader, Some(1_200), 0),
             ],
             observers: vec![replica(9, ReplicaRole::Observer, Some(1_163), 125_000)],
+            metadata_version: None,
+            registered_controllers: [3000, 3001].map(NodeId).into(),
         }
     }
 
     fn output(migration: Option<MigrationSummary>) -> StatusOutput {
         StatusOutput {
             quorum: status(),
+            retired_controllers: Vec::new(),
             migration,
             migration_problem: None,
         }
@@ -306,6 +319,16 @@ mod tests {
         }
     }
 
+    fn with_retired_controller(metadata_version: i16) -> StatusOutput {
+        let mut quorum = status();
+        quorum.metadata_version = Some(MetadataVersion(metadata_version));
+        quorum.registered_controllers.insert(NodeId(3002));
+        StatusOutput {
+            retired_controllers: RetiredController::find(&quorum, "--bootstrap-controller c1:9093"),
+            ..output(None)
+        }
+    }
+
     #[test]
     fn text_matches_snapshot() {
         let cases = [
@@ -313,6 +336,8 @@ mod tests {
             ("takeover blocked", stalled()),
             ("dual write", migrating()),
             ("migration unknown", migration_unknown()),
+            ("retired controller", with_retired_controller(33)),
+            ("retired controller before 4.4-IV2", with_retired_controller(32)),
         ];
         assessment::assert_output("status", &cases, StatusOutput::render);
     }

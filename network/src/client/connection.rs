@@ -130,7 +130,7 @@ impl ClientConnection {
     }
 
     /// Returns the APIs and features that the server reported when the connection was opened.
-    pub(super) fn api_versions(&self) -> &ApiVersionsResponse {
+    pub fn api_versions(&self) -> &ApiVersionsResponse {
         &self.api_versions
     }
 

@@ -24,6 +24,8 @@ pub(crate) struct Status {
     /// Log end offset of each voter, or `None` if the leader has had no fetch from it.
     pub(crate) voters: BTreeMap<i32, Option<i64>>,
     pub(crate) observers: BTreeMap<i32, Option<i64>>,
+    /// The entries of `retiredControllers`.
+    pub(crate) retired: Vec<Value>,
 }
 
 impl Status {
@@ -44,6 +46,7 @@ impl Status {
             high_watermark: json["highWatermark"].as_i64()?,
             voters: ends("voters")?,
             observers: ends("observers")?,
+            retired: json["retiredControllers"].as_array()?.clone(),
         })
     }
 }

@@ -10,6 +10,7 @@ mod auto_join;
 mod certificates;
 mod failover;
 mod lagging_follower;
+mod retired;
 
 use crate::mixed_quorum::member::Implementation;
 use crate::mixed_quorum::quorum::{Case, NEWEST, Release, V3_9, Voters};
@@ -99,6 +100,12 @@ fn voters_are_added_and_removed() {
     for leader in [1, 2] {
         auto_join::static_voters_become_dynamic(leader);
     }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn retired_controllers_do_not_block_upgrades() {
+    retired::status_commands_unregister_retired_controllers();
 }
 
 #[test]
