@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::client::milliseconds;
+use crate::client::{JAAS, milliseconds};
 use crate::listeners::parse_protocol;
-use crate::{ClientConfig, ConfigError, KafkaConfig, Properties};
+use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, listener_prefix};
 
 const CONTROL_PLANE: &str = "control.plane.listener.name";
 const INTER_BROKER: &str = "inter.broker.listener.name";
@@ -40,6 +40,20 @@ impl KafkaConfig {
             ..config
         };
         Ok((name, config))
+    }
+
+    /// Returns the key that holds the SASL credentials for the brokers' `listener`.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if the mechanism cannot be read.
+    pub fn broker_jaas_key(&self, listener: &str) -> Result<String, ConfigError> {
+        let mechanism = self.properties.string(MECHANISM)?.unwrap_or("GSSAPI");
+        Ok(format!(
+            "{}{}.{JAAS}",
+            listener_prefix(listener),
+            mechanism.to_lowercase()
+        ))
     }
 
     /// Returns the name and security protocol of the listener for control requests.

@@ -84,6 +84,9 @@ blocker_codes! {
     /// A broker does not accept control requests from the active controller.
     BrokerProbeFailed = "broker-probe-failed",
         Docs("check the controllers' inter-broker listener and credentials, and grant them ClusterAction");
+    /// The active controller cannot connect or authenticate to a broker's inter-broker listener.
+    BrokerConnectionFailed = "broker-connection-failed",
+        Docs("correct the configuration key in the message on all controllers, and restart them");
     /// The controllers and a broker disagree on the inter-broker listener.
     ListenerMismatch = "listener-mismatch",
         Docs("set the listener's name and security protocol on the controllers as on the brokers");

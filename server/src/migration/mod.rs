@@ -142,11 +142,16 @@ impl MigrationTask {
             leader_epoch: self.leader_epoch.clone(),
             replayed: self.replayed.clone(),
         };
+        let mut connections = self.propagator.connection_checks();
         let mut driver = MigrationDriver::new(self);
         let mut has_resigned = false;
         while inputs.leader_epoch.has_changed().is_ok() {
             let active_epoch = inputs.active_epoch();
-            let driver_progress = driver.advance(active_epoch).await;
+            let mut driver_progress = driver.advance(active_epoch).await;
+            if let Some(blocker) = connections.check(&driver_progress.broker_endpoints).await {
+                driver_progress.is_shadowing = false;
+                driver_progress.blockers.insert(0, blocker);
+            }
             let poll_interval = driver_progress.poll_interval;
             let host = driver.host();
             if driver_progress.unsafe_state == Some(UnsafeStateError::OtherCluster)

@@ -28,12 +28,13 @@ mod tests;
 mod to_blocker;
 mod zk_cache;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 pub use command::ControllerCommand;
 pub use error::MigrationStepError;
 pub use host::{DriverConfig, MigrationHost, Overrides};
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 use leadership::LeadershipState;
 use next_step::NextStep;
@@ -72,6 +73,9 @@ pub struct MigrationProgress {
     /// Brokers under `/brokers/ids`, until KRaft is the source of truth. Empty if ZooKeeper contains another
     /// cluster.
     pub live_brokers: Vec<NodeId>,
+    /// The inter-broker endpoints of the live brokers while the takeover is waiting, otherwise empty. Omits a
+    /// broker whose listener has another name or security protocol.
+    pub broker_endpoints: BTreeMap<NodeId, Endpoint>,
     /// Time to wait before the next step, unless a record is committed or the leader changes.
     pub poll_interval: Duration,
 }
@@ -118,6 +122,7 @@ impl<H: MigrationHost> MigrationDriver<H> {
             unsafe_state: next.unsafe_state(),
             assigned_brokers: next.assigned_brokers.clone(),
             live_brokers: next.live_brokers.clone(),
+            broker_endpoints: next.broker_endpoints.clone(),
             poll_interval,
         };
         self.last_step = Some(next);

@@ -1,8 +1,9 @@
 //! Determines the next step and describes what it is waiting for.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::records::ZkMigrationState;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
 use super::event;
@@ -20,6 +21,8 @@ pub(super) struct NextStep {
     pub(super) assigned_brokers: Option<BTreeSet<NodeId>>,
     /// See [`super::MigrationProgress::live_brokers`].
     pub(super) live_brokers: Vec<NodeId>,
+    /// See [`super::MigrationProgress::broker_endpoints`].
+    pub(super) broker_endpoints: BTreeMap<NodeId, Endpoint>,
 }
 
 impl NextStep {
@@ -61,8 +64,15 @@ impl NextStep {
                 written: leadership.written,
                 has_pending: leadership.has_pending(),
             };
+            let step = driver_state.next();
             NextStep {
-                step: driver_state.next(),
+                step,
+                broker_endpoints: match (step, &host.config().inter_broker_listener) {
+                    (DriverStep::Wait | DriverStep::Shadow, Some(listener)) => {
+                        leadership.broker_endpoints(listener)
+                    }
+                    _ => BTreeMap::new(),
+                },
                 waiting,
                 // The brokers of another cluster, or of an unknown one, do not register with this quorum.
                 assigned_brokers: assigned.filter(|_| found == Some(expected)),

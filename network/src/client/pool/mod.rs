@@ -127,6 +127,19 @@ impl PeerPool {
         response.await.unwrap_or(Err(ConnectionError::Closed))
     }
 
+    /// Opens a separate connection, authenticates and closes it. An open connection would not show that the
+    /// credentials or certificates have become invalid.
+    ///
+    /// # Errors
+    ///
+    /// [`ConnectionError`] if any step fails or the setup times out.
+    pub async fn test_connection(&self, peer: &Endpoint) -> Result<(), ConnectionError> {
+        let opened = timeout(SETUP_TIMEOUT, ClientConnection::open(peer, &self.settings)).await;
+        opened
+            .map_err(|_| ConnectionError::SetupTimeout(SETUP_TIMEOUT))?
+            .map(drop)
+    }
+
     fn worker(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {
         let mut workers = self.workers.lock();
         let calls = workers.entry((peer.clone(), lane)).or_insert_with(|| {

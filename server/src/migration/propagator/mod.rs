@@ -8,10 +8,13 @@
 //!
 //! The `migration` crate decides what to send, and when to resend the full state.
 
+mod connection_checks;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use connection_checks::ConnectionChecks;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ListenerRecord;
@@ -47,6 +50,8 @@ pub(crate) struct Propagator {
     peers: Arc<PeerPool>,
     /// Name of the brokers' listener for control requests.
     listener: String,
+    /// The configuration key of the SASL credentials for that listener.
+    jaas_key: String,
     latest: watch::Sender<Option<ClaimedImage>>,
     acknowledged: watch::Receiver<Acknowledged>,
     /// The last authentication failure, with a clock started at that time.
@@ -76,11 +81,21 @@ impl Propagator {
         tokio::spawn(task.run());
         Ok(Propagator {
             peers,
+            jaas_key: config.broker_jaas_key(&listener)?,
             listener,
             latest,
             acknowledged,
             auth_failure: Mutex::default(),
         })
+    }
+
+    /// Returns idle checks of the connections that control requests will use.
+    pub(super) fn connection_checks(&self) -> ConnectionChecks {
+        ConnectionChecks::new(
+            Arc::clone(&self.peers),
+            self.listener.clone(),
+            self.jaas_key.clone(),
+        )
     }
 
     /// Builds the probes that test whether brokers would accept this node as their controller; see

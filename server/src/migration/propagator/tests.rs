@@ -8,6 +8,7 @@ use kraft_bridge_metadata::image::{MetadataImage, ScramCredential};
 use kraft_bridge_metadata::records::{
     ListenerRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, ScramMechanism, TopicRecord,
 };
+use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::control_requests::Claim;
 use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, SocketServer, TokenCredential,
@@ -132,6 +133,22 @@ impl Fixture {
         fixture
     }
 
+    /// Returns the blocker for a live broker at `port`, once the first check has finished.
+    async fn connection_blocker(&self, port: u16) -> Option<Blocker> {
+        let host = "127.0.0.1".to_owned();
+        let brokers = BTreeMap::from([(BROKER, Endpoint { host, port })]);
+        let mut checks = self.propagator.connection_checks();
+        loop {
+            match checks.check(&brokers).await {
+                Some(blocker) if blocker.message.ends_with("try again") => sleep(RETRY_BACKOFF).await,
+                blocker => {
+                    assert_eq!(checks.check(&BTreeMap::new()).await, None);
+                    return blocker;
+                }
+            }
+        }
+    }
+
     fn write(&mut self, record: impl Into<MetadataRecord>) {
         self.image.replay(record.into()).unwrap();
         self.offset += 1;
@@ -242,4 +259,50 @@ async fn authentication_failure_is_not_retried_immediately() {
     // A retry would now fail with a connection error instead.
     drop(server);
     assert_eq!(propagator.run_probes(probes()).await, Err(failure));
+}
+
+#[tokio::test]
+async fn connection_check_names_the_broker_the_cause_and_the_key() {
+    let correct = WITH_WRONG_PASSWORD.replace("wrong", "right");
+    let other_mechanism = correct
+        .replace("broker.protocol=PLAIN", "broker.protocol=SCRAM-SHA-256")
+        .replace(
+            "inside.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule",
+            "inside.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule",
+        );
+    for (security, cause, key) in [
+        (
+            WITH_WRONG_PASSWORD,
+            "rejected authentication",
+            "listener.name.inside.plain.sasl.jaas.config",
+        ),
+        (
+            &other_mechanism,
+            "SCRAM-SHA-256",
+            "sasl.mechanism.inter.broker.protocol",
+        ),
+    ] {
+        let fixture = Fixture::with_security(security).await;
+        let blocker = fixture
+            .connection_blocker(fixture.server.address().port())
+            .await
+            .unwrap();
+        assert_eq!(blocker.brokers, [BROKER]);
+        for expected in ["broker 1", cause, key] {
+            assert!(blocker.message.contains(expected), "{blocker}");
+        }
+        assert!(!blocker.message.contains("wrong"), "{blocker}");
+    }
+
+    let fixture = Fixture::with_security(&correct).await;
+    assert_eq!(
+        fixture.connection_blocker(fixture.server.address().port()).await,
+        None
+    );
+    assert!(fixture.broker.take_received().is_empty());
+    let unreachable = fixture.connection_blocker(1).await.unwrap();
+    assert!(
+        unreachable.message.contains("advertised.listeners"),
+        "{unreachable}"
+    );
 }

@@ -1,10 +1,12 @@
 //! Migration blockers: missing brokers or controllers, and ZooKeeper data that cannot be migrated.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_controller::check_readiness;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::LeadershipState;
 use super::initial_copy::target;
@@ -34,6 +36,17 @@ impl<H: MigrationHost> LeadershipState<H> {
     pub(crate) fn live_brokers(&self) -> Vec<NodeId> {
         let brokers = self.cache.iter().flat_map(|cache| cache.cluster().brokers.keys());
         brokers.copied().collect()
+    }
+
+    /// Returns the endpoint of each live broker that advertises `listener` with the same security protocol.
+    pub(crate) fn broker_endpoints(&self, listener: &InterBrokerListener) -> BTreeMap<NodeId, Endpoint> {
+        let brokers = self.cache.iter().flat_map(|cache| &cache.cluster().brokers);
+        let endpoints = brokers.filter_map(|(id, broker)| {
+            let advertised = broker.endpoints.get(&listener.name)?;
+            let (host, port) = (advertised.host.clone(), advertised.port);
+            (advertised.security_protocol == listener.protocol).then_some((*id, Endpoint { host, port }))
+        });
+        endpoints.collect()
     }
 
     /// Returns the cluster id in ZooKeeper, if there is one.

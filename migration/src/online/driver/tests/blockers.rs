@@ -241,5 +241,10 @@ fn wrong_inter_broker_listener_is_a_blocker_that_names_the_key() {
         let blockers = join_messages(&progress.blockers);
         assert_eq!(progress.is_shadowing, expected.is_none(), "{blockers}");
         assert!(expected.is_none_or(|text| blockers.contains(text)), "{blockers}");
+        assert_eq!(
+            progress.broker_endpoints.is_empty(),
+            expected.is_some(),
+            "{blockers}"
+        );
     }
 }

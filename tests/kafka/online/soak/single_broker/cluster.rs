@@ -30,6 +30,8 @@ pub(crate) struct Cluster {
     pub(crate) zookeeper: Zookeeper,
     /// Port of the listener that requires SCRAM.
     pub(crate) sasl_port: u16,
+    /// Additional settings for the next start of the controller.
+    pub(crate) controller_settings: Properties,
     plain_port: u16,
     controller_port: u16,
     broker: Option<Kafka>,
@@ -49,6 +51,7 @@ impl Cluster {
             dir,
             zookeeper: zookeeper.unwrap(),
             sasl_port: free_port().unwrap(),
+            controller_settings: Properties::new(),
             plain_port: free_port().unwrap(),
             controller_port: free_port().unwrap(),
             broker: None,
@@ -132,6 +135,7 @@ impl Cluster {
                 format!("CONTROLLER://127.0.0.1:{}", self.controller_port),
             )
             .with("log.dirs", self.dir.join("controller").display())
+            .and(self.controller_settings.clone())
             .write(&path)
             .unwrap();
         path

@@ -1,10 +1,10 @@
 //! The steps of MIGRATION.md exit with 0 on a healthy cluster, and nonzero after an operator
 //! error.
 
-use kraft_bridge_harness::Znodes;
+use kraft_bridge_harness::{Properties, Tool, Znodes};
 use serde_json::{Value, json};
 
-use super::cluster::{BRIDGE_RELEASE, Cluster, Mode, run, run_until};
+use super::cluster::{BRIDGE_RELEASE, Cluster, Mode, run, run_until, tools};
 
 #[test]
 #[ignore = "soak test"]
@@ -38,6 +38,47 @@ fn exit_codes_of_the_runbook_are_gates() {
     );
     assert_eq!(status["migration"]["zookeeperLag"], Value::Null);
     cluster.stop_controller();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn wrong_inter_broker_password_is_reported_before_any_restart() {
+    const KEY: &str = "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config";
+    let mut cluster = Cluster::start("credentials");
+    let user = "--alter --entity-type users --entity-name bridge --add-config SCRAM-SHA-256=[password=right]";
+    tools()
+        .call(Tool::Configs, &format!("{} {user}", cluster.bootstrap_server()))
+        .unwrap();
+    let config = cluster.controller_config("/kafka");
+    assert_eq!(run(&format!("format --config {}", config.display())).0, 0);
+    let (source, quorum) = (cluster.connect("/kafka"), cluster.quorum());
+    let preflight = format!("preflight --from zk://{source} --target {quorum}");
+    let mut restart_with = |password: &str| {
+        let module = "org.apache.kafka.common.security.scram.ScramLoginModule";
+        cluster.controller_settings = Properties::new()
+            .with("inter.broker.listener.name", "SASL_PLAINTEXT")
+            .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-256")
+            .with(
+                KEY,
+                format!(r#"{module} required username="bridge" password="{password}";"#),
+            );
+        cluster.restart_controller("/kafka");
+    };
+
+    restart_with("wrong");
+    run_until(&preflight, |code, report| {
+        assert_ne!(code, 0, "{report:#}");
+        code == 1 && report["shadow"]["waitingFor"].to_string().contains(KEY)
+    });
+    let status = run(&format!("status {quorum}")).1;
+    let blockers = status["migration"]["blockers"].as_array().unwrap();
+    let failed = blockers
+        .iter()
+        .find(|blocker| blocker["code"] == "broker-connection-failed");
+    assert_eq!(failed.unwrap()["brokers"], json!([1]));
+
+    restart_with("right");
+    run_until(&preflight, |code, _| code == 0);
 }
 
 fn prepare_broker(cluster: &Cluster) -> (i32, Value) {
