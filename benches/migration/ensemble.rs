@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, now, pause};
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_protocol::NodeId;
@@ -54,7 +55,7 @@ impl Ensemble {
             jvm_arguments: JVM_OPTIONS.map(str::to_owned).to_vec(),
             ..ZookeeperOptions::default()
         };
-        let server = Zookeeper::start(Product::Zookeeper, "3.9.4", dir, &options)?;
+        let server = Zookeeper::start(Product::Zookeeper, ZOOKEEPER_NEWEST, dir, &options)?;
         let runtime = Runtime::new()?;
         let client = runtime.block_on(Client::connect(&server.address))?;
         runtime.block_on(warm_up(&server.address))?;

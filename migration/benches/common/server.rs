@@ -3,6 +3,7 @@
 use std::error::Error;
 use std::path::Path;
 
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::data_dir::write_synthetic;
 
@@ -13,7 +14,7 @@ pub fn start(dir: &Path, partitions: &str) -> Result<Zookeeper, Box<dyn Error>> 
         jvm_arguments: ["-Xmx4g", "-XX:TieredStopAtLevel=4"].map(str::to_owned).into(),
         ..ZookeeperOptions::default()
     };
-    let server = Zookeeper::start(Product::Zookeeper, "3.9.4", dir, &options)?;
+    let server = Zookeeper::start(Product::Zookeeper, ZOOKEEPER_NEWEST, dir, &options)?;
     println!("{partitions} partitions");
     Ok(server)
 }

@@ -1,7 +1,7 @@
-//! The Kafka versions that the tests run against and that the fixtures come from.
+//! The Kafka and ZooKeeper versions that the tests run against and that the fixtures come from.
 //!
-//! The script `tests/harness/versions` prints each constant that is set to a string literal here, so keep
-//! them in order, oldest first.
+//! The script `tests/harness/versions` prints each `KAFKA_` constant that is set to a string literal here, so
+//! keep them in order, oldest first.
 
 use std::fs;
 use std::ops::RangeInclusive;
@@ -20,6 +20,9 @@ pub const NEWEST_RELEASE: &str = {
     }
     KAFKA_NEWEST.split_at(last_dot).0
 };
+
+/// The newest ZooKeeper release. `./test` installs it.
+pub const ZOOKEEPER_NEWEST: &str = "3.9.6";
 
 /// Returns the versions of an API that a controller of this Kafka version advertises, or `None` if it does
 /// not serve the API.

@@ -17,6 +17,9 @@ use crate::tools::source;
 /// Startup timeout. Loading a snapshot with a million partitions is slow on a busy machine.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
 
+/// JVM argument without which ZooKeeper 3.9.6 and later reject DIGEST-MD5.
+pub const ALLOW_DIGEST_MD5: &str = "-Dzookeeper.fips-mode=false";
+
 /// A ZooKeeper server on the loopback address; killed when dropped.
 #[derive(Debug)]
 pub struct Zookeeper {

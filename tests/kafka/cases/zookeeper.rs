@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
+use kraft_bridge_harness::zookeeper::ALLOW_DIGEST_MD5;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use serde_json::Value;
 use tempfile::TempDir;
@@ -40,11 +42,14 @@ impl Server {
             config: vec![
                 "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider".to_owned(),
             ],
-            jvm_arguments: vec![format!("-Djava.security.auth.login.config={}", jaas.display())],
+            jvm_arguments: vec![
+                format!("-Djava.security.auth.login.config={}", jaas.display()),
+                ALLOW_DIGEST_MD5.to_owned(),
+            ],
             port: None,
         };
         Server {
-            zookeeper: Zookeeper::start(Product::Zookeeper, "3.9.4", dir.path(), &options).unwrap(),
+            zookeeper: Zookeeper::start(Product::Zookeeper, ZOOKEEPER_NEWEST, dir.path(), &options).unwrap(),
             _dir: dir,
         }
     }

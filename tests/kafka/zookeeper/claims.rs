@@ -1,5 +1,6 @@
 //! Claiming, keeping, losing and releasing ZooKeeper controller leadership.
 
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::zk::{LeadershipClaim, WriteError};
 use kraft_bridge_protocol::{Epoch, NodeId};
@@ -170,7 +171,7 @@ fn rollback_requires_full_sync_and_is_marked_until_cleanup() {
 
 #[test]
 fn claim_fails_without_controller_epoch() {
-    let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
+    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &ZookeeperOptions::default());
     let claimed = Controller::open(&server.zookeeper.address, 17).claim();
     assert!(
         matches!(claimed, Err(WriteError::NoControllerEpoch)),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureSummary};
 use kraft_bridge_migration::zk::{ConnectOptions, JUTE_MAXBUFFER, LiveEnsemble, Outage};
@@ -131,7 +132,7 @@ pub(crate) fn start(product: Product, version: &str, options: &ZookeeperOptions)
 
 /// Starts a server of the newest version.
 pub(crate) fn start_newest() -> Server {
-    start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default())
+    start(Product::Zookeeper, ZOOKEEPER_NEWEST, &ZookeeperOptions::default())
 }
 
 /// A blocking client for test writes.

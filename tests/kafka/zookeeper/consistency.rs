@@ -1,6 +1,6 @@
 //! A live capture must equal the server's data files and an independent client's view.
 
-use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, DataDir};
 
@@ -54,7 +54,7 @@ fn kafka_3_9_zookeeper_capture_matches_files() {
 
 #[test]
 fn zookeeper_3_9_capture_matches_files() {
-    assert_same_as_files(Product::Zookeeper, "3.9.4", "/kafka");
+    assert_same_as_files(Product::Zookeeper, ZOOKEEPER_NEWEST, "/kafka");
 }
 
 #[test]

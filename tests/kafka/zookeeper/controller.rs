@@ -1,5 +1,6 @@
 //! Helpers for the controller write tests: servers of a ZooKeeper-mode cluster, and quorum leaders.
 
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::zk::{
     ConnectOptions, ControllerSession, EnsembleClient, LeadershipClaim, QuorumLeader, WriteError,
@@ -14,7 +15,7 @@ use super::witness;
 
 /// Runs `test` on ZooKeeper 3.5, which has no multi-reads or recursive watches, and on the newest version.
 pub(crate) fn on_each_server(test: impl Fn(&Server, &Writer)) {
-    for (product, version) in [(Product::Kafka, "2.8.2"), (Product::Zookeeper, "3.9.4")] {
+    for (product, version) in [(Product::Kafka, "2.8.2"), (Product::Zookeeper, ZOOKEEPER_NEWEST)] {
         let server = start(product, version, &ZookeeperOptions::default());
         let broker = Writer::open(&server.zookeeper.address);
         elect(&broker);

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
 use kraft_bridge_migration::capture::{CaptureSummary, IncrementalCapture};
 use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble, ZkWatcher};
@@ -168,7 +169,7 @@ fn follow(version: &str) {
 
 #[test]
 fn watcher_survives_disconnects_and_session_expiry() {
-    follow("3.9.4");
+    follow(ZOOKEEPER_NEWEST);
 }
 
 #[test]
@@ -178,7 +179,7 @@ fn watcher_works_without_recursive_watch() {
 
 #[test]
 fn deletion_of_own_unread_write_is_seen_after_lost_watch() {
-    let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
+    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
     let proxy = Proxy::start(&server.zookeeper.address).unwrap();
     let runtime = Runtime::new().unwrap();
@@ -204,7 +205,7 @@ fn deletion_of_own_unread_write_is_seen_after_lost_watch() {
 
 #[test]
 fn own_writes_are_reread_only_if_others_wrote_too() {
-    let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
+    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
     let runtime = Runtime::new().unwrap();
     let mut watched = runtime

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
 
@@ -48,7 +48,7 @@ fn capture_survives_loss_of_a_server() {
 
 #[test]
 fn expired_session_is_replaced() {
-    let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
+    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &ZookeeperOptions::default());
     Writer::open(&server.zookeeper.address).fill("", 300);
     let dir = server.dir;
     let port = server
@@ -72,7 +72,8 @@ fn expired_session_is_replaced() {
         // Sleep past the session timeout.
         #[expect(clippy::disallowed_methods, reason = "sessions expire by time")]
         std::thread::sleep(Duration::from_secs(3));
-        restarted = Some(Zookeeper::start(Product::Zookeeper, "3.9.4", dir.path(), &same_port).unwrap());
+        restarted =
+            Some(Zookeeper::start(Product::Zookeeper, ZOOKEEPER_NEWEST, dir.path(), &same_port).unwrap());
     })
     .unwrap();
     assert!(captured.unreadable.is_empty() && summary.consistent_cut);
@@ -81,7 +82,7 @@ fn expired_session_is_replaced() {
 
 #[test]
 fn capture_fails_and_names_servers_that_stay_down() {
-    let server = start(Product::Zookeeper, "3.9.4", &ZookeeperOptions::default());
+    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &ZookeeperOptions::default());
     let address = server.zookeeper.address.clone();
     Writer::open(&address).fill("", 300);
     let mut options = options(&address);

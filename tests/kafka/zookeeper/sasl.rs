@@ -1,6 +1,8 @@
 //! SASL DIGEST-MD5 authentication, and znodes that only an authenticated user may read.
 
 use kraft_bridge_config::DigestCredentials;
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
+use kraft_bridge_harness::zookeeper::ALLOW_DIGEST_MD5;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::zk::{ConnectOptions, WriteError};
@@ -18,15 +20,21 @@ const JAAS: &str = r#"Server {
 
 /// Starts a server with one SASL user.
 fn start_with_user(version: &str, more_config: &str) -> (tempfile::TempDir, Server) {
+    start_with_arguments(version, more_config, &[ALLOW_DIGEST_MD5])
+}
+
+fn start_with_arguments(version: &str, more_config: &str, arguments: &[&str]) -> (tempfile::TempDir, Server) {
     let jaas = tempfile::tempdir().unwrap();
     let file = jaas.path().join("jaas.conf");
     std::fs::write(&file, JAAS).unwrap();
+    let mut jvm_arguments = vec![format!("-Djava.security.auth.login.config={}", file.display())];
+    jvm_arguments.extend(arguments.iter().copied().map(str::to_owned));
     let server = ZookeeperOptions {
         config: vec![
             "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider".to_owned(),
             more_config.to_owned(),
         ],
-        jvm_arguments: vec![format!("-Djava.security.auth.login.config={}", file.display())],
+        jvm_arguments,
         port: None,
     };
     (jaas, start(Product::Zookeeper, version, &server))
@@ -57,7 +65,7 @@ fn with_credentials(server: &Server, password: &str) -> ConnectOptions {
 
 #[test]
 fn protected_znode_is_read_by_user_and_reported_to_others() {
-    for version in ["3.4.14", "3.9.4"] {
+    for version in ["3.4.14", ZOOKEEPER_NEWEST] {
         let (_jaas, server) = start_with_user(version, "");
         write_protected(&server);
 
@@ -80,7 +88,7 @@ fn protected_znode_is_read_by_user_and_reported_to_others() {
 
 #[test]
 fn unreadable_chroot_is_an_error() {
-    let (_jaas, server) = start_with_user("3.9.4", "");
+    let (_jaas, server) = start_with_user(ZOOKEEPER_NEWEST, "");
     write_protected(&server);
     let mut options = options(&server.zookeeper.address);
     options.chroot = "/config/users".to_owned();
@@ -93,7 +101,7 @@ fn unreadable_chroot_is_an_error() {
 
 #[test]
 fn wrong_password_is_reported_and_not_echoed() {
-    let (_jaas, server) = start_with_user("3.9.4", "");
+    let (_jaas, server) = start_with_user(ZOOKEEPER_NEWEST, "");
     match capture(with_credentials(&server, "open-sesame")) {
         Err(CaptureError::Ensemble { problem, .. }) => {
             assert!(
@@ -108,7 +116,7 @@ fn wrong_password_is_reported_and_not_echoed() {
 
 #[test]
 fn required_authentication_is_reported_as_such() {
-    let (_jaas, server) = start_with_user("3.9.4", "sessionRequireClientSASLAuth=true");
+    let (_jaas, server) = start_with_user(ZOOKEEPER_NEWEST, "sessionRequireClientSASLAuth=true");
     match capture(options(&server.zookeeper.address)) {
         Err(CaptureError::Ensemble { problem, .. }) => {
             assert!(problem.contains("require authentication"), "{problem}")
@@ -121,7 +129,7 @@ fn required_authentication_is_reported_as_such() {
 
 #[test]
 fn created_znodes_are_owned_and_secrets_are_private() {
-    let (_jaas, server) = start_with_user("3.9.4", "");
+    let (_jaas, server) = start_with_user(ZOOKEEPER_NEWEST, "");
     let broker = Writer::open(&server.zookeeper.address);
     elect(&broker);
     let mut controller =
@@ -146,7 +154,7 @@ fn created_znodes_are_owned_and_secrets_are_private() {
 
 #[test]
 fn set_acl_without_authentication_is_rejected() {
-    let (_jaas, server) = start_with_user("3.9.4", "");
+    let (_jaas, server) = start_with_user(ZOOKEEPER_NEWEST, "");
     elect(&Writer::open(&server.zookeeper.address));
     let claimed = Controller::open_with(options(&server.zookeeper.address), true, 17)
         .unwrap()

@@ -6,6 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind, StorePassword};
+use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
 use kraft_bridge_migration::zk::{ConnectOptions, TlsOptions, WatchedEnsemble};
@@ -45,7 +46,7 @@ fn start_tls(
         ],
         ..ZookeeperOptions::default()
     };
-    let server = start(Product::Zookeeper, "3.9.4", &server);
+    let server = start(Product::Zookeeper, ZOOKEEPER_NEWEST, &server);
     Writer::open(&server.zookeeper.address).fill("", 20);
     (server, options(&format!("127.0.0.1:{port}")))
 }

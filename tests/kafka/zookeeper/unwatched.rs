@@ -1,6 +1,6 @@
 //! Bulk writes with the watch suspended must not hide other clients' writes.
 
-use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::{Product, Proxy, ZookeeperOptions};
 use kraft_bridge_migration::capture::IncrementalCapture;
 use kraft_bridge_migration::zk::ZkWatcher;
@@ -88,7 +88,10 @@ fn packets_sent(server: &Server) -> usize {
 /// ZooKeeper 3.9 removes watches differently from 3.8, which Kafka bundles.
 #[test]
 fn bulk_writes_are_not_read_back_but_other_writes_are() {
-    for (product, version) in [(Product::Kafka, KAFKA_3_9), (Product::Zookeeper, "3.9.4")] {
+    for (product, version) in [
+        (Product::Kafka, KAFKA_3_9),
+        (Product::Zookeeper, ZOOKEEPER_NEWEST),
+    ] {
         let (server, other) = cluster(product, version);
         let mut controller = WatchingController::open(&server, &server.zookeeper.address);
         other.set("/theirs", b"before");
@@ -105,7 +108,7 @@ fn bulk_writes_are_not_read_back_but_other_writes_are() {
 
 #[test]
 fn concurrent_write_is_seen_at_any_point_despite_disconnect() {
-    let (server, other) = cluster(Product::Zookeeper, "3.9.4");
+    let (server, other) = cluster(Product::Zookeeper, ZOOKEEPER_NEWEST);
     let proxy = Proxy::start(&server.zookeeper.address).unwrap();
     let mut controller = WatchingController::open(&server, &proxy.address);
     for (is_cut, point) in itertools::iproduct!([false, true], 0..POINTS) {
