@@ -5,6 +5,8 @@
 #[cfg(any(feature = "live", test))]
 mod chunked_read;
 mod controller;
+#[cfg(feature = "live")]
+mod digest_failure;
 #[cfg(any(feature = "live", test))]
 mod estimate;
 #[cfg(feature = "live")]

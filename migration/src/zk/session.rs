@@ -28,7 +28,7 @@ use super::options::ConnectOptions;
 use super::reads::{Extent, multi_read, single_reads};
 use super::throttle::Throttle;
 use super::walk::{Batch, Limits, ReadResult, Walk, WalkStep};
-use super::{probe, tls};
+use super::{digest_failure, probe, tls};
 use crate::capture::CaptureError;
 use crate::znode::{SinkError, ZnodeSink};
 
@@ -408,7 +408,9 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
                         problem: format!("{}: {:?} is not a valid chroot", options.servers, options.chroot),
                     });
             }
-            Err(Error::AuthFailed) => return Err(ensemble_error(options, auth_failure_message(options))),
+            Err(Error::AuthFailed) => {
+                return Err(ensemble_error(options, auth_failure_message(options).await));
+            }
             Err(Error::BadArguments(problem)) => return Err(ensemble_error(options, (*problem).to_owned())),
             Err(error) => {
                 tracing::debug!(servers = options.servers, %error, "Failed to open a ZooKeeper session; retrying")
@@ -419,12 +421,14 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
     }
 }
 
-fn auth_failure_message(options: &ConnectOptions) -> String {
-    let problem = match &options.digest {
-        Some(digest) => format!("authentication failed for user {:?}", digest.user),
-        None => "the servers require authentication".to_owned(),
-    };
-    format!("{problem}; use the username and password from the Client section of the brokers' JAAS file")
+async fn auth_failure_message(options: &ConnectOptions) -> String {
+    match &options.digest {
+        Some(digest) => digest_failure::diagnose(options, &digest.user).await,
+        None => format!(
+            "the servers require authentication; {}",
+            digest_failure::CHECK_PASSWORD
+        ),
+    }
 }
 
 fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {

@@ -1,7 +1,7 @@
 //! SASL DIGEST-MD5 authentication, and znodes that only an authenticated user may read.
 
 use kraft_bridge_config::DigestCredentials;
-use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
+use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::zookeeper::ALLOW_DIGEST_MD5;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::CaptureError;
@@ -20,10 +20,14 @@ const JAAS: &str = r#"Server {
 
 /// Starts a server with one SASL user.
 fn start_with_user(version: &str, more_config: &str) -> (tempfile::TempDir, Server) {
-    start_with_arguments(version, more_config, &[ALLOW_DIGEST_MD5])
+    start_with_arguments((Product::Zookeeper, version), more_config, &[ALLOW_DIGEST_MD5])
 }
 
-fn start_with_arguments(version: &str, more_config: &str, arguments: &[&str]) -> (tempfile::TempDir, Server) {
+fn start_with_arguments(
+    (product, version): (Product, &str),
+    more_config: &str,
+    arguments: &[&str],
+) -> (tempfile::TempDir, Server) {
     let jaas = tempfile::tempdir().unwrap();
     let file = jaas.path().join("jaas.conf");
     std::fs::write(&file, JAAS).unwrap();
@@ -37,7 +41,7 @@ fn start_with_arguments(version: &str, more_config: &str, arguments: &[&str]) ->
         jvm_arguments,
         port: None,
     };
-    (jaas, start(Product::Zookeeper, version, &server))
+    (jaas, start(product, version, &server))
 }
 
 fn write_protected(server: &Server) {
@@ -101,7 +105,8 @@ fn unreadable_chroot_is_an_error() {
 
 #[test]
 fn wrong_password_is_reported_and_not_echoed() {
-    let (_jaas, server) = start_with_user(ZOOKEEPER_NEWEST, "");
+    // Kafka 3.9 includes ZooKeeper 3.8, whose version rules out FIPS mode as the cause.
+    let (_jaas, server) = start_with_arguments((Product::Kafka, KAFKA_3_9), "", &[]);
     match capture(with_credentials(&server, "open-sesame")) {
         Err(CaptureError::Ensemble { problem, .. }) => {
             assert!(
@@ -109,9 +114,23 @@ fn wrong_password_is_reported_and_not_echoed() {
                 "{problem}"
             );
             assert!(!problem.contains("open-sesame"), "{problem}");
+            assert!(!problem.contains("fips-mode"), "{problem}");
         }
         other => panic!("{other:?}"),
     }
+}
+
+#[test]
+fn digest_md5_rejected_by_default_is_reported_with_its_fix() {
+    let (_jaas, server) = start_with_arguments((Product::Zookeeper, ZOOKEEPER_NEWEST), "", &[]);
+    let error = capture(with_credentials(&server, "made-up-secret"))
+        .unwrap_err()
+        .to_string();
+    let cause = format!("runs ZooKeeper {ZOOKEEPER_NEWEST}, which rejects DIGEST-MD5");
+    assert!(
+        error.contains(&cause) && error.contains(ALLOW_DIGEST_MD5),
+        "{error}"
+    );
 }
 
 #[test]
