@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use crate::cidr::CidrRange;
 use crate::records::{AclOperation, AclPermission, PatternType, ResourceType};
 
 /// The literal name that matches every resource of a type, and the host that matches every host.
@@ -37,12 +38,19 @@ impl fmt::Display for ResourcePattern {
 pub struct Acl {
     /// `User:alice`.
     pub principal: String,
-    /// Address, or `*` for any.
+    /// Address, CIDR range, or `*` for any.
     pub host: String,
     /// The operation that is allowed or denied.
     pub operation: AclOperation,
     /// Allow or deny.
     pub permission: AclPermission,
+}
+
+impl Acl {
+    /// Returns the host as a range, or `None` if it is not a valid one.
+    pub fn range(&self) -> Option<CidrRange> {
+        CidrRange::from_host(&self.host)?.ok()
+    }
 }
 
 /// `ALLOW User:alice Read from *`.

@@ -26,6 +26,7 @@
 
 pub mod acls;
 pub mod authorizer;
+pub mod cidr;
 pub mod image;
 pub mod records;
 pub mod release;

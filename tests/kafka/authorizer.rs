@@ -14,7 +14,7 @@ use std::path::Path;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
-use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode};
+use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode, HostMatching};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission, PatternType, ResourceType};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -27,6 +27,36 @@ const AUTHORIZERS: usize = 120;
 const REQUESTS: usize = 50;
 
 const SUPER_USER: &str = "User:root";
+
+/// Hosts of ACLs that contain a slash: ranges in each spelling, and invalid ones.
+const RANGES: [&str; 14] = [
+    "10.0.0.0/8",
+    "10.0.0.3/31",
+    "10.0.0.1/32",
+    "010.0.0.0/08",
+    "0.0.0.0/0",
+    "::/0",
+    "::1/128",
+    "2001:DB8::1/+032",
+    "[2001:db8::%1]/127",
+    "::10.0.0.0/104",
+    "::ffff:10.0.0.0/104",
+    "10.0.0.0/255.0.0.0",
+    "10.0.0.0/33",
+    "10/8",
+];
+/// Addresses of clients, including the bounds of the ranges.
+const ADDRESSES: [&str; 9] = [
+    "10.0.0.0",
+    "10.0.0.1",
+    "10.0.0.2",
+    "10.255.255.255",
+    "11.0.0.0",
+    "0.0.0.0",
+    "0:0:0:0:0:0:0:1",
+    "2001:db8:0:0:0:0:0:1",
+    "2001:db8:0:0:0:0:0:2",
+];
 
 /// An authorizer's configuration and the requests to evaluate.
 #[derive(Clone, Debug)]
@@ -56,7 +86,7 @@ prop_compose! {
         pattern_type in select(PatternType::ALL),
         name in any_name(),
         principal in prop_oneof![any_principal(), Just("User:*")],
-        host in select(vec!["*", "10.0.0.1", "::1", "0:0:0:0:0:0:0:1"]),
+        host in prop_oneof![2 => select(vec!["*", "*", "10.0.0.1", "::1", "0:0:0:0:0:0:0:1"]), 1 => select(&RANGES[..])],
         operation in select(AclOperation::ALL),
         permission in select(vec![AclPermission::Allow, AclPermission::Allow, AclPermission::Deny]),
     ) -> (ResourcePattern, Acl) {
@@ -72,7 +102,7 @@ prop_compose! {
 prop_compose! {
     fn any_request()(
         principal in any_principal(),
-        host in select(vec!["10.0.0.1", "10.0.0.2", "0:0:0:0:0:0:0:1"]),
+        host in prop_oneof![select(vec!["10.0.0.1", "0:0:0:0:0:0:0:1"]), select(&ADDRESSES[..])],
         operation in select(AclOperation::ALL),
         resource_type in any_resource_type(),
         name in any_name(),
@@ -101,7 +131,37 @@ prop_compose! {
 fn cases() -> Vec<Case> {
     let mut runner = TestRunner::deterministic();
     let cases = vec(any_case(), AUTHORIZERS);
-    cases.new_tree(&mut runner).unwrap().current()
+    let mut cases = cases.new_tree(&mut runner).unwrap().current();
+    cases.extend(RANGES.map(range_case));
+    cases
+}
+
+/// Returns a case that allows one range, with a request from every address.
+fn range_case(range: &str) -> Case {
+    let (resource_type, operation) = (ResourceType::Topic, AclOperation::Read);
+    let pattern = ResourcePattern {
+        resource_type,
+        pattern_type: PatternType::Literal,
+        name: "a".to_owned(),
+    };
+    let acl = Acl {
+        principal: "User:a".to_owned(),
+        host: range.to_owned(),
+        operation,
+        permission: AclPermission::Allow,
+    };
+    let requests = ADDRESSES.map(|address| AccessRequest {
+        principal: "User:a".into(),
+        host: address.into(),
+        operation,
+        resource_type,
+        resource_name: "a".into(),
+    });
+    Case {
+        allow_everyone: false,
+        acls: vec![(pattern, acl)],
+        requests: requests.into(),
+    }
 }
 
 /// Renders the cases as input for `Decisions.java`.
@@ -129,12 +189,13 @@ fn render_input(cases: &[Case]) -> String {
 }
 
 /// Returns kraft-bridge's decisions in the output format of `Decisions.java`.
-fn bridge_decisions(mode: AuthorizerMode, cases: &[Case]) -> Vec<&'static str> {
+fn bridge_decisions(mode: AuthorizerMode, hosts: HostMatching, cases: &[Case]) -> Vec<&'static str> {
     let mut results = Vec::new();
     for case in cases {
         let super_users = BTreeSet::from([SUPER_USER.to_owned()]);
         let acls = case.acls.iter().cloned().collect();
-        let authorizer = Authorizer::new(mode, super_users, case.allow_everyone, acls);
+        let authorizer =
+            Authorizer::new(mode, super_users, case.allow_everyone, acls).with_host_matching(hosts);
         let decisions = case.requests.iter().map(|request| authorizer.authorize(request));
         results.extend(decisions.map(|decision| if decision.allowed { "allowed" } else { "denied" }));
     }
@@ -163,13 +224,13 @@ fn decisions_match_kafka_in_both_modes() {
             .iter()
             .flat_map(|case| case.requests.iter().map(move |request| (case, request)))
     };
-    for (version, mode) in [
-        (KAFKA_3_9, AuthorizerMode::Zookeeper),
-        (KAFKA_3_9, AuthorizerMode::Kraft),
-        (KAFKA_NEWEST, AuthorizerMode::Kraft),
+    for (version, mode, hosts) in [
+        (KAFKA_3_9, AuthorizerMode::Zookeeper, HostMatching::Text),
+        (KAFKA_3_9, AuthorizerMode::Kraft, HostMatching::Text),
+        (KAFKA_NEWEST, AuthorizerMode::Kraft, HostMatching::Ranges),
     ] {
         let (actual, expected) = (
-            bridge_decisions(mode, &cases),
+            bridge_decisions(mode, hosts, &cases),
             kafka_decisions(version, mode, &file).unwrap(),
         );
         assert_eq!(expected.len(), actual.len(), "{version} {mode:?}");

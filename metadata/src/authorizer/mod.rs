@@ -14,13 +14,15 @@
 //! ZooKeeper mode's `AclAuthorizer` and KRaft's `StandardAuthorizer` differ in one respect; see
 //! [`AuthorizerMode`]. In both, any ACL whose pattern matches the name disables
 //! `allow.everyone.if.no.acl.found`, regardless of its principal, host, operation and permission. Only KRaft
-//! can store an empty prefix, which matches every name.
+//! can store an empty prefix, which matches every name. From 4.4 on, a host can be a CIDR range; see
+//! [`HostMatching`].
 //!
 //! Kafka's `StandardAuthorizer` up to 4.3 can fail or hang on certain resource names. This authorizer applies
 //! the rules above to all names, and `preflight` reports the affected ACLs.
 //!
 //! Source: KIP-11, KIP-290, and differential tests against Kafka's authorizer classes.
 
+mod hosts;
 mod index;
 mod requester;
 
@@ -34,10 +36,11 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 
+pub use hosts::HostMatching;
 pub use index::AclIndex;
 pub use requester::Requester;
 
-use crate::acls::{Acl, ResourcePattern, WILDCARD};
+use crate::acls::{Acl, ResourcePattern};
 use crate::records::{AclOperation, AclPermission, ResourceType};
 
 /// The Kafka authorizer to emulate.
@@ -56,7 +59,7 @@ pub enum AuthorizerMode {
 pub struct AccessRequest<'a> {
     /// `User:alice`.
     pub principal: Cow<'a, str>,
-    /// Address in Java's format, because ACLs compare it as text: IPv6 without `::`, like `0:0:0:0:0:0:0:1`.
+    /// The client's address, as formatted by [`crate::cidr::host_text`].
     pub host: Cow<'a, str>,
     /// The requested operation.
     pub operation: AclOperation,
@@ -133,6 +136,7 @@ pub struct AccessDecision<'a> {
 #[derive(Clone, Debug, Default)]
 pub struct Authorizer {
     mode: AuthorizerMode,
+    hosts: HostMatching,
     super_users: BTreeSet<String>,
     allow_everyone_if_no_acl_found: bool,
     acls: AclIndex,
@@ -148,10 +152,16 @@ impl Authorizer {
     ) -> Authorizer {
         Authorizer {
             mode,
+            hosts: HostMatching::default(),
             super_users,
             allow_everyone_if_no_acl_found,
             acls,
         }
+    }
+
+    /// Sets the treatment of CIDR ranges, which by default never match.
+    pub fn with_host_matching(self, hosts: HostMatching) -> Authorizer {
+        Authorizer { hosts, ..self }
     }
 
     /// Returns true if the principal is a super user, which bypasses all ACLs.
@@ -183,7 +193,7 @@ impl Authorizer {
             }
             for acl in entries
                 .for_principal(&request.principal)
-                .filter(|acl| applies_to(acl, request))
+                .filter(|acl| covers(acl, request.operation) && self.hosts.matches(acl, &request.host))
             {
                 match acl.permission {
                     AclPermission::Deny => return AccessRule::Deny(&entries.pattern, acl),
@@ -198,12 +208,11 @@ impl Authorizer {
     }
 }
 
-/// Returns true if the ACL matches the request's host and operation.
-fn applies_to(acl: &Acl, request: &AccessRequest<'_>) -> bool {
-    (acl.host == WILDCARD || acl.host == request.host)
-        && (acl.operation == AclOperation::All
-            || acl.operation == request.operation
-            || (acl.permission == AclPermission::Allow && implies(acl.operation, request.operation)))
+/// Returns true if the ACL applies to the operation.
+fn covers(acl: &Acl, operation: AclOperation) -> bool {
+    acl.operation == AclOperation::All
+        || acl.operation == operation
+        || (acl.permission == AclPermission::Allow && implies(acl.operation, operation))
 }
 
 /// Returns true if permission for `allowed` implies permission for `requested`.

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::*;
-use crate::acls::ANY_PRINCIPAL;
+use crate::acls::{ANY_PRINCIPAL, WILDCARD};
 use crate::records::PatternType;
 
 fn pattern(pattern_type: PatternType, name: &str) -> ResourcePattern {
@@ -247,7 +247,7 @@ fn changing_a_clone_copies_only_the_affected_patterns() {
 
 /// Reference implementation of the documented rules: a linear scan without an index.
 fn oracle(
-    mode: AuthorizerMode,
+    (mode, ranges): (AuthorizerMode, bool),
     acls: &[(ResourcePattern, Acl)],
     super_users: &BTreeSet<String>,
     allow_if_none: bool,
@@ -270,7 +270,8 @@ fn oracle(
         }
         any = true;
         let principal = acl.principal == request.principal || acl.principal == "User:*";
-        let host = acl.host == request.host || acl.host == "*";
+        let in_range = acl.host == "10.0.0.0/31" && request.host == "10.0.0.1";
+        let host = acl.host == request.host || acl.host == "*" || (ranges && in_range);
         if !principal || !host {
             continue;
         }
@@ -298,7 +299,7 @@ fn any_principal() -> impl Strategy<Value = String> {
 }
 
 fn any_host() -> impl Strategy<Value = String> {
-    select(vec!["*", "10.0.0.1", "10.0.0.2"]).prop_map(str::to_owned)
+    select(vec!["*", "10.0.0.1", "10.0.0.2", "10.0.0.0/31", "10.0.0.0/33"]).prop_map(str::to_owned)
 }
 
 fn any_resource_type() -> impl Strategy<Value = ResourceType> {
@@ -350,9 +351,13 @@ proptest! {
     ) {
         let super_users = BTreeSet::from(["User:root".to_owned()]);
         let authorizer = Authorizer::new(mode, super_users.clone(), allow_if_none, acls.iter().cloned().collect());
+        let authorizers = [HostMatching::Text, HostMatching::Ranges, HostMatching::Mixed]
+            .map(|hosts| authorizer.clone().with_host_matching(hosts));
         for request in &requests {
-            let expected = oracle(mode, &acls, &super_users, allow_if_none, request);
-            prop_assert_eq!(authorizer.authorize(request).allowed, expected, "{:?}", request);
+            let [text, ranges] =
+                [false, true].map(|ranges| oracle((mode, ranges), &acls, &super_users, allow_if_none, request));
+            let allowed = authorizers.each_ref().map(|authorizer| authorizer.authorize(request).allowed);
+            prop_assert_eq!(allowed, [text, ranges, text && ranges], "{:?}", request);
         }
     }
 

@@ -64,7 +64,7 @@ messages! {
         pattern_type: PatternType = PatternType::Literal, since 0;
         /// `User:alice`.
         principal: String, since 0;
-        /// Address, or `*`.
+        /// Address, CIDR range, or `*`.
         host: String, since 0;
         /// The operation that is allowed or denied.
         operation: AclOperation = AclOperation::All, since 0;

@@ -1,10 +1,11 @@
 //! The identity and permissions of the client that sent a request.
 
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, Requester};
+use kraft_bridge_metadata::cidr::host_text;
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
 use kraft_bridge_protocol::Timestamp;
 
@@ -145,13 +146,7 @@ impl RequestContext {
 
     /// Returns the client's IP address in Java's format, which ACL hosts are compared with.
     pub(super) fn host(&self) -> String {
-        match self.address.ip().to_canonical() {
-            IpAddr::V4(address) => address.to_string(),
-            IpAddr::V6(address) => {
-                let groups = address.segments().map(|group| format!("{group:x}"));
-                groups.join(":")
-            }
-        }
+        host_text(self.address.ip())
     }
 }
 

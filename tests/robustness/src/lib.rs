@@ -49,13 +49,14 @@ impl InputKind {
 }
 
 /// Every kind of input.
-pub const KINDS: [InputKind; 16] = [
+pub const KINDS: [InputKind; 17] = [
     CAPTURE,
     ENCRYPTED_CAPTURE,
     SNAPSHOT,
     TXN_LOG,
     DATA_DIR,
     ZNODE,
+    ACL_HOST,
     SEGMENT,
     KRAFT_SNAPSHOT,
     BATCH,
@@ -93,6 +94,8 @@ kinds! {
     DATA_DIR = data_dir, data_dir;
     /// A znode's data and its path, explicit or from [`paths::PATHS`], as split by [`feed::znode`].
     ZNODE = znode, noop;
+    /// The host of an ACL.
+    ACL_HOST = acl_host, noop;
     /// A segment of the metadata log.
     SEGMENT = segment, batches;
     /// A KRaft snapshot.

@@ -239,6 +239,13 @@ pub fn quorum_state() -> Vec<Vec<u8>> {
     contents("logs", |name| name == "quorum-state")
 }
 
+/// Returns CIDR ranges that Kafka accepts as the host of an ACL.
+pub fn acl_host() -> Vec<Vec<u8>> {
+    ["10.0.0.0/8", "[fe80::1%2]/10", "00001::010.0.0.1/128"]
+        .map(Vec::from)
+        .into()
+}
+
 /// Returns `meta.properties` files written by Kafka.
 pub fn meta_properties() -> Vec<Vec<u8>> {
     contents("logs", |name| name == "meta.properties")

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };
+use kraft_bridge_metadata::cidr::CidrRange;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::capture::data_dir::{SnapshotReader, StoredZnode, TxnLogReader};
 use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureFile, DataDir};
@@ -234,6 +235,13 @@ pub fn quorum_state(bytes: &[u8]) -> Outcome {
     let state = QuorumState::decode(text).map_err(|error| error.to_string())?;
     assert_eq!(QuorumState::decode(&state.encode()), Ok(state));
     Ok(())
+}
+
+/// Parses the host of an ACL. The caller adds the ACL to errors.
+pub fn acl_host(bytes: &[u8]) -> Outcome {
+    let host = str::from_utf8(bytes).map_err(|error| error.to_string())?;
+    let range = CidrRange::from_host(host).transpose();
+    range.map(drop).map_err(|error| error.to_string())
 }
 
 /// Decodes the content of `meta.properties`. The caller adds the file name to errors.
