@@ -21,7 +21,7 @@ pub(super) use feature_levels::check_feature_levels;
 pub(super) use image_at::image_at;
 use kraft_bridge_config::{AuthorizerConfig, KafkaConfig};
 use kraft_bridge_controller::is_delta_boundary;
-use kraft_bridge_metadata::authorizer::Authorizer;
+use kraft_bridge_metadata::authorizer::{Authorizer, HostMatching};
 use kraft_bridge_metadata::image::{Replay, check_feature_level};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::diff::Scope;
@@ -72,8 +72,11 @@ impl LoadedImage {
     /// up: a snapshot's ACLs may since have been deleted or overridden by deny rules.
     fn refresh_authorizer(&mut self, config: Option<&AuthorizerConfig>) {
         if let Some(config) = config.filter(|_| self.has_caught_up) {
-            let acls = self.replay.image().acls.index().clone();
-            self.authorizer = Some(Arc::new(config.authorizer(acls)));
+            let image = self.replay.image();
+            // The controller must never allow a request that a broker denies.
+            let hosts = HostMatching::of_brokers(image).unwrap_or(HostMatching::Mixed);
+            let authorizer = config.authorizer(image.acls.index().clone());
+            self.authorizer = Some(Arc::new(authorizer.with_host_matching(hosts)));
         }
     }
 
@@ -320,6 +323,11 @@ fn replay_record(
         MetadataRecord::AccessControlEntry(_)
             | MetadataRecord::RemoveAccessControlEntry(_)
             | MetadataRecord::EndTransaction(_)
+            // These determine whether CIDR ranges match.
+            | MetadataRecord::RegisterBroker(_)
+            | MetadataRecord::UnregisterBroker(_)
+            | MetadataRecord::FeatureLevel(_)
+            | MetadataRecord::ZkMigrationState(_)
     );
     if let Some(touched) = touched
         && !touched.contains(&Scope::All)

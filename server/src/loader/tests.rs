@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::authorizer::AccessRequest;
+use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::{
-    AccessControlEntryRecord, AclOperation, AclPermission, PatternType, ResourceType, TopicRecord,
+    AccessControlEntryRecord, AclOperation, AclPermission, FeatureRangeRecord, PatternType,
+    RegisterBrokerRecord, ResourceType, TopicRecord, UnregisterBrokerRecord,
 };
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{NodeId, Uuid};
@@ -153,45 +155,101 @@ async fn corrupt_snapshot_is_discarded_if_log_covers_it() {
     }
 }
 
-#[test]
-fn acls_apply_only_after_catching_up() {
-    let wildcard_acl = |permission_type, id| {
-        let acl = MetadataRecord::from(AccessControlEntryRecord {
-            id: Uuid::from_u128(id),
-            resource_type: ResourceType::Topic,
-            resource_name: "*".to_owned(),
-            pattern_type: PatternType::Literal,
-            principal: "User:alice".to_owned(),
-            host: "*".to_owned(),
-            operation: AclOperation::All,
-            permission_type,
-            ..Default::default()
-        });
-        let mut bytes = Vec::new();
-        acl.encode(0, &mut bytes).unwrap();
-        bytes
-    };
+fn encoded(record: impl Into<MetadataRecord>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    record.into().encode(0, &mut bytes).unwrap();
+    bytes
+}
+
+/// Returns an ACL for all operations of Alice on a topic.
+fn acl(id: u128, permission_type: AclPermission, topic: &str, host: &str) -> Vec<u8> {
+    encoded(AccessControlEntryRecord {
+        id: Uuid::from_u128(id),
+        resource_type: ResourceType::Topic,
+        resource_name: topic.to_owned(),
+        pattern_type: PatternType::Literal,
+        principal: "User:alice".to_owned(),
+        host: host.to_owned(),
+        operation: AclOperation::All,
+        permission_type,
+        ..Default::default()
+    })
+}
+
+fn loader_with_authorizer() -> MetadataLoader {
+    loader(Some(AuthorizerConfig {
+        super_users: BTreeSet::new(),
+        allow_everyone_if_no_acl_found: false,
+    }))
+}
+
+/// Returns true if Alice may delete the topic from 10.0.0.1.
+fn may_delete(loader: &MetadataLoader, topic: &str) -> bool {
     let request = AccessRequest {
         principal: "User:alice".into(),
         host: "10.0.0.1".into(),
         operation: AclOperation::Delete,
         resource_type: ResourceType::Topic,
-        resource_name: "orders".into(),
+        resource_name: topic.into(),
     };
+    let loaded = loader.image.read();
+    loaded.authorizer.as_ref().unwrap().authorize(&request).allowed
+}
+
+#[test]
+fn acls_apply_only_after_catching_up() {
     for (last, expected) in [
-        (wildcard_acl(AclPermission::Deny, 2), [false, false]),
+        (acl(2, AclPermission::Deny, "*", "*"), [false, false]),
         (NO_OP.to_vec(), [false, true]),
     ] {
-        let mut loader = loader(Some(AuthorizerConfig {
-            super_users: BTreeSet::new(),
-            allow_everyone_if_no_acl_found: false,
-        }));
-        let allowed = [(0, wildcard_acl(AclPermission::Allow, 1)), (1, last)].map(|(offset, record)| {
+        let mut loader = loader_with_authorizer();
+        let allowed = [(0, acl(1, AclPermission::Allow, "*", "*")), (1, last)].map(|(offset, record)| {
             replay(&mut loader, offset, &record);
-            let loaded = loader.image.read();
-            loaded.authorizer.as_ref().unwrap().authorize(&request).allowed
+            may_delete(&loader, "orders")
         });
         assert_eq!(allowed, expected);
+    }
+}
+
+#[test]
+fn cidr_acls_follow_a_rolling_upgrade_of_the_brokers() {
+    let register = |id, max_supported_version| {
+        encoded(RegisterBrokerRecord {
+            broker_id: NodeId(id),
+            features: vec![FeatureRangeRecord {
+                name: METADATA_VERSION.to_owned(),
+                max_supported_version,
+                ..Default::default()
+            }],
+            ..Default::default()
+        })
+    };
+    let unregister = encoded(UnregisterBrokerRecord {
+        broker_id: NodeId(1),
+        ..Default::default()
+    });
+    // Each record, and whether the topics `allowed` and `denied` may be deleted after it.
+    let steps = [
+        (
+            acl(1, AclPermission::Allow, "allowed", "10.0.0.0/8"),
+            [false, false],
+        ),
+        (
+            acl(2, AclPermission::Deny, "denied", "10.0.0.0/8"),
+            [false, false],
+        ),
+        (acl(3, AclPermission::Allow, "denied", "*"), [false, false]),
+        (register(1, 30), [false, true]),
+        (register(2, 33), [false, false]),
+        (unregister, [true, false]),
+    ];
+    let mut loader = loader_with_authorizer();
+    for (offset, (record, expected)) in (0..).zip(steps) {
+        loader
+            .replay(&batch(offset, &record), Offset(offset + 1), true)
+            .unwrap();
+        let allowed = ["allowed", "denied"].map(|topic| may_delete(&loader, topic));
+        assert_eq!(allowed, expected, "offset {offset}");
     }
 }
 
