@@ -1,21 +1,24 @@
 //! CreateAcls, DeleteAcls and DescribeAcls.
 //!
-//! Source: KIP-11, KIP-290 (patterns), KAFKA-13892 (an ACL that matches several filters is removed once).
+//! Source: KIP-11, KIP-290 (patterns), KIP-1276 (CIDR ranges), KAFKA-13892 (an ACL that matches several
+//! filters is removed once).
 
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::acls::{CLUSTER_NAME, WILDCARD};
+use kraft_bridge_metadata::cidr::CidrRange;
 use kraft_bridge_metadata::image::{Acls, MetadataImage};
 use kraft_bridge_metadata::records::{
     AccessControlEntryRecord, AclOperation, AclPermission, PatternType, RemoveAccessControlEntryRecord,
     ResourceType,
 };
+use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{
     AclCreation, AclCreationResult, AclFilter, CreateAclsRequest, CreateAclsResponse, DeleteAclsFilterResult,
     DeleteAclsRequest, DeleteAclsResponse, DeletedAcl, DescribeAclsRequest, DescribeAclsResponse,
-    DescribedAcl, DescribedAclResource,
+    DescribedAcl, DescribedAclResource, ErrorCode,
 };
 
 use crate::decision::{ApiError, invalid_request};
@@ -59,11 +62,10 @@ pub(crate) fn create(
     random: &mut fastrand::Rng,
     request: &CreateAclsRequest,
 ) -> CreateAclsResponse {
-    let can_roll_back = draft.can_roll_back();
     let plans: Vec<Result<AccessControlEntryRecord, ApiError>> = request
         .creations
         .iter()
-        .map(|creation| plan(creation, can_roll_back))
+        .map(|creation| plan(draft, creation))
         .collect();
     let mut seen: BTreeSet<Binding<'_>> = BTreeSet::new();
     let valid = plans.iter().flatten();
@@ -105,7 +107,7 @@ fn unused_id(image: &MetadataImage, random: &mut fastrand::Rng) -> Uuid {
 }
 
 /// Validates an ACL and converts it to a record without an id.
-fn plan(creation: &AclCreation, can_roll_back: bool) -> Result<AccessControlEntryRecord, ApiError> {
+fn plan(draft: &Draft<'_>, creation: &AclCreation) -> Result<AccessControlEntryRecord, ApiError> {
     let resource_type = ResourceType::from_code(creation.resource_type)
         .ok_or_else(|| invalid_request(format!("Invalid resourceType {}", creation.resource_type)))?;
     if resource_type == ResourceType::Cluster && creation.resource_name != CLUSTER_NAME {
@@ -124,7 +126,8 @@ fn plan(creation: &AclCreation, can_roll_back: bool) -> Result<AccessControlEntr
             creation.principal
         )));
     }
-    if can_roll_back && !is_znode_name(&creation.resource_name) {
+    check_host(&creation.host, draft.metadata_version())?;
+    if draft.can_roll_back() && !is_znode_name(&creation.resource_name) {
         return Err(invalid_request(INVALID_ZNODE_NAME));
     }
     Ok(AccessControlEntryRecord {
@@ -141,6 +144,25 @@ fn plan(creation: &AclCreation, can_roll_back: bool) -> Result<AccessControlEntr
             .ok_or_else(|| invalid_request(format!("Invalid permissionType {}", creation.permission_type)))?,
         ..Default::default()
     })
+}
+
+/// Validates a host as Kafka 4.4 does. Earlier releases store any text, but an empty host never matches, and
+/// a range would take effect only with a later upgrade of the brokers.
+fn check_host(host: &str, version: MetadataVersion) -> Result<(), ApiError> {
+    match CidrRange::from_host(host) {
+        None if host.is_empty() => Err(invalid_request("Host pattern cannot be null or empty")),
+        Some(_) if version < MetadataVersion::CIDR_ACLS => Err(ApiError::new(
+            ErrorCode::UnsupportedVersion,
+            format!(
+                "CIDR-based ACL host patterns require metadata version {} or higher.",
+                MetadataVersion::CIDR_ACLS
+            ),
+        )),
+        Some(Err(error)) => Err(invalid_request(format!(
+            "Invalid CIDR notation '{host}': {error}"
+        ))),
+        None | Some(Ok(_)) => Ok(()),
+    }
 }
 
 /// Handles DeleteAcls, with one result per filter.

@@ -107,6 +107,34 @@ fn invalid_acl_is_rejected_and_the_others_are_added() {
     }
 }
 
+fn from_host(host: &str) -> AclCreation {
+    AclCreation {
+        host: host.to_owned(),
+        ..acl("a", LITERAL)
+    }
+}
+
+#[test]
+fn cidr_range_requires_its_metadata_version() {
+    use ErrorCode::{InvalidRequest, None, UnsupportedVersion};
+    for (level, expected) in [
+        (31, [InvalidRequest, None, UnsupportedVersion, UnsupportedVersion]),
+        (32, [InvalidRequest, None, None, InvalidRequest]),
+    ] {
+        let creations = ["", "any text", "10.0.0.0/8", "a/b"].map(from_host);
+        let errors = ControllerFixture::new(level, &[]).create_acls(creations.into());
+        assert_eq!(errors, expected, "{level}");
+    }
+}
+
+#[test]
+fn cidr_range_is_rejected_in_dual_write() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.copy(zk_topic("t", &[1], &[1], Some(1))).unwrap();
+    let errors = fixture.create_acls(vec![from_host("10.0.0.0/8")]);
+    assert_eq!(errors, [ErrorCode::UnsupportedVersion]);
+}
+
 #[test]
 fn acl_with_invalid_znode_name_is_rejected_until_finalized() {
     let mut fixture = ControllerFixture::pre_migration(&[1]);

@@ -59,6 +59,8 @@ pub(crate) fn newest_metadata_version() -> i16 {
 pub(crate) enum Permissions {
     SuperUser,
     Unauthorized,
+    /// Those of the ACLs, and all permissions on resources without ACLs.
+    ByAcls,
 }
 
 /// A running controller, kraft-bridge or Apache Kafka.
@@ -133,7 +135,7 @@ impl Side {
     fn is_ready(&self, permissions: Permissions) -> bool {
         let image = self.image();
         match permissions {
-            Permissions::SuperUser => image.controllers.contains_key(&CONTROLLER),
+            Permissions::SuperUser | Permissions::ByAcls => image.controllers.contains_key(&CONTROLLER),
             Permissions::Unauthorized => !image.features.levels.is_empty(),
         }
     }
@@ -199,7 +201,7 @@ impl Side {
 fn settings(port: u16, data: &std::path::Path, permissions: Permissions) -> Properties {
     let super_user = match permissions {
         Permissions::SuperUser => "User:ANONYMOUS",
-        Permissions::Unauthorized => "User:somebody-else",
+        Permissions::Unauthorized | Permissions::ByAcls => "User:somebody-else",
     };
     Properties::new()
         .with("process.roles", "controller")
@@ -217,6 +219,10 @@ fn settings(port: u16, data: &std::path::Path, permissions: Permissions) -> Prop
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         )
         .with("super.users", super_user)
+        .with(
+            "allow.everyone.if.no.acl.found",
+            permissions == Permissions::ByAcls,
+        )
         .with("delegation.token.secret.key", "hush")
         .with("remote.log.storage.system.enable", true)
         // Topics inherit these.

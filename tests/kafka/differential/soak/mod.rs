@@ -5,6 +5,7 @@
 //! DIFFERENTIAL_SEED=7 ./test soak differential    one seed
 //! ```
 
+mod acl_hosts;
 mod limits;
 
 use crate::differential::{authorization, comparison, side};
