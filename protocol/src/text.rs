@@ -80,6 +80,16 @@ pub fn short_list(items: impl IntoIterator<Item = impl fmt::Display>) -> String 
     }
 }
 
+/// Quotes an argument for a POSIX shell, if it contains a character that the shell could interpret.
+pub fn shell_quoted(argument: &str) -> String {
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || "@/._-%:".contains(character);
+    if !argument.is_empty() && argument.chars().all(is_plain) {
+        argument.to_owned()
+    } else {
+        format!("'{}'", argument.replace('\'', r"'\''"))
+    }
+}
+
 /// Formats a duration in milliseconds with a suitable unit.
 pub fn span(millis: i64) -> String {
     match millis {

@@ -6,7 +6,7 @@ use std::fmt;
 
 use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
 use kraft_bridge_migration::parity::summary::LINE_MAX;
-use kraft_bridge_protocol::text::{Escaped, counted, short_list};
+use kraft_bridge_protocol::text::{Escaped, counted, shell_quoted, short_list};
 
 use super::Diagnostic;
 use crate::accept::Acceptance;
@@ -125,15 +125,10 @@ fn accept_option(code: &str, path: &str) -> Option<String> {
         .into_iter()
         .find(is_valid)?;
     // Znode names can contain characters that a shell interprets, such as those of `<default>`.
-    let is_plain = |character: char| character.is_ascii_alphanumeric() || "@/._-%".contains(character);
-    Some(if argument.chars().all(is_plain) {
-        format!("to continue anyway, pass `--accept {argument}`")
-    } else {
-        format!(
-            "to continue anyway, pass `--accept '{}'`",
-            argument.replace('\'', r"'\''")
-        )
-    })
+    Some(format!(
+        "to continue anyway, pass `--accept {}`",
+        shell_quoted(&argument)
+    ))
 }
 
 #[cfg(test)]

@@ -497,6 +497,20 @@ codes! {
         summary: "KRaft's authorizer does not apply wildcard ACLs to some resources",
         impact: "migrated, but KRaft may allow requests that the wildcard ACLs deny",
         fix: "before the migration, also add the same ACLs on * with `--resource-pattern-type prefixed`";
+    CidrAcl = "cidr-acl", Blocker(ByCode),
+        summary: "the host of an ACL is a CIDR range",
+        impact: "the ACL has never matched, but every node enforces it as soon as it runs Kafka 4.4 or \
+            later, whatever the metadata.version",
+        fix: "remove the ACL with `kafka-acls.sh --remove`, or accept the blocker if it should take effect",
+        note: "this is a blocker for every target release, because nothing checks a later upgrade. If the \
+            brokers are stopped, replace `--bootstrap-server` in the printed command with \
+            `--authorizer-properties zookeeper.connect=HOST:2181/CHROOT`. The controllers of an online \
+            migration do not wait for this finding. `verify` reports it as a warning, and [lists the \
+            decisions that change](verify.md#acls-with-a-cidr-range)";
+    InvalidCidrAcl = "invalid-cidr-acl", Warning,
+        summary: "the host of an ACL contains a slash, but is not a valid CIDR range",
+        impact: "migrated unchanged; the ACL has never matched, and does not in Kafka 4.4 either",
+        fix: "remove the ACL with `kafka-acls.sh --remove`";
     InvalidClusterResourceName = "invalid-cluster-resource-name" was "acl-of-no-cluster", Info,
         summary: "cluster ACLs have a resource name that never matches",
         impact: "migrated unchanged; they still have no effect";

@@ -9,6 +9,7 @@
 //! The checks do no I/O and depend only on these inputs. `translate` behaves as the findings describe, and
 //! `migrate` does not start while any of them is a blocker.
 
+mod acl_hosts;
 mod acls;
 mod brokers;
 mod cluster;
@@ -128,6 +129,7 @@ impl Preflight<'_> {
         topics::check(self, &mut findings);
         check_content(self.cluster, self.target, &mut findings);
         acls::check(self, &mut findings);
+        acl_hosts::check(self, &mut findings);
         tokens::check(self, &mut findings);
         leftovers::check(self, &mut findings);
         vendor::check(self, &mut findings);

@@ -1,6 +1,7 @@
 //! Capture and write tests against real ZooKeeper servers, from the oldest used with Kafka to the newest.
 
 mod changes;
+mod cidr_acls;
 mod claims;
 mod common;
 mod consistency;

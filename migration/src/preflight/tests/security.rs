@@ -90,6 +90,44 @@ fn non_user_principals_and_wrong_cluster_name_are_reported() {
     );
 }
 
+fn findings_for_host(host: &str, release: Release) -> Vec<Finding> {
+    let acl = ACL.replace('*', host).replace("User:a", "User:CN=o'b");
+    let given = given(&[("/kafka-acl-extended/prefixed/Topic/ord", &acl)]).release(release);
+    let given = given.broker(authorizer("kafka.security.authorizer.AclAuthorizer"));
+    let mut findings = given.report().for_online_migration().findings;
+    findings.retain(|finding| finding.path.starts_with("/kafka-acl"));
+    findings
+}
+
+#[test]
+fn acl_host_with_slash_is_reported_for_every_release() {
+    for release in Release::ALL {
+        let codes = ["10.0.0.1", "10.0.0.0/8", "10.0.0.0/255.0.0.0"].map(|host| {
+            let finding = findings_for_host(host, release).pop();
+            finding.map(|finding| (finding.severity, finding.code.name()))
+        });
+        assert_eq!(
+            codes,
+            [
+                None,
+                Some((Blocker, "cidr-acl")),
+                Some((Warning, "invalid-cidr-acl"))
+            ]
+        );
+    }
+}
+
+#[test]
+fn cidr_acl_fix_is_a_quoted_command_and_warns_of_the_last_acl() {
+    let fix = &findings_for_host("10.0.0.0/8", Release::NEWEST)[0].fix;
+    let arguments = "--remove --allow-principal 'User:CN=o'\\''b' --allow-host 10.0.0.0/8 --operation Read \
+                     --topic ord --resource-pattern-type prefixed`";
+    assert!(
+        fix.contains(arguments) && fix.contains("allow.everyone.if.no.acl.found"),
+        "{fix}"
+    );
+}
+
 #[test]
 fn acl_names_unsafe_for_kraft_authorizer_are_reported() {
     let znodes = [
