@@ -6,7 +6,9 @@
 //!
 //! Source: differential tests against Kafka 4.4.0, whose error messages [`ParseRangeError`] reproduces.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::ops::Bound;
 
 use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use itertools::Itertools;
@@ -117,6 +119,34 @@ fn decimal(text: &str, digits_max: usize) -> Option<u32> {
     text.parse().ok().filter(|_| is_valid)
 }
 
+/// Returns client addresses that stand for all others that are not `named`: one for each range, outside the
+/// ranges nested in it, and one of each IP version outside all ranges. Omits those that do not exist.
+pub fn representatives(ranges: &[CidrRange], named: impl IntoIterator<Item = IpAddr>) -> Vec<IpAddr> {
+    let all_addresses = [IpNet::V4(Ipv4Net::default()), IpNet::V6(Ipv6Net::default())];
+    let networks: BTreeSet<IpNet> = ranges.iter().map(|range| range.0).chain(all_addresses).collect();
+    let addresses = named.into_iter().chain([Ipv4Addr::UNSPECIFIED.into()]);
+    let taken = networks
+        .iter()
+        .copied()
+        .chain(addresses.map(IpNet::from))
+        .collect();
+    let free = networks.iter().filter_map(|network| first_free(*network, &taken));
+    free.collect()
+}
+
+/// Returns the first address of `network` that is not in a smaller network of `taken`.
+fn first_free(network: IpNet, taken: &BTreeSet<IpNet>) -> Option<IpAddr> {
+    // The networks inside a network sort directly after it.
+    let next = taken.range((Bound::Excluded(network), Bound::Unbounded)).next();
+    if !next.is_some_and(|next| network.contains(next)) {
+        return Some(network.network());
+    }
+    let halves = network.subnets(network.prefix_len() + 1).ok()?;
+    halves
+        .filter(|half| !taken.contains(half))
+        .find_map(|half| first_free(half, taken))
+}
+
 /// Formats an address as Java does, which is the text that Kafka compares with an ACL's host: IPv6 without
 /// `::`, and an IPv4-mapped address as IPv4.
 pub fn host_text(address: IpAddr) -> String {
@@ -164,6 +194,23 @@ mod tests {
             assert_eq!(CidrRange::from_host(host), Some(Err(error)), "{host}");
         }
         assert_eq!(CidrRange::from_host("10.0.0.1"), None);
+    }
+
+    #[test]
+    fn representatives_avoid_nested_ranges_and_named_addresses() {
+        let ranges = [
+            "10.0.0.0/8",
+            "10.0.0.0/24",
+            "10.0.0.0/25",
+            "10.0.0.128/25",
+            "::/1",
+        ]
+        .map(range);
+        let addresses = representatives(&ranges, ["10.0.0.0".parse().unwrap()]);
+        assert_eq!(
+            addresses.iter().join(" "),
+            "0.0.0.1 10.0.1.0 10.0.0.1 10.0.0.128 8000:: ::"
+        );
     }
 
     #[test]

@@ -4,9 +4,9 @@
 //! in KRaft mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and
 //! KRaft.
 
-use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
+use kraft_bridge_migration::diff::{CIDR_DECISION, Difference, DifferenceKind, Kind, Relation};
 use kraft_bridge_migration::finding::Code;
-use kraft_bridge_migration::parity::{DataCheck, KraftProgress, Notice, ParityReport, Verdict};
+use kraft_bridge_migration::parity::{DataCheck, IgnoreList, KraftProgress, Notice, ParityReport, Verdict};
 use kraft_bridge_protocol::text::{Escaped, counted};
 
 /// The impact of a difference of one kind, and the Kafka tool that fixes it.
@@ -89,6 +89,15 @@ const fn consequence(kind: Kind) -> Consequence {
 pub(super) fn step(report: &ParityReport, kind: Kind, change: DifferenceKind) -> String {
     if kind == Kind::ClusterId {
         return "These are different clusters: specify a source and a target of the same cluster.".to_owned();
+    }
+    let is_by_range = |difference: &Difference| difference.field.as_deref() == Some(CIDR_DECISION);
+    if kind == Kind::AclDecisions && report.differences.iter().any(is_by_range) {
+        return format!(
+            "ACLs with a CIDR range never matched in ZooKeeper mode, and Kafka 4.4 enforces them. If that is \
+             intended, add the line `{}` to the file for --ignore. Otherwise remove them with kafka-acls; \
+             `kraft-bridge preflight` prints the commands.",
+            IgnoreList::cidr_line()
+        );
     }
     let Consequence { impact, tool, .. } = consequence(kind);
     match (report.relation, report.kraft.progress) {

@@ -9,7 +9,7 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
 use kraft_bridge_migration::finding::Finding;
-use kraft_bridge_migration::parity::{CompareOptions, KraftInput, ZookeeperInput};
+use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, ZookeeperInput};
 use kraft_bridge_migration::translate::Translation;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_protocol::NodeId;
@@ -191,7 +191,11 @@ fn write_controllers(
     nodes.iter().try_for_each(format::check)?;
     let mut written = Vec::new();
     if !dry_run {
-        let options = default_compare_options()?;
+        let options = CompareOptions {
+            // Any CIDR range was a blocker, which the operator has accepted.
+            ignore: IgnoreList::cidr_decisions(),
+            ..default_compare_options()?
+        };
         for (node, config) in nodes.iter().zip(&configs) {
             written.push(write(node, config, &translation, &tally, observed, &options)?);
         }

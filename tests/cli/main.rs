@@ -6,6 +6,7 @@ mod acl_store;
 mod bench;
 mod canaries;
 mod captures;
+mod cidr_acls;
 mod combined_voters;
 mod crash;
 mod crash_capture;

@@ -2,12 +2,29 @@
 
 use std::borrow::Cow;
 
+use kraft_bridge_metadata::authorizer::HostMatching;
+use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::text::counted;
 
 use super::acl_matrix::{AclDecision, DecisionDifference, compare_decisions};
 use super::kind::Kind;
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
+
+/// The field of a decision that differs because a CIDR range matches in KRaft.
+pub const CIDR_DECISION: &str = "decision by CIDR range";
+
+/// Returns the matching for KRaft's decisions. One broker that matches ranges is enough to change who has
+/// access. Until a broker registers, the release is that of the metadata version.
+///
+/// Controller registrations are not used: kraft-bridge registers like the newest release, but follows the
+/// brokers.
+pub(crate) fn kraft_host_matching(image: &MetadataImage) -> HostMatching {
+    match HostMatching::of_brokers(image) {
+        Some(HostMatching::Ranges | HostMatching::Mixed) => HostMatching::Ranges,
+        Some(HostMatching::Text) | None => HostMatching::Text,
+    }
+}
 
 impl Diff<'_> {
     pub(super) fn decisions(&self, sink: &mut dyn DiffSink) {
@@ -16,12 +33,14 @@ impl Diff<'_> {
         if wanted.keys().any(|pattern| !is_znode_name(&pattern.name)) {
             wanted.to_mut().retain(|pattern, _| is_znode_name(&pattern.name));
         }
-        let comparison = compare_decisions(observed, &wanted, self.decisions);
+        let hosts = kraft_host_matching(self.wanted.image);
+        let comparison = compare_decisions(observed, &wanted, hosts, self.decisions);
         sink.count(Kind::AclDecisions, comparison.evaluated, comparison.evaluated);
-        // With identical ACLs, any difference comes from the authorizer implementations.
+        // With identical ACLs, any difference comes from the authorizer implementations. No rule explains a
+        // range that takes effect: only the operator knows whether that is intended.
         let rule = (observed == wanted.as_ref()).then_some(Rule::AuthorizerDifference);
         for difference in &comparison.differences {
-            sink.item(item(difference).with_rule(rule));
+            sink.item(item(difference).with_rule(rule.filter(|_| !difference.is_by_range)));
         }
     }
 }
@@ -44,7 +63,12 @@ fn item(difference: &DecisionDifference) -> DiffItem {
         text.push_str(&format!(", and {others}"));
     }
     let [old, new] = [&difference.zookeeper, &difference.kraft].map(decision_value);
-    DiffItem::different(Entity::Decision(text), "decision", old, new)
+    let field = if difference.is_by_range {
+        CIDR_DECISION
+    } else {
+        "decision"
+    };
+    DiffItem::different(Entity::Decision(text), field, old, new)
 }
 
 fn decision_value(decision: &AclDecision) -> DiffValue {

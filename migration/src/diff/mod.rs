@@ -34,6 +34,8 @@ mod relation;
 use std::collections::BTreeSet;
 
 use acl_matrix::DecisionOptions;
+pub use decisions::CIDR_DECISION;
+pub(crate) use decisions::kraft_host_matching;
 pub use difference::{Difference, DifferenceKind};
 pub use entity::Entity;
 pub use item::{DiffItem, DiffValue, SecretDigest};

@@ -107,6 +107,8 @@ impl Scope {
             MetadataRecord::RegisterBroker(_) | MetadataRecord::UnregisterBroker(_) => {
                 // Entities that only KRaft can store are allowed once no broker is in ZooKeeper mode.
                 scopes.extend([Kind::Acls, Kind::Quotas, Kind::Scram].map(Scope::Kind));
+                // The brokers' releases determine whether CIDR ranges match.
+                scopes.insert(Scope::Kind(Kind::AclDecisions));
                 Some(Scope::Kind(Kind::Brokers))
             }
             MetadataRecord::FenceBroker(_)

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
+use kraft_bridge_metadata::authorizer::HostMatching;
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 use kraft_bridge_protocol::text::counted;
 
 use super::Notice;
 use super::compare::{KraftInput, ZookeeperInput};
 use super::tally::UnreadableData;
-use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow};
+use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow, kraft_host_matching};
 use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::translate::project::Projection;
@@ -71,6 +72,7 @@ pub(super) fn notices(
         .chain(rolled_back(wanted, relation))
         .chain(lag(observed, wanted, relation))
         .chain(cluster_id_unknown(observed, wanted))
+        .chain(cidr_acls(observed, projection))
         .chain(configs_without_topic(projection));
     findings.map(Notice::from).sorted().collect()
 }
@@ -146,6 +148,28 @@ fn cluster_id_unknown(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) ->
         ),
     };
     Some(Code::ClusterIdUnknown.at(path, problem))
+}
+
+/// Reports migrated ACLs with a CIDR range, and the release whose decisions were compared.
+fn cidr_acls(observed: &ZookeeperInput<'_>, projection: &Projection<'_>) -> Option<Finding> {
+    let migrated = observed
+        .cluster
+        .acls
+        .iter()
+        .filter_map(|(pattern, acls)| Some(acls.intersection(projection.acls().get(pattern)?)));
+    let count = migrated.flatten().filter(|acl| acl.range().is_some()).count();
+    let state = match kraft_host_matching(projection.image) {
+        HostMatching::Text => "no broker of Kafka 4.4 is registered, so ranges were treated as not matching",
+        HostMatching::Ranges | HostMatching::Mixed => "ranges were treated as matching, as in Kafka 4.4",
+    };
+    (count > 0).then(|| {
+        let acls = counted(count, "migrated ACL has", "migrated ACLs have");
+        let finding = Code::CidrAcl.at("/kafka-acl", format!("{acls} a CIDR range as host; {state}"));
+        let fix = "list them with `kraft-bridge preflight`, and remove those that should not take effect";
+        finding
+            .with_severity(Severity::Warning)
+            .with_advice(Code::CidrAcl.info().impact, fix)
+    })
 }
 
 /// Reports configs of nonexistent topics, which Kafka applies to the next topic with that name.

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 use wildmatch::WildMatch;
 
-use crate::diff::{DiffItem, Kind, ParseKindError};
+use crate::diff::{CIDR_DECISION, DiffItem, Kind, ParseKindError};
 
 /// A parsed ignore file.
 #[derive(Clone, Debug, Default)]
@@ -119,6 +119,22 @@ impl IgnoreList {
             });
         }
         Ok(IgnoreList { lines })
+    }
+
+    /// Returns the line that ignores every decision that changes because a CIDR range matches in KRaft.
+    pub fn cidr_line() -> String {
+        format!("{} *, {CIDR_DECISION}", Kind::AclDecisions)
+    }
+
+    /// Returns a list with only [`IgnoreList::cidr_line`], for comparisons that check the copy of the metadata
+    /// and not the behaviour of a release.
+    pub fn cidr_decisions() -> IgnoreList {
+        let line = Line {
+            subject: IgnoreSubject::Metadata(Kind::AclDecisions),
+            pattern: WildMatch::new(&format!("*, {CIDR_DECISION}")),
+            text: IgnoreList::cidr_line(),
+        };
+        IgnoreList { lines: vec![line] }
     }
 
     /// Returns whether a line with this subject matches `name`.

@@ -14,8 +14,8 @@ use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::online::driver::event;
 use kraft_bridge_migration::parity::{
-    CompareOptions, KraftInput, KraftSource, ParityReport, PassError, Verdict, Verification, ZkMetadata,
-    one_line_summary,
+    CompareOptions, IgnoreList, KraftInput, KraftSource, ParityReport, PassError, Verdict, Verification,
+    ZkMetadata, one_line_summary,
 };
 use kraft_bridge_migration::zk::ConnectOptions;
 use kraft_bridge_network::clock::Clock;
@@ -151,7 +151,11 @@ impl ParityMonitor {
         let zookeeper = zookeeper.map_err(PassError::from)?;
         let kraft = LocalLog::new(&self.image, &self.cluster_id);
         let mut verification = Verification::new(zookeeper, kraft, CONFIRMATION_DELAY);
-        let options = CompareOptions::new(clock::wall(), salt);
+        let options = CompareOptions {
+            // A broker of Kafka 4.4 changes these decisions although ZooKeeper is in sync.
+            ignore: IgnoreList::cidr_decisions(),
+            ..CompareOptions::new(clock::wall(), salt)
+        };
         let confirmed = verification.pass(&options);
         let report = confirmed.map(|confirmed| verification.report(&options, &confirmed));
         verification.close();

@@ -7,7 +7,7 @@
 //! names       every literal; every prefix, also shortened by one character and extended so that no longer
 //!             prefix matches; `*`; a name that no ACL matches
 //! principals  every principal in an ACL, and one that is in none
-//! hosts       every host in an ACL, and one that is in none
+//! hosts       every host in an ACL, and one that is in none; for CIDR ranges, addresses inside and outside
 //! operations  the operations that apply to this resource type
 //! ```
 //!
@@ -15,11 +15,13 @@
 //! code, name, principal, host and operation, with the operation varying fastest.
 
 use std::collections::BTreeSet;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::ops::Range;
 
+use itertools::Itertools;
 use kraft_bridge_metadata::acls::{ANY_PRINCIPAL, CLUSTER_NAME, WILDCARD, operations};
 use kraft_bridge_metadata::authorizer::AccessRequest;
+use kraft_bridge_metadata::cidr::{CidrRange, host_text, representatives};
 
 use crate::legacy::acls::Acls;
 use crate::legacy::{Acl, AclOperation, PatternType, ResourcePattern, ResourceType};
@@ -64,6 +66,8 @@ pub(super) struct Axes {
     pub(super) names: Vec<String>,
     pub(super) principals: Axis,
     pub(super) hosts: Axis,
+    /// The address of each value of `hosts`, if it is one.
+    addresses: Vec<Option<IpAddr>>,
     operations: &'static [AclOperation],
 }
 
@@ -88,7 +92,7 @@ impl Axis {
     }
 
     /// Returns the positions that an ACL for `named` affects: it and the unmentioned value, or all for the
-    /// wildcard.
+    /// wildcard and for a CIDR range.
     pub(super) fn affected_by(&self, named: &str, wildcard: &str) -> [Range<usize>; 2] {
         match self.values.binary_search_by(|value| value.as_str().cmp(named)) {
             Ok(position) if named != wildcard => [position..position + 1, self.unnamed..self.unnamed + 1],
@@ -110,6 +114,7 @@ impl Axes {
         let principals = (0_u32..).map(|number| format!("User:unnamed-{number}"));
         // Start at the first address reserved for documentation.
         let hosts = (u32::from(Ipv4Addr::new(192, 0, 2, 1))..).map(|bits| Ipv4Addr::from(bits).to_string());
+        let hosts = Axis::new(expand_ranges(named(|acl| &acl.host, WILDCARD)), hosts);
         Axes {
             resource_type,
             start,
@@ -118,7 +123,8 @@ impl Axes {
                 _ => names(patterns().map(|(pattern, _)| pattern)),
             },
             principals: Axis::new(named(|acl| &acl.principal, ANY_PRINCIPAL), principals),
-            hosts: Axis::new(named(|acl| &acl.host, WILDCARD), hosts),
+            addresses: hosts.values.iter().map(|host| host.parse().ok()).collect(),
+            hosts,
             operations: operations(resource_type),
         }
     }
@@ -162,6 +168,13 @@ impl Axes {
         }
     }
 
+    /// Returns the positions of the hosts that a CIDR range contains.
+    pub(super) fn hosts_in(&self, range: CidrRange) -> Vec<Range<usize>> {
+        let addresses = self.addresses.iter();
+        let positions = addresses.positions(|address| address.is_some_and(|address| range.contains(address)));
+        positions.map(|position| position..position + 1).collect()
+    }
+
     /// Returns the range of names that a pattern matches.
     pub(super) fn matched_by(&self, pattern: &ResourcePattern) -> Range<usize> {
         let begin = self.names.partition_point(|name| *name < pattern.name);
@@ -177,6 +190,20 @@ impl Axes {
         let begin = self.names.partition_point(|name| name.as_str() < prefix);
         begin..begin + self.names[begin..].partition_point(|name| name.starts_with(prefix))
     }
+}
+
+/// Replaces the hosts with a slash, which no client has, by addresses that the valid ranges distinguish.
+fn expand_ranges(mut hosts: BTreeSet<String>) -> BTreeSet<String> {
+    let ranges = hosts
+        .iter()
+        .filter_map(|host| CidrRange::from_host(host)?.ok())
+        .collect_vec();
+    hosts.retain(|host| CidrRange::from_host(host).is_none());
+    if !ranges.is_empty() {
+        let addresses = representatives(&ranges, hosts.iter().filter_map(|host| host.parse().ok()));
+        hosts.extend(addresses.into_iter().map(host_text));
+    }
+    hosts
 }
 
 /// Returns resource names, at least one for each set of patterns that can match a name together.

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! This complements the comparison of the entries: different entries can be equivalent (an ALLOW hidden by a
-//! DENY), and equal entries can give different decisions ([`AuthorizerMode`]). If
+//! DENY), and equal entries can give different decisions ([`AuthorizerMode`], [`HostMatching`]). If
 //! `allow.everyone.if.no.acl.found` is unknown, each request is evaluated with both values.
 
 mod axes;
@@ -18,7 +18,9 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use axes::Matrix;
-use kraft_bridge_metadata::authorizer::{AccessRequest, AccessRule, Authorizer, AuthorizerMode};
+use kraft_bridge_metadata::authorizer::{
+    AccessRequest, AccessRule, Authorizer, AuthorizerMode, HostMatching,
+};
 
 use crate::legacy::acls::Acls;
 
@@ -51,7 +53,7 @@ impl Default for DecisionOptions {
 pub enum Coverage {
     /// All requests.
     Whole,
-    /// All requests that an ACL present on only one side can affect.
+    /// All requests that an ACL present or effective on only one side can affect.
     Differing,
     /// An evenly spread sample, which includes requests for each ACL present on only one side.
     Sample,
@@ -83,6 +85,8 @@ pub struct DecisionDifference {
     pub kraft: AclDecision,
     /// The `allow.everyone.if.no.acl.found` value that causes the difference, if it is unknown and matters.
     pub only_if_allow_everyone: Option<bool>,
+    /// True if KRaft decides by an ACL whose host is a CIDR range.
+    pub is_by_range: bool,
 }
 
 /// One side's authorization decision and its cause.
@@ -109,12 +113,18 @@ struct Group {
     requests: u64,
 }
 
-/// Evaluates the same requests against both sets of ACLs. The result is deterministic.
-pub fn compare_decisions(zookeeper: &Acls, kraft: &Acls, options: &DecisionOptions) -> DecisionComparison {
+/// Evaluates the same requests against both sets of ACLs; `hosts` applies to KRaft. The result is
+/// deterministic.
+pub fn compare_decisions(
+    zookeeper: &Acls,
+    kraft: &Acls,
+    hosts: HostMatching,
+    options: &DecisionOptions,
+) -> DecisionComparison {
     let observed = authorizer(AuthorizerMode::Zookeeper, zookeeper, options);
-    let wanted = authorizer(AuthorizerMode::Kraft, kraft, options);
+    let wanted = authorizer(AuthorizerMode::Kraft, kraft, options).with_host_matching(hosts);
     let matrix = Matrix::new(zookeeper, kraft);
-    let (indices, coverage) = selection::select(&matrix, zookeeper, kraft, options);
+    let (indices, coverage) = selection::select(&matrix, zookeeper, (kraft, hosts), options);
     let settings = options
         .allow_everyone
         .map_or(vec![false, true], |value| vec![value]);
@@ -171,5 +181,6 @@ fn difference(
         zookeeper: AclDecision::new(rules.0, setting),
         kraft: AclDecision::new(rules.1, setting),
         only_if_allow_everyone: (!unconditional).then_some(setting),
+        is_by_range: matches!(rules.1, AccessRule::Allow(_, acl) | AccessRule::Deny(_, acl) if acl.range().is_some()),
     })
 }

@@ -1,29 +1,35 @@
 //! Selects the requests to evaluate when the matrix exceeds the limit.
 //!
 //! A decision can differ only because of an ACL that exists on one side, or where the two authorizers match
-//! wildcard ACLs differently. Each such case is a block of the matrix. Small blocks are evaluated completely,
-//! and the remaining budget is shared among the others. The selection is deterministic for a given seed.
+//! wildcard ACLs or CIDR ranges differently. Each such case is a block of the matrix. Small blocks are
+//! evaluated completely, and the remaining budget is shared among the others. The selection is deterministic
+//! for a given seed.
 
 use std::ops::Range;
 
 use kraft_bridge_metadata::acls::{ANY_PRINCIPAL, WILDCARD};
+use kraft_bridge_metadata::authorizer::HostMatching;
 
 use super::axes::{Axes, Matrix};
 use super::{Coverage, DecisionOptions};
 use crate::legacy::acls::Acls;
 use crate::legacy::{Acl, PatternType, ResourcePattern};
 
-/// Maximum number of requests evaluated when both sides have identical ACLs.
+/// Maximum number of requests evaluated when both sides have identical ACLs and no CIDR range matches.
 const REQUESTS_IF_EQUAL: u64 = 100_000;
 
 /// Returns the indices of the requests to evaluate, in ascending order, and their coverage.
 pub(super) fn select(
     matrix: &Matrix,
     zookeeper: &Acls,
-    kraft: &Acls,
+    (kraft, hosts): (&Acls, HostMatching),
     options: &DecisionOptions,
 ) -> (Vec<u128>, Coverage) {
-    let equal = zookeeper == kraft;
+    let mut blocks = match hosts {
+        HostMatching::Text => Vec::new(),
+        HostMatching::Ranges | HostMatching::Mixed => range_blocks(matrix, kraft),
+    };
+    let equal = zookeeper == kraft && blocks.is_empty();
     let limit = if equal {
         options.requests_max.min(REQUESTS_IF_EQUAL)
     } else {
@@ -33,7 +39,7 @@ pub(super) fn select(
     if matrix.requests() <= limit {
         return ((0..matrix.requests()).collect(), Coverage::Whole);
     }
-    let mut blocks = blocks(matrix, zookeeper, kraft);
+    blocks.extend(other_blocks(matrix, zookeeper, kraft));
     let blocks_fit = blocks.iter().map(Block::requests).sum::<u128>() <= limit;
     blocks.sort_by_key(Block::requests);
     let (mut budget, mut indices) = (limit, Vec::new());
@@ -62,7 +68,7 @@ struct Block<'a> {
     axes: &'a Axes,
     names: Range<usize>,
     principals: [Range<usize>; 2],
-    hosts: [Range<usize>; 2],
+    hosts: Vec<Range<usize>>,
 }
 
 impl Block<'_> {
@@ -97,9 +103,30 @@ fn split_position(ranges: &[Range<usize>], position: u128) -> (usize, u128) {
     (0, position / length)
 }
 
+/// Returns a block for each ACL whose host is a CIDR range.
+fn range_blocks<'a>(matrix: &'a Matrix, acls: &Acls) -> Vec<Block<'a>> {
+    let entries = acls
+        .iter()
+        .flat_map(|(pattern, acls)| acls.iter().map(move |acl| (pattern, acl)));
+    let blocks = entries.filter_map(|(pattern, acl)| {
+        let range = acl.range()?;
+        let axes = matrix
+            .axes
+            .iter()
+            .find(|axes| axes.resource_type == pattern.resource_type)?;
+        Some(Block {
+            axes,
+            names: axes.matched_by(pattern),
+            principals: axes.principals.affected_by(&acl.principal, ANY_PRINCIPAL),
+            hosts: axes.hosts_in(range),
+        })
+    });
+    blocks.collect()
+}
+
 /// Returns a block for each one-sided ACL, and one for each wildcard ACL that the authorizers may match
 /// differently.
-fn blocks<'a>(matrix: &'a Matrix, zookeeper: &Acls, kraft: &Acls) -> Vec<Block<'a>> {
+fn other_blocks<'a>(matrix: &'a Matrix, zookeeper: &Acls, kraft: &Acls) -> Vec<Block<'a>> {
     let mut blocks = Vec::new();
     for axes in &matrix.axes {
         let has_type = |(pattern, _): &(&ResourcePattern, &Acl)| pattern.resource_type == axes.resource_type;
@@ -108,7 +135,7 @@ fn blocks<'a>(matrix: &'a Matrix, zookeeper: &Acls, kraft: &Acls) -> Vec<Block<'
             axes,
             names: axes.matched_by(pattern),
             principals: axes.principals.affected_by(&acl.principal, ANY_PRINCIPAL),
-            hosts: axes.hosts.affected_by(&acl.host, WILDCARD),
+            hosts: axes.hosts.affected_by(&acl.host, WILDCARD).into(),
         }));
         let wildcard = ResourcePattern {
             resource_type: axes.resource_type,
@@ -120,7 +147,7 @@ fn blocks<'a>(matrix: &'a Matrix, zookeeper: &Acls, kraft: &Acls) -> Vec<Block<'
                 axes,
                 names: axes.with_prefix(WILDCARD),
                 principals: axes.principals.affected_by(ANY_PRINCIPAL, ANY_PRINCIPAL),
-                hosts: axes.hosts.affected_by(WILDCARD, WILDCARD),
+                hosts: axes.hosts.affected_by(WILDCARD, WILDCARD).into(),
             });
         }
     }

@@ -51,6 +51,11 @@ fn acls(entries: impl IntoIterator<Item = (ResourcePattern, Acl)>) -> Acls {
     acls
 }
 
+/// Compares the decisions with those of the newest release.
+fn compare_decisions(zookeeper: &Acls, kraft: &Acls, options: &DecisionOptions) -> DecisionComparison {
+    super::compare_decisions(zookeeper, kraft, HostMatching::Ranges, options)
+}
+
 /// Returns options with `allow.everyone.if.no.acl.found=false`, the default.
 fn strict() -> DecisionOptions {
     DecisionOptions {
@@ -214,6 +219,33 @@ fn authorizers_differ_in_wildcard_matching() {
     );
 }
 
+#[test]
+fn cidr_acl_is_found_among_more_requests_than_the_limit() {
+    let from = |host: String| Acl {
+        host,
+        ..allow("User:alice", AclOperation::Read)
+    };
+    let others = (0..200).map(|number| (literal(&format!("t{number}")), from(format!("11.0.0.{number}"))));
+    let both = acls(others.chain([(literal("orders"), from("10.0.0.0/8".to_owned()))]));
+    let options = DecisionOptions {
+        requests_max: 100,
+        ..strict()
+    };
+
+    let comparison = compare_decisions(&both, &both, &options);
+
+    assert_eq!(comparison.coverage, Coverage::Differing);
+    assert_eq!(
+        messages(&comparison),
+        [
+            "User:alice may Read Topic:orders from 10.0.0.0 in KRaft (ALLOW User:alice Read from 10.0.0.0/8 on \
+          Topic:LITERAL:orders) but not in ZooKeeper (no ACL matches); 2 requests in total"
+        ]
+    );
+    let as_text = super::compare_decisions(&both, &both, HostMatching::Text, &options);
+    assert_eq!(as_text.differences, []);
+}
+
 /// CVE-2024-27309 (Kafka 3.5.0 to 3.6.1): during a migration, the controller can write only one of a
 /// resource's ACLs back to ZooKeeper. ZooKeeper-mode brokers then enforce only that one, while KRaft has all
 /// of them.
@@ -305,7 +337,7 @@ prop_compose! {
         pattern_type in select(PatternType::ALL),
         name in "[ab]{1,3}|\\*|\\*a",
         principal in select(vec!["User:a", "User:b", ANY_PRINCIPAL]),
-        host in select(vec!["10.0.0.1", WILDCARD]),
+        host in select(vec!["10.0.0.1", WILDCARD, WILDCARD, "10.0.0.0/31", "10.0.0.0/30", "0.0.0.0/0", "a/b"]),
         operation in select(vec![AclOperation::All, AclOperation::Read, AclOperation::Describe]),
         permission in select(AclPermission::ALL),
     ) -> (ResourcePattern, Acl) {
@@ -342,10 +374,10 @@ fn short_names(zookeeper: &Acls, kraft: &Acls) -> Vec<String> {
 /// Returns whether the two sides decide any request for a short topic name differently.
 fn differ_somewhere(zookeeper: &Acls, kraft: &Acls, allow_everyone: bool) -> bool {
     let observed = authorizer(AuthorizerMode::Zookeeper, zookeeper, &strict());
-    let wanted = authorizer(AuthorizerMode::Kraft, kraft, &strict());
+    let wanted = authorizer(AuthorizerMode::Kraft, kraft, &strict()).with_host_matching(HostMatching::Ranges);
     for name in short_names(zookeeper, kraft) {
         for principal in ["User:a", "User:b", "User:c"] {
-            for host in ["10.0.0.1", "10.0.0.2"] {
+            for host in ["10.0.0.0", "10.0.0.1", "10.0.0.2", "10.0.0.4", "0:0:0:0:0:0:0:1"] {
                 for operation in [AclOperation::Read, AclOperation::Describe, AclOperation::Write] {
                     let request = AccessRequest {
                         principal: principal.into(),

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
+use kraft_bridge_metadata::image::METADATA_VERSION;
+use kraft_bridge_metadata::records::{FeatureRangeRecord, RegisterBrokerRecord};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::NodeId;
 use proptest::prelude::*;
 
 use super::catalogue::cluster;
@@ -252,4 +255,30 @@ fn unconfirmed_difference_is_inconclusive() {
             .iter()
             .any(|notice| notice.is(Code::NotSettled))
     );
+}
+
+#[test]
+fn one_upgraded_broker_makes_a_cidr_acl_a_difference() {
+    let acl = r#"{"principal":"User:a","permissionType":"Allow","operation":"Write","host":"::1/128"}"#;
+    let mut znodes = Znodes::default();
+    znodes.set(
+        "/kafka-acl/Topic/t",
+        format!(r#"{{"version":1,"acls":[{acl}]}}"#),
+        0,
+    );
+    let mut pair = ClusterPair::equal(&znodes, SIDE);
+    let verdicts = [(1, Release::V4_3), (2, Release::V4_4)].map(|(id, release)| {
+        let broker = RegisterBrokerRecord {
+            broker_id: NodeId(id),
+            features: vec![FeatureRangeRecord {
+                name: METADATA_VERSION.to_owned(),
+                max_supported_version: release.metadata_version().0,
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        pair.records.push(broker.into());
+        pair.compare_with(&ClusterPair::options()).verdict
+    });
+    assert_eq!(verdicts, [Verdict::Equal, Verdict::Different]);
 }
