@@ -90,6 +90,8 @@ pub(super) fn summary_text(summary: &CaptureSummary) -> String {
     let bytes = counted(summary.data_bytes, "byte", "bytes");
     let consistency = if summary.consistent_cut {
         format!("consistent as of zxid {last_zxid}")
+    } else if summary.is_consistency_unknown() {
+        format!("up to zxid {last_zxid}, and not known to be consistent")
     } else {
         format!("NOT consistent: znodes were modified between zxid {first_zxid} and {last_zxid}")
     };

@@ -4,7 +4,7 @@
 //! zk://host:2181/chroot          a live ensemble
 //! server.properties              the live ensemble that a ZooKeeper-mode broker uses
 //! a directory                    ZooKeeper's data directory
-//! a ZooKeeper snapshot file      that snapshot, without transaction logs
+//! a ZooKeeper snapshot file      that snapshot, without transaction logs; it may be alone in a directory
 //! a file created by `capture`    a capture
 //! ```
 //!
@@ -171,14 +171,16 @@ impl Source {
                 let log_dir = self.zookeeper_log_dir.as_deref();
                 SourceLocation::Files(Box::new(DataDir::open(path, log_dir, chroot)?))
             }
-            SourceKind::SnapshotFile if self.zookeeper_log_dir.is_some() => {
+            SourceKind::SnapshotFile(_) if self.zookeeper_log_dir.is_some() => {
                 bail!(
                     "--from {} is a single snapshot, which is read without transaction logs; to use \
                      --zookeeper-log-dir, pass the snapshot's directory",
                     self.from
                 )
             }
-            SourceKind::SnapshotFile => SourceLocation::Files(Box::new(SnapshotFile::new(path, chroot))),
+            SourceKind::SnapshotFile(file) => {
+                SourceLocation::Files(Box::new(SnapshotFile::new(&file, chroot)))
+            }
             SourceKind::CaptureFile => {
                 let passphrase = self.passphrase_file.as_deref().map(passphrase).transpose()?;
                 SourceLocation::Files(Box::new(CaptureFile::open(path, passphrase.as_deref())?))
@@ -201,7 +203,8 @@ impl Source {
         }
         let path = Path::new(&self.from);
         if path.is_dir() {
-            return Ok(SourceKind::DataDirectory);
+            let snapshot = SnapshotFile::alone_in(path).filter(|_| self.zookeeper_log_dir.is_none());
+            return Ok(snapshot.map_or(SourceKind::DataDirectory, SourceKind::SnapshotFile));
         }
         std::fs::metadata(path).with_context(|| {
             format!(
@@ -213,7 +216,7 @@ impl Source {
             return Ok(SourceKind::CaptureFile);
         }
         if SnapshotFile::is_snapshot(path) {
-            return Ok(SourceKind::SnapshotFile);
+            return Ok(SourceKind::SnapshotFile(path.to_owned()));
         }
         if path
             .extension()
@@ -291,7 +294,7 @@ enum SourceKind {
     /// ZooKeeper's `dataDir`.
     DataDirectory,
     /// One ZooKeeper snapshot, without transaction logs.
-    SnapshotFile,
+    SnapshotFile(PathBuf),
     /// A file created by `capture`.
     CaptureFile,
 }

@@ -26,6 +26,7 @@ mod prepare_broker;
 mod private_files;
 mod record_offsets;
 mod serve;
+mod snapshot_source;
 mod support;
 mod terminal_output;
 mod verify;

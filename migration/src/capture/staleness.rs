@@ -7,7 +7,7 @@ use kraft_bridge_protocol::Timestamp;
 
 use super::CaptureSummary;
 use crate::finding::{Code, Finding};
-use crate::znode::rfc3339;
+use crate::znode::{Zxid, rfc3339};
 
 const HOUR_MILLIS: i64 = 3_600_000;
 
@@ -31,14 +31,23 @@ impl Staleness {
 }
 
 impl CaptureSummary {
+    /// Returns true for a single snapshot whose start is unknown, so that it may or may not be a consistent
+    /// cut.
+    pub fn is_consistency_unknown(&self) -> bool {
+        self.has(Staleness::SnapshotOnly) && !self.consistent_cut && self.first_zxid == Zxid(0)
+    }
+
+    fn has(&self, staleness: Staleness) -> bool {
+        self.source.contains(staleness.suffix())
+    }
+
     /// Returns a finding with the source's zxid and age if the source may be missing transactions.
     ///
     /// `last_modified` is the time of the last write to one of Kafka's znodes.
     pub fn staleness(&self, last_modified: Timestamp, now: Timestamp) -> Option<Finding> {
-        let has_suffix = |staleness: Staleness| self.source.contains(staleness.suffix());
-        let code = if has_suffix(Staleness::SnapshotOnly) {
+        let code = if self.has(Staleness::SnapshotOnly) {
             Code::SnapshotWithoutLogs
-        } else if has_suffix(Staleness::LogMayBeMissing) {
+        } else if self.has(Staleness::LogMayBeMissing) {
             Code::TransactionLogMayBeMissing
         } else {
             return None;

@@ -101,10 +101,14 @@ codes! {
             again",
         note: "this is a warning while brokers are running",
         is_offline_only: true;
-    SnapshotWithoutLogs = "snapshot-without-logs", Warning,
+    SnapshotWithoutLogs = "snapshot-without-logs", Blocker(ByCode),
         summary: "the source is a ZooKeeper snapshot without its transaction logs",
-        impact: "later changes are not included",
-        fix: "use this source only if the snapshot was taken after the last broker stopped";
+        impact: "later changes are missing, and changes made while the snapshot was written may be \
+            incomplete",
+        fix: "read the live ensemble, or a data directory with its transaction logs. Accept this blocker \
+            only if the snapshot was started after the last broker stopped, and Kafka's znodes have not \
+            changed since",
+        note: "a download from ZooKeeper's AdminServer is such a snapshot. `verify` reports a warning instead";
     TransactionLogMayBeMissing = "transaction-log-may-be-missing", Blocker(ByCode),
         summary: "no transaction log starts directly after the newest ZooKeeper snapshot",
         impact: "either a log file is missing, or the server logged nothing at that point",

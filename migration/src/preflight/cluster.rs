@@ -62,7 +62,8 @@ pub(super) fn persistent(cluster: &LegacyCluster, findings: &mut Findings) {
 /// they are stopped nothing should change, so it is a blocker; reading again is cheap.
 fn consistent(preflight: &Preflight<'_>, findings: &mut Findings) {
     let summary = preflight.summary;
-    if summary.consistent_cut {
+    // `snapshot-without-logs` covers a snapshot that may be inconsistent.
+    if summary.consistent_cut || summary.is_consistency_unknown() {
         return;
     }
     let problem = format!(

@@ -17,6 +17,9 @@ use super::txn_log::TxnLogReader;
 use crate::capture::CaptureError;
 use crate::znode::Zxid;
 
+/// The subdirectory in which a server keeps its files.
+pub(super) const VERSION_DIR: &str = "version-2";
+
 /// A snapshot or log file, with the zxid from its name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct DataFile {
@@ -44,7 +47,7 @@ impl Files {
 
 /// Returns `path/version-2` if that directory exists, otherwise `path`.
 pub(crate) fn version_dir(path: &Path) -> PathBuf {
-    let inner = path.join("version-2");
+    let inner = path.join(VERSION_DIR);
     if inner.is_dir() { inner } else { path.to_owned() }
 }
 

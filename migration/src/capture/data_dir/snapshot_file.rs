@@ -1,13 +1,16 @@
 //! A single ZooKeeper snapshot as a source, such as a download from ZooKeeper's AdminServer.
 
+use std::fs;
 use std::path::{Path, PathBuf};
+
+use itertools::Itertools;
 
 use super::overlay::Overlay;
 use super::stream::Stream;
 use super::{deliver, files, scan, snapshot};
 use crate::capture::staleness::Staleness;
 use crate::capture::{Capture, CaptureError, CaptureSummary, chroot};
-use crate::znode::ZnodeSink;
+use crate::znode::{ZnodeSink, Zxid};
 
 /// A snapshot file that is read without transaction logs.
 #[derive(Clone, Debug)]
@@ -31,6 +34,13 @@ impl SnapshotFile {
         let magic = Stream::open(path).and_then(|mut stream| stream.read_i32());
         magic.is_ok_and(|magic| magic.to_be_bytes() == snapshot::MAGIC)
     }
+
+    /// Returns the only entry of `dir` if it is a snapshot, unless `dir` is a server's own directory, whose
+    /// transaction logs are elsewhere.
+    pub fn alone_in(dir: &Path) -> Option<PathBuf> {
+        let path = fs::read_dir(dir).ok()?.exactly_one().ok()?.ok()?.path();
+        (!dir.ends_with(files::VERSION_DIR) && SnapshotFile::is_snapshot(&path)).then_some(path)
+    }
 }
 
 impl Capture for SnapshotFile {
@@ -46,13 +56,14 @@ impl Capture for SnapshotFile {
             &overlay,
             sink,
         )?;
-        // The file name contains the zxid at which the snapshot started. A downloaded file has no such name.
-        let first_zxid = files::zxid_in_name(&self.path, "snapshot.").unwrap_or(scan.last_zxid);
+        // Only a server's file name has the zxid at which the snapshot started. A number beyond the content
+        // may be something else, such as a date.
+        let start = files::zxid_in_name(&self.path, "snapshot.").filter(|start| *start <= scan.last_zxid);
         Ok(CaptureSummary {
             source: name + Staleness::SnapshotOnly.suffix(),
-            first_zxid,
-            last_zxid: scan.last_zxid.max(first_zxid),
-            consistent_cut: scan.last_zxid <= first_zxid,
+            first_zxid: start.unwrap_or(Zxid(0)),
+            last_zxid: scan.last_zxid,
+            consistent_cut: start == Some(scan.last_zxid),
             ..summary
         })
     }

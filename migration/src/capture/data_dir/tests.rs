@@ -397,17 +397,47 @@ fn snapshot_file_is_read_with_its_zxid_and_age() {
         let mut sink = RecordingSink::default();
         let summary = SnapshotFile::new(&newest.path, None).read(&mut sink).unwrap();
         assert!(sink.znodes.contains_key("/brokers/topics"));
-        assert_eq!(summary.first_zxid, newest.zxid);
+        assert!(
+            summary.first_zxid == newest.zxid || summary.is_consistency_unknown(),
+            "{name}"
+        );
         let finding = staleness(&summary).unwrap();
         assert_eq!(
             (finding.severity, finding.code.name()),
-            (Severity::Warning, "snapshot-without-logs")
+            (Severity::Blocker, "snapshot-without-logs")
         );
         assert!(
             finding.problem.contains(&format!("zxid {}", summary.last_zxid)),
             "{finding}"
         );
         assert!(finding.problem.contains("age: 2 h"), "{finding}");
+    }
+}
+
+#[test]
+fn download_is_consistent_only_under_the_servers_file_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let read_as = |name: &str| {
+        let (path, mut sink) = (dir.path().join(name), RecordingSink::default());
+        fs::copy(fixture("3.9.6-download").join("download"), &path).unwrap();
+        let summary = SnapshotFile::new(&path, None).read(&mut sink).unwrap();
+        assert_matches_live(&sink, "3.9.6-download");
+        summary
+    };
+    let last_zxid = read_as("backup").last_zxid;
+    for (name, expected) in [
+        ("backup", (false, true)),
+        ("snapshot.20260131", (false, true)),
+        (&format!("snapshot.{:x}", last_zxid.0), (true, false)),
+        (&format!("snapshot.{:x}", last_zxid.0 - 1), (false, false)),
+    ] {
+        let summary = read_as(name);
+        assert_eq!(
+            (summary.consistent_cut, summary.is_consistency_unknown()),
+            expected,
+            "{name}"
+        );
+        assert_eq!(summary.last_zxid, last_zxid, "{name}");
     }
 }
 
