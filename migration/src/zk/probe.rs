@@ -11,7 +11,8 @@ use super::tls;
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const NO_SESSION: &str = "accepts connections but opens no session: check that both sides use TLS or neither \
-    does, that it trusts the client certificate, and that it has a quorum";
+    does, that it trusts the client certificate, that it has a quorum, and on ZooKeeper 3.4 that the SASL \
+    password is correct";
 
 /// Returns a diagnosis for each of `servers` (`host1:2181,host2:2181`). Blocks for a few seconds at most.
 pub(crate) fn diagnose(servers: &str, tls: Option<&TlsOptions>) -> String {
