@@ -11,6 +11,7 @@ use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::online::status::Assessment;
 use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::{ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble};
 use kraft_bridge_migration::znode::ZkTransaction;
 use kraft_bridge_protocol::BrokerEpoch;
@@ -67,7 +68,7 @@ pub(crate) struct Cleanup {
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct CleanupOutput {
-    /// `None` if ZooKeeper has no cluster id.
+    /// `None` if ZooKeeper has no cluster id and none can be derived.
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_id: Option<String>,
     /// Number of Kafka's znodes that were found.
@@ -96,7 +97,7 @@ impl Cleanup {
         };
         let mut inventory = ZnodeInventory::default();
         Progress::new(&mut inventory).read_all(&mut LiveEnsemble::new((*ensemble).clone()))?;
-        let cluster_id = inventory.cluster().cluster_id.clone();
+        let cluster_id = ids::cluster_id(inventory.cluster());
         let kraft = match cluster_id.as_deref() {
             None => None,
             id => Some(KraftMetadata::from_quorum(
@@ -135,7 +136,7 @@ impl Cleanup {
 
     /// Returns the blockers for deleting the cluster's znodes.
     fn blockers(&self, cluster: &LegacyCluster, image: Option<&MetadataImage>) -> Vec<Blocker> {
-        let Some((cluster_id, image)) = cluster.cluster_id.as_deref().zip(image) else {
+        let Some((cluster_id, image)) = ids::cluster_id(cluster).zip(image) else {
             let message = "/cluster/id is missing, so these znodes may belong to another cluster";
             return vec![Blocker::new(BlockerCode::ClusterIdMissing, message)];
         };
@@ -196,7 +197,7 @@ fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
 }
 
 fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
-    let cluster_id = cluster.cluster_id.as_deref().unwrap_or_default();
+    let cluster_id = ids::cluster_id(cluster).unwrap_or_default();
     let mut next_steps = vec![
         "optionally, save a copy for reference with `kraft-bridge capture`".to_owned(),
         format!("delete the znodes with `--apply --confirm {cluster_id}`"),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
+use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
 use super::OFFSETS_TOPIC;
@@ -72,7 +73,7 @@ impl Baseline {
     /// Fails if a file is invalid or belongs to another cluster.
     pub(crate) fn read(source: &LegacyCluster, paths: &[PathBuf]) -> anyhow::Result<Baseline> {
         let recordings = Recordings::read(paths)?;
-        recordings.check_cluster(source.cluster_id.as_deref())?;
+        recordings.check_cluster(ids::cluster_id(source).as_deref())?;
         Ok(Baseline::new(source, &recordings.brokers))
     }
 
@@ -86,7 +87,7 @@ impl Baseline {
             }
         }
         let mut baseline = Baseline {
-            cluster_id: source.cluster_id.clone(),
+            cluster_id: ids::cluster_id(source),
             ..Baseline::default()
         };
         for (name, topic) in source.live_topics() {

@@ -31,6 +31,7 @@ use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::{CompareOptions, Notice, ParityReport};
+use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
@@ -98,7 +99,8 @@ impl DataChecker {
             "--offsets checks an offline migration, but this cluster is in an online migration; omit the \
              option"
         );
-        self.recordings.check_cluster(source.cluster_id.as_deref())?;
+        self.recordings
+            .check_cluster(ids::cluster_id(source).as_deref())?;
         let baseline = Baseline::new(source, &self.recordings.brokers);
         let mut waited = Duration::ZERO;
         let mut result = loop {

@@ -10,8 +10,8 @@ use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, ZookeeperInput};
-use kraft_bridge_migration::translate::Translation;
 use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_migration::translate::{Translation, ids};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::format::{self, NodeFormat, format_with_snapshot};
 use kraft_bridge_raft::storage::file_names;
@@ -174,7 +174,7 @@ fn write_controllers(
     mut configs: Vec<KafkaConfig>,
 ) -> anyhow::Result<(RecordSummary, Vec<WrittenController>)> {
     let cluster = observed.cluster;
-    let cluster_id = cluster.cluster_id.clone().context("/cluster/id is missing")?;
+    let cluster_id = ids::cluster_id(cluster).context("/cluster/id is missing")?;
     let translation = Translation::new(cluster, &cluster_id, target).without_expired(observed.last_modified);
     let tally = RecordTally::from_records(translation.records(), target.metadata_version());
     let generated = match destination {

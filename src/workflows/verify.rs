@@ -7,6 +7,7 @@ use anyhow::Context;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
+use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::random_bytes;
 
 use super::source::{Source, SourceLocation, decoder};
@@ -84,7 +85,7 @@ impl VerifyOptions {
     /// Fails if either cannot be fully read.
     pub(crate) fn open(&self, source: &Source) -> anyhow::Result<Verification<KraftMetadata>> {
         let zookeeper = self.zookeeper(source)?;
-        let cluster_id = zookeeper.observed().cluster.cluster_id.clone();
+        let cluster_id = ids::cluster_id(zookeeper.observed().cluster);
         let kraft = self.kraft(cluster_id.as_deref())?;
         Ok(Verification::new(zookeeper, kraft, self.settle))
     }

@@ -2,6 +2,7 @@
 
 use super::kind::Kind;
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
+use crate::translate::ids;
 
 impl Diff<'_> {
     /// Compares the end of ZooKeeper's last allocated block with the start of KRaft's next one. Reusing an id
@@ -29,10 +30,10 @@ impl Diff<'_> {
 
     /// Compares the cluster ids, which detects a log directory or quorum of a different cluster.
     pub(super) fn cluster_id(&self, sink: &mut dyn DiffSink) {
-        let (zookeeper, kraft) = (self.observed.cluster_id.as_deref(), self.kraft_cluster_id);
+        let (zookeeper, kraft) = (ids::cluster_id(self.observed), self.kraft_cluster_id);
         sink.count_present(Kind::ClusterId, zookeeper.is_some(), kraft.is_some());
         if let Some((old, new)) = zookeeper.zip(kraft).filter(|(old, new)| old != new) {
-            sink.item(DiffItem::plain(Entity::ClusterId, "id", old, new));
+            sink.item(DiffItem::plain(Entity::ClusterId, "id", old.as_str(), new));
         }
     }
 }

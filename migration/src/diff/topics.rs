@@ -91,8 +91,8 @@ impl Diff<'_> {
         if zookeeper.id == Some(kraft.id) {
             return;
         }
-        let cluster_id = self.observed.cluster_id.as_deref().unwrap_or_default();
-        let derived = zookeeper.id.is_none() && ids::topic_id(cluster_id, name, zookeeper) == kraft.id;
+        let cluster_id = ids::cluster_id(self.observed).unwrap_or_default();
+        let derived = zookeeper.id.is_none() && ids::topic_id(&cluster_id, name, zookeeper) == kraft.id;
         let (old, new) = (or_none(zookeeper.id), DiffValue::plain(kraft.id));
         let item = DiffItem::different(Entity::Topic(name.to_owned()), "id", old, new);
         sink.item(item.with_rule(derived.then_some(Rule::DerivedTopicId)));

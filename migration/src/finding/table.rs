@@ -67,8 +67,15 @@ codes! {
     NoClusterId = "no-cluster-id", Blocker(INVALID_LOG),
         summary: "the cluster has no id",
         impact: "the new cluster cannot be given the id that the brokers' log directories contain",
-        fix: "check that the chroot is correct. Kafka 0.10.1 and later create the cluster id when a broker \
-            starts";
+        fix: "check that the chroot is correct. If the znode was lost, create it with the data \
+            `{\"version\":\"1\",\"id\":\"ID\"}`, where ID is the cluster.id in the brokers' meta.properties. \
+            If those files have none, start a broker, which creates the znode";
+    ClusterIdDerived = "cluster-id-derived", Info,
+        summary: "the cluster is older than Kafka 0.10.1 and has no id",
+        impact: "the id is derived from the creation zxid and time of /controller_epoch, so every command \
+            computes the same one; ZooKeeper is not modified",
+        note: "a tool that copies znodes to another ensemble changes both values. Read the same ensemble, \
+            its data directory or a capture of it in every step";
     BrokersRunning = "brokers-running", Blocker(ByCode),
         summary: "brokers were running when the source was read",
         impact: "changes made after the source was read would be lost",

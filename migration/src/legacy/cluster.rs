@@ -9,16 +9,19 @@ use super::configs::MIN_INSYNC_REPLICAS;
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
 use super::{
-    Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, ProducerIdBlock, QuotaEntity, ResourcePattern,
-    ScramCredential, ScramMechanism, Topic,
+    Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, Origin, ProducerIdBlock, QuotaEntity,
+    ResourcePattern, ScramCredential, ScramMechanism, Topic,
 };
 use crate::finding::{Code, Finding};
 
 /// A ZooKeeper-mode cluster. Znodes that cannot be decoded are omitted and reported as findings.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LegacyCluster {
-    /// `/cluster/id`: opaque text, usually but not always a uuid.
+    /// `/cluster/id`: opaque text, usually but not always a uuid. An offline migration uses
+    /// [`ids::cluster_id`](crate::translate::ids::cluster_id), which also covers older clusters.
     pub cluster_id: Option<String>,
+    /// The input for deriving an id if there is no `/cluster/id`.
+    pub origin: Origin,
     /// `/controller`, present while a controller is elected.
     pub controller: Option<ControllerZnode>,
     /// `/controller_epoch`

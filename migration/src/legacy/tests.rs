@@ -75,6 +75,7 @@ proptest! {
         // Dual write never writes these.
         cluster.cluster_id = None;
         cluster.controller_epoch = None;
+        cluster.origin.clone_from(&decoded.origin);
         cluster.brokers.clear();
         cluster.persistent_znodes.clear();
         cluster.pending_deletions.clear();

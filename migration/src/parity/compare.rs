@@ -22,6 +22,7 @@ use crate::diff::acl_matrix::DecisionOptions;
 use crate::diff::{Diff, DiffItem, Difference, Kind, Rule, Scope, relation};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
+use crate::translate::ids;
 use crate::translate::project::Projection;
 use crate::znode::rfc3339;
 
@@ -226,7 +227,7 @@ fn zookeeper_side(observed: &ZookeeperInput<'_>) -> ZookeeperSide {
     let (cluster, summary) = (observed.cluster, observed.summary);
     ZookeeperSide {
         source: summary.source.clone(),
-        cluster_id: cluster.cluster_id.clone(),
+        cluster_id: ids::cluster_id(cluster),
         first_zxid: summary.first_zxid,
         last_zxid: summary.last_zxid,
         znodes: summary.znodes,

@@ -13,6 +13,7 @@ use super::tally::UnreadableData;
 use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow, kraft_host_matching};
 use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
+use crate::translate::ids;
 use crate::translate::project::Projection;
 
 /// Returns the znodes and entities that could not be read, whose differences are meaningless.
@@ -139,7 +140,7 @@ fn lag(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>, relation: Relatio
 }
 
 fn cluster_id_unknown(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) -> Option<Finding> {
-    let (path, problem) = match (observed.cluster.cluster_id.as_deref(), wanted.cluster_id) {
+    let (path, problem) = match (ids::cluster_id(observed.cluster), wanted.cluster_id) {
         (Some(_), Some(_)) => return None,
         (None, _) => ("/cluster/id", "ZooKeeper has no cluster id"),
         (_, None) => (
@@ -207,7 +208,7 @@ fn nothing_compared(
 /// Returns whether ZooKeeper contains any entity of this kind.
 fn has_kind(cluster: &LegacyCluster, kind: Kind) -> bool {
     match kind {
-        Kind::ClusterId => cluster.cluster_id.is_some(),
+        Kind::ClusterId => ids::cluster_id(cluster).is_some(),
         Kind::Topics | Kind::Partitions => !cluster.topics.is_empty(),
         Kind::TopicConfigs => !cluster.topic_configs.is_empty(),
         Kind::BrokerConfigs => !cluster.broker_configs.is_empty(),

@@ -19,6 +19,7 @@ use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::acls::Acls;
 use crate::legacy::paths::quota_path;
 use crate::legacy::{ConfigMap, DelegationToken, LegacyCluster, Partition, QuotaEntity};
+use crate::translate::ids;
 use crate::translate::project::{self, Projection};
 
 /// Number of bytes buffered before they are hashed.
@@ -27,7 +28,7 @@ const BUFFER_BYTES: usize = 16 * 1024;
 /// Returns the hexadecimal digest of the ZooKeeper side. Topics that are not migrated are excluded.
 pub fn for_zookeeper(cluster: &LegacyCluster) -> String {
     let mut canonical = CanonicalHasher::default();
-    canonical.part(cluster.cluster_id.as_deref().unwrap_or_default().as_bytes());
+    canonical.part(ids::cluster_id(cluster).unwrap_or_default().as_bytes());
     for (name, topic) in cluster.live_topics() {
         canonical.topic(name, topic.id);
         for (id, partition) in &topic.partitions {

@@ -4,23 +4,46 @@ use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::{Code, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
+use crate::translate::ids;
+
+const CLUSTER_ID: &str = "/cluster/id";
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
-    cluster_id(preflight, findings);
+    if let Some(finding) = missing_cluster_id(preflight.cluster)
+        && !findings.is_unknown(CLUSTER_ID)
+    {
+        findings.push(finding);
+    }
     running(preflight, findings);
     persistent(preflight.cluster, findings);
     consistent(preflight, findings);
     existing_migration(preflight, findings);
 }
 
-/// Each broker's `meta.properties` contains the cluster id, and the controller's id must match it.
-fn cluster_id(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let path = "/cluster/id";
-    if preflight.cluster.cluster_id.is_none() && !findings.is_unknown(path) {
-        findings.push(Code::NoClusterId.summary_at(path));
+/// Reports a cluster without `/cluster/id`: either its derived id, or why it gets none.
+pub fn missing_cluster_id(cluster: &LegacyCluster) -> Option<Finding> {
+    if cluster.cluster_id.is_some() {
+        return None;
     }
+    Some(
+        match (ids::cluster_id(cluster), cluster.origin.newer_znodes.first()) {
+            (Some(id), _) => {
+                let problem =
+                    format!("the cluster is older than Kafka 0.10.1 and has no id; it gets the id {id}");
+                Code::ClusterIdDerived.at(CLUSTER_ID, problem)
+            }
+            (None, Some(newer)) => {
+                let problem = format!("the cluster has no id, although {newer} shows that it had one");
+                Code::NoClusterId.at(CLUSTER_ID, problem)
+            }
+            (None, None) => {
+                let problem = "the source has no cluster id, and no topics or no /controller_epoch";
+                Code::NoClusterId.at(CLUSTER_ID, problem)
+            }
+        },
+    )
 }
 
 fn running(preflight: &Preflight<'_>, findings: &mut Findings) {

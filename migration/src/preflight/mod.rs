@@ -27,7 +27,10 @@ mod topics;
 mod totals;
 mod vendor;
 
+use std::cmp::Reverse;
+
 pub use acls::ZOOKEEPER_AUTHORIZERS;
+pub use cluster::missing_cluster_id;
 use findings::Findings;
 use kraft_bridge_protocol::{NodeId, Secret, Timestamp};
 pub use required_brokers::RequiredBroker;
@@ -111,10 +114,20 @@ impl PreflightReport {
         self
     }
 
-    /// Removes the results that do not apply to an online migration.
+    /// Removes the results that do not apply to an online migration, and blocks on what only an offline
+    /// migration can handle.
     pub fn for_online_migration(mut self) -> PreflightReport {
         self.findings
             .retain(|finding| !finding.code.info().is_offline_only);
+        for finding in &mut self.findings {
+            if finding.code == Code::ClusterIdDerived {
+                *finding = Code::NoClusterId.summary_at(&finding.path).with_advice(
+                    "an online migration requires a cluster id",
+                    "upgrade the brokers first, or migrate offline",
+                );
+            }
+        }
+        self.findings.sort_by_key(|finding| Reverse(finding.severity));
         self.required_brokers.clear();
         self
     }

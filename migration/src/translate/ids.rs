@@ -7,7 +7,20 @@
 use kraft_bridge_protocol::{NodeId, Uuid};
 use sha2::{Digest, Sha256};
 
-use crate::legacy::{Acl, ResourcePattern, Topic};
+use crate::legacy::{Acl, LegacyCluster, ResourcePattern, Topic};
+
+/// Returns the cluster's id, or derives one from the first controller election if the cluster is older than
+/// Kafka 0.10.1.
+///
+/// Returns `None` for a newer cluster that lost its id, and for a source without topics or without a
+/// controller epoch, such as a wrong chroot.
+pub fn cluster_id(cluster: &LegacyCluster) -> Option<String> {
+    cluster.cluster_id.clone().or_else(|| {
+        let (czxid, ctime) = cluster.origin.first_election?;
+        let is_old = cluster.origin.newer_znodes.is_empty() && !cluster.topics.is_empty();
+        is_old.then(|| derive("cluster", &[&czxid.0.to_be_bytes(), &ctime.0.to_be_bytes()]).to_string())
+    })
+}
 
 /// Returns the topic's id, or derives one if it has none.
 ///
@@ -84,7 +97,71 @@ fn digest(kind: &str, parts: &[&[u8]], attempt: u32) -> Uuid {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::znode::Zxid;
+    use crate::legacy::Decoder;
+    use crate::znode::{Stat, Znode, ZnodeSink, Zxid};
+
+    const CREATED: Stat = Stat {
+        czxid: Zxid(0x11),
+        mzxid: Zxid(0x11),
+        pzxid: Zxid(0x11),
+        ctime: 1_420_070_400_000,
+        mtime: 1_420_070_400_000,
+        version: 0,
+        cversion: 0,
+        aversion: 0,
+        ephemeral_owner: 0,
+    };
+
+    /// Returns a decoder that has read a cluster without an id, whose znodes have this stat.
+    fn old_cluster(stat: Stat) -> Decoder {
+        let mut decoder = Decoder::new();
+        for (path, data) in [
+            ("/controller_epoch", "1"),
+            ("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[1]}}"#),
+        ] {
+            let data = data.as_bytes();
+            decoder.znode(&Znode { path, data, stat }).unwrap();
+        }
+        decoder
+    }
+
+    #[test]
+    fn derived_cluster_id_depends_only_on_the_first_election() {
+        let id = |stat| cluster_id(old_cluster(stat).cluster()).unwrap();
+        let after_elections = Stat {
+            mzxid: Zxid(0x99),
+            mtime: CREATED.mtime + 1,
+            version: 7,
+            aversion: 1,
+            ..CREATED
+        };
+        assert_eq!(id(CREATED), "Mn5GKMMTS96-e_fucGUZ0w");
+        assert_eq!(id(after_elections), id(CREATED));
+        assert_ne!(id(Stat { ctime: 1, ..CREATED }), id(CREATED));
+        assert_ne!(
+            id(Stat {
+                czxid: Zxid(1),
+                ..CREATED
+            }),
+            id(CREATED)
+        );
+    }
+
+    #[test]
+    fn cluster_id_is_not_derived_without_topics_or_controller_epoch() {
+        for path in ["/controller_epoch", "/brokers/topics/t"] {
+            let mut decoder = old_cluster(CREATED);
+            decoder.deleted(path).unwrap();
+            assert_eq!(cluster_id(decoder.cluster()), None, "{path}");
+        }
+    }
+
+    #[test]
+    fn cluster_id_is_not_derived_if_the_znode_is_unreadable() {
+        let mut decoder = old_cluster(CREATED);
+        decoder.unreadable("/cluster", "access is denied").unwrap();
+        assert_eq!(cluster_id(decoder.cluster()), None);
+    }
 
     fn topic(czxid: i64) -> Topic {
         Topic {

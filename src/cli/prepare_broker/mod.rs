@@ -18,7 +18,8 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::preflight::persistent_znodes;
+use kraft_bridge_migration::preflight::{missing_cluster_id, persistent_znodes};
+use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::DirLock;
@@ -138,11 +139,10 @@ impl PrepareBroker {
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
         let node = broker_node(config);
-        let cluster_id = captured
-            .cluster
-            .cluster_id
-            .clone()
-            .context("the source has no /cluster/id; a cluster of Kafka 0.10.1 or later is required")?;
+        let cluster_id = ids::cluster_id(&captured.cluster).context(
+            "the source has no /cluster/id, and no id can be derived; `kraft-bridge preflight` reports the \
+             cause",
+        )?;
         let expected = ExpectedState::for_broker(node.id, &cluster_id, &captured.cluster);
         let _locks = if self.apply {
             lock(&mut directories)?
@@ -272,6 +272,7 @@ fn source_findings(captured: CapturedCluster) -> Vec<Finding> {
         finding.severity == Severity::Blocker && (affects_replicas || hides_configs)
     };
     let mut findings: Vec<Finding> = captured.findings.into_iter().filter(is_relevant).collect();
+    findings.extend(missing_cluster_id(&captured.cluster));
     findings.extend(running_brokers_finding(&captured.cluster));
     findings.extend(persistent_znodes(&captured.cluster));
     findings

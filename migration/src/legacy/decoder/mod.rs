@@ -102,6 +102,7 @@ impl Decoder {
             let (path, created) = (znode.path.to_owned(), Timestamp(znode.stat.ctime));
             self.cluster.notifications.insert(path, created);
         }
+        self.cluster.origin.insert(znode.path, Some(&znode.stat));
         let known = match segments {
             ["brokers", rest @ ..] => self.decode_brokers(rest, znode.data, &znode.stat, sink),
             ["config", rest @ ..] => self.decode_config(rest, znode.data, sink),
@@ -351,6 +352,7 @@ impl Decoder {
         let segments = split(path, &mut segments);
         let cluster = &mut self.cluster;
         cluster.notifications.remove(path);
+        cluster.origin.remove(path);
         cluster.persistent_znodes.remove(path);
         match segments {
             ["brokers", "ids", id] => cluster.brokers.retain(|broker, _| broker.to_string() != *id),
@@ -441,6 +443,7 @@ impl ZnodeSink for Decoder {
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
         let mut findings = Vec::new();
+        self.cluster.origin.insert(path, None);
         if is_in_foreign_subtree(path) {
             self.findings_changed |= self.foreign.insert(path);
         } else {

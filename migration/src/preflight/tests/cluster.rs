@@ -20,6 +20,39 @@ fn missing_cluster_id_is_blocker_unless_undecodable() {
     assert_eq!(given.codes(), [(Blocker, "undecodable")]);
 }
 
+/// Returns a cluster as Kafka 0.8.2 leaves it.
+fn without_cluster_id() -> Fixture {
+    let mut given = given(&[
+        ("/controller_epoch", "3"),
+        ("/brokers/topics/t", r#"{"version":1,"partitions":{"0":[1]}}"#),
+    ]);
+    given.znodes.remove(0);
+    given
+}
+
+#[test]
+fn old_cluster_gets_a_derived_id_only_offline() {
+    let given = without_cluster_id();
+    assert!(given.codes().contains(&(Info, "cluster-id-derived")));
+    let online = &given.report().for_online_migration().findings[0];
+    assert_eq!((online.severity, online.code), (Blocker, Code::NoClusterId));
+}
+
+#[test]
+fn newer_cluster_that_lost_its_id_is_blocked() {
+    for path in [
+        "/cluster",
+        "/latest_producer_id_block",
+        "/log_dir_event_notification",
+    ] {
+        let mut given = without_cluster_id();
+        given.znodes.push((path, String::new()));
+        let finding = &given.report().findings[0];
+        assert_eq!(finding.code, Code::NoClusterId);
+        assert!(finding.problem.contains(path), "{}", finding.problem);
+    }
+}
+
 #[test]
 fn running_brokers_are_listed_in_blocker() {
     let report = given(&[("/brokers/ids/1", BROKER), ("/brokers/ids/2", BROKER)]).report();
