@@ -14,6 +14,9 @@ pub(crate) struct ExpectedState {
     pub(crate) topics: BTreeMap<String, ExpectedTopic>,
     /// Topics that are pending deletion and are not migrated.
     pub(crate) pending_deletions: BTreeSet<String>,
+    /// The ids that `migrate` derives for those topics if it keeps them. It may have read the
+    /// `delete.topic.enable` of another broker.
+    pub(crate) ids_if_kept: BTreeMap<String, Uuid>,
 }
 
 /// A topic and its replicas on this broker.
@@ -60,10 +63,17 @@ impl ExpectedState {
                 (name.to_owned(), expected)
             })
             .collect();
+        let markers = cluster.pending_deletions.iter();
+        let pending = markers.filter(|name| cluster.is_pending_deletion(name));
+        let ids_if_kept = pending.clone().filter_map(|name| {
+            let topic = cluster.topics.get(name).filter(|topic| topic.id.is_none())?;
+            Some((name.clone(), ids::topic_id(cluster_id, name, topic)))
+        });
         ExpectedState {
             cluster_id: cluster_id.to_owned(),
             topics,
-            pending_deletions: cluster.pending_deletions.clone(),
+            pending_deletions: pending.cloned().collect(),
+            ids_if_kept: ids_if_kept.collect(),
         }
     }
 }

@@ -27,6 +27,7 @@ pub(super) fn expected() -> ExpectedState {
         cluster_id: "cluster".to_owned(),
         topics: [("audit".to_owned(), topic(AUDIT_ID, false))].into(),
         pending_deletions: ["doomed".to_owned()].into(),
+        ..ExpectedState::default()
     }
 }
 

@@ -111,7 +111,7 @@ impl Baseline {
                 .values()
                 .filter(|it| it.high_watermark > it.log_start_offset);
             let committed = served.map(|replica| replica.high_watermark).max();
-            if let Some(committed) = committed.filter(|_| !source.pending_deletions.contains(topic)) {
+            if let Some(committed) = committed.filter(|_| !source.is_pending_deletion(topic)) {
                 baseline.not_migrated.insert((topic.to_owned(), id), committed);
             }
         }

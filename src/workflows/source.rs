@@ -299,9 +299,15 @@ enum SourceKind {
     CaptureFile,
 }
 
-/// Returns a decoder that decrypts passwords with the old broker's secret, if there is one.
+/// Returns a decoder with the old broker's password encoder secret and `delete.topic.enable`, if known.
 pub(super) fn decoder(broker: Option<&ZkBrokerConfig>) -> Decoder {
-    Decoder::new().with_password_encoder(broker.and_then(|broker| broker.password_encoder.clone()))
+    Decoder::new()
+        .with_password_encoder(broker.and_then(|broker| broker.password_encoder.clone()))
+        .with_delete_topic_enable(
+            broker
+                .map(|broker| broker.delete_topic_enable)
+                .unwrap_or_default(),
+        )
 }
 
 /// Reads a passphrase from the first line of a file.

@@ -184,7 +184,7 @@ fn preview_prints_the_plan_and_modifies_nothing() {
     for line in [
         "broker 1 of cluster cluster",
         "b: 3 replicas",
-        "write partition.metadata with the topic id to 2 replicas",
+        "write partition.metadata with the topic id to 3 replicas",
         "[topic-pending-deletion]: topic doomed was pending deletion",
         "use --apply to make these changes",
     ] {
@@ -249,7 +249,7 @@ fn apply_prepares_directories_and_undo_restores_them() {
         );
     }
     assert!(host.path("b/old-topic-0/partition.metadata").exists());
-    assert!(!host.path("b/doomed-0/partition.metadata").exists());
+    assert!(host.path("b/doomed-0/partition.metadata").exists());
 
     let prepared = tree(host.root.path());
     let (again, _) = printed(host.prepare(&["--apply"]), 0);

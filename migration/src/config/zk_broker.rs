@@ -17,6 +17,7 @@ use kraft_bridge_protocol::{NodeId, Secret};
 use super::zookeeper::{ZkClientRole, acl_store, connect_options, without_tls};
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
+use crate::legacy::DeleteTopicEnable;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::preflight::BrokerFacts;
 use crate::zk::ConnectOptions;
@@ -42,8 +43,8 @@ pub struct ZkBrokerConfig {
     pub(crate) super_users: Option<String>,
     /// `allow.everyone.if.no.acl.found`, if it is set.
     pub(crate) allow_everyone: Option<bool>,
-    /// `delete.topic.enable`, if it is set. The default depends on the release.
-    pub(crate) delete_topic_enable: Option<bool>,
+    /// `delete.topic.enable`
+    pub delete_topic_enable: DeleteTopicEnable,
     /// `password.encoder.secret` and `password.encoder.old.secret`.
     pub password_encoder: Option<PasswordEncoder>,
     /// Whether `delegation.token.secret.key` or its deprecated alias is set.
@@ -106,7 +107,8 @@ impl ZkBrokerConfig {
             authorizer,
             super_users: properties.string("super.users")?.map(str::to_owned),
             allow_everyone: flag(ALLOW_EVERYONE)?,
-            delete_topic_enable: flag(DELETE_TOPIC_ENABLE)?,
+            delete_topic_enable: flag(DELETE_TOPIC_ENABLE)?
+                .map_or(DeleteTopicEnable::Unset, DeleteTopicEnable::Set),
             password_encoder: password_encoder(properties)?,
             delegation_tokens: ["delegation.token.secret.key", "delegation.token.master.key"]
                 .iter()
@@ -152,7 +154,6 @@ impl ZkBrokerConfig {
             file: self.path.display().to_string(),
             broker: self.broker_id,
             log_dirs: self.log_dirs.len(),
-            delete_topic_enable: self.delete_topic_enable,
             authorizer: self.authorizer.clone(),
             super_users: self.super_users.is_some(),
             unread_acl_store: self.uncaptured_acl_store(summary),

@@ -38,7 +38,7 @@ impl Diff<'_> {
         sink: &mut dyn DiffSink,
     ) {
         let entity = || Entity::Topic(name.to_owned());
-        if self.observed.pending_deletions.contains(name) {
+        if self.observed.is_pending_deletion(name) {
             return self.deleted_topic(name, zookeeper, kraft, sink);
         }
         sink.count_present(Kind::Topics, zookeeper.is_some(), kraft.is_some());

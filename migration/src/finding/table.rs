@@ -246,13 +246,21 @@ codes! {
     DeletionMarkerIgnored = "deletion-marker-ignored", Blocker(ByCode),
         summary: "a topic is marked for deletion, but may still be in use",
         impact: "the topic and its messages would not be migrated",
-        fix: "to migrate the topic, delete this marker with zookeeper-shell.sh. Accept this blocker to \
-            leave the topic behind";
+        fix: "to migrate the topic, pass a broker's server.properties as --old-config to every command; the \
+            topic is kept unless that file sets delete.topic.enable=true. To leave the topic behind, accept \
+            this blocker";
+    MarkedTopicKept = "marked-topic-kept", Warning,
+        summary: "a topic is marked for deletion, but topic deletion is disabled",
+        impact: "the topic is still in use, so it is migrated with its messages; the marker is not",
+        fix: "pass --old-config to `migrate`, `prepare-broker` and `verify` alike. If the topic is not \
+            needed, delete it after the migration",
+        note: "`delete.topic.enable` is false by default before Kafka 1.0, and releases before 0.10.2 never \
+            remove such a marker";
     TopicPendingDeletion = "topic-pending-deletion", Warning,
         summary: "a topic is pending deletion",
         impact: "not migrated; brokers rename its directories to -stray",
-        fix: "if the brokers have delete.topic.enable=false, the topic is still in use; delete its marker \
-            in /admin/delete_topics to migrate it",
+        fix: "if the brokers have delete.topic.enable=false, the topic is still in use; pass such a broker's \
+            server.properties as --old-config to migrate it",
         note: "a marker whose topic is already deleted is only information";
     UncleanLeaderElection = "unclean-leader-election", Warning,
         summary: "unclean leader election is enabled",

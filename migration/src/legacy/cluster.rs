@@ -9,8 +9,8 @@ use super::configs::MIN_INSYNC_REPLICAS;
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
 use super::{
-    Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, Origin, ProducerIdBlock, QuotaEntity,
-    ResourcePattern, ScramCredential, ScramMechanism, Topic,
+    Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, DeleteTopicEnable, Origin, ProducerIdBlock,
+    QuotaEntity, ResourcePattern, ScramCredential, ScramMechanism, Topic,
 };
 use crate::finding::{Code, Finding};
 
@@ -35,8 +35,10 @@ pub struct LegacyCluster {
     pub persistent_znodes: BTreeSet<String>,
     /// `/brokers/topics`, including topics pending deletion.
     pub topics: BTreeMap<String, Topic>,
-    /// `/admin/delete_topics`
+    /// `/admin/delete_topics`. [`LegacyCluster::is_pending_deletion`] returns whether a marker has an effect.
     pub pending_deletions: BTreeSet<String>,
+    /// The setting that decides whether those topics are deleted.
+    pub delete_topic_enable: DeleteTopicEnable,
     /// `/admin/reassign_partitions`: a legacy reassignment request that has not completed.
     pub pending_reassignments: Vec<PendingReassignment>,
     /// `/admin/preferred_replica_election`: a legacy election request that has not been processed.
@@ -120,11 +122,7 @@ impl LegacyCluster {
     }
 
     fn is_live(&self, name: &str, topic: &Topic) -> bool {
-        topic.has_replicas() && !self.is_pending_deletion(name)
-    }
-
-    fn is_pending_deletion(&self, name: &str) -> bool {
-        self.pending_deletions.contains(name) && !mutant!(CopiesPendingDeletions)
+        topic.has_replicas() && (!self.is_pending_deletion(name) || mutant!(CopiesPendingDeletions))
     }
 }
 

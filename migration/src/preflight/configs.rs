@@ -29,7 +29,7 @@ pub(super) fn check(cluster: &LegacyCluster, target: &Target, findings: &mut Fin
 fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     for (name, configs) in &cluster.topic_configs {
         let path = topic_config_path(name);
-        if configs.is_empty() || cluster.pending_deletions.contains(name) {
+        if configs.is_empty() || cluster.is_pending_deletion(name) {
             continue;
         }
         if !cluster.topics.contains_key(name) {

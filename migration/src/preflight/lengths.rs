@@ -10,7 +10,7 @@ const STRING_BYTES_MAX: usize = 32_767;
 
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
     for (topic, configs) in &cluster.topic_configs {
-        if cluster.topics.contains_key(topic) && !cluster.pending_deletions.contains(topic) {
+        if cluster.topics.contains_key(topic) && !cluster.is_pending_deletion(topic) {
             check_configs(&topic_config_path(topic), configs, findings);
         }
     }

@@ -34,6 +34,7 @@ pub use cluster::missing_cluster_id;
 use findings::Findings;
 use kraft_bridge_protocol::{NodeId, Secret, Timestamp};
 pub use required_brokers::RequiredBroker;
+pub use topics::deletion_markers;
 pub use totals::{ClusterTotals, NotMigratedCounts};
 
 use crate::capture::CaptureSummary;
@@ -69,8 +70,6 @@ pub struct BrokerFacts {
     pub broker: Option<NodeId>,
     /// Number of log directories.
     pub log_dirs: usize,
-    /// `delete.topic.enable`, if the file sets it.
-    pub delete_topic_enable: Option<bool>,
     /// `authorizer.class.name`
     pub authorizer: Option<String>,
     /// True if `super.users` is set.
@@ -125,6 +124,11 @@ impl PreflightReport {
                     "an online migration requires a cluster id",
                     "upgrade the brokers first, or migrate offline",
                 );
+            } else if finding.code == Code::MarkedTopicKept {
+                *finding = Code::DeletionMarkerIgnored.summary_at(&finding.path).with_advice(
+                    "an online migration would delete the topic, although deletion is disabled",
+                    "to migrate the topic, delete this marker with zookeeper-shell.sh",
+                );
             }
         }
         self.findings.sort_by_key(|finding| Reverse(finding.severity));
@@ -165,7 +169,7 @@ impl Preflight<'_> {
 fn remaining_topics(cluster: &LegacyCluster) -> impl Iterator<Item = (&str, &Topic)> {
     let topics = cluster.topics.iter();
     topics
-        .filter(|(name, _)| !cluster.pending_deletions.contains(*name))
+        .filter(|(name, _)| !cluster.is_pending_deletion(name))
         .map(|(name, topic)| (name.as_str(), topic))
 }
 

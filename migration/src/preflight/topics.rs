@@ -7,7 +7,7 @@ use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::{Code, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
@@ -20,7 +20,7 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     ids(preflight, findings);
     names(preflight, findings);
     partition_numbers(preflight, findings);
-    deletions(preflight, findings);
+    deletion_markers(preflight.cluster).for_each(|finding| findings.push(finding));
     unclean_elections(preflight, findings);
 }
 
@@ -140,44 +140,33 @@ pub(super) fn reserved_name(cluster: &LegacyCluster, findings: &mut Findings) {
     }
 }
 
-/// Returns why a topic with a deletion marker may still be in use, or `None` if nothing suggests that
-/// deletion is disabled.
-///
-/// With `delete.topic.enable=false`, the default before 1.0, releases before 0.10.2 keep both the marker and
-/// the topic permanently. Later controllers remove the marker at once.
-fn ignored_marker_reason(preflight: &Preflight<'_>) -> Option<String> {
-    let cluster = preflight.cluster;
-    let has_run_0_11 =
-        cluster.producer_ids.is_some() || cluster.topics.values().any(|topic| topic.id.is_some());
-    match preflight
-        .broker
-        .and_then(|broker| Some((&broker.file, broker.delete_topic_enable?)))
-    {
-        Some((file, false)) => Some(format!("{file} sets delete.topic.enable=false")),
-        None if !has_run_0_11 => Some(
-            "the cluster may be older than Kafka 0.11, where delete.topic.enable is false by default, and \
-             no --old-config sets it to true"
-                .to_owned(),
-        ),
-        _ => None,
-    }
-}
-
-fn deletions(preflight: &Preflight<'_>, findings: &mut Findings) {
-    let ignored = ignored_marker_reason(preflight);
-    for name in &preflight.cluster.pending_deletions {
+/// Returns a finding for each deletion marker, which states whether its topic is migrated.
+pub fn deletion_markers(cluster: &LegacyCluster) -> impl Iterator<Item = Finding> + '_ {
+    let deletes_topics = cluster.deletes_topics();
+    cluster.pending_deletions.iter().map(move |name| {
         let path = format!("/admin/delete_topics/{name}");
-        let exists = preflight.cluster.topics.contains_key(name);
-        if let Some(reason) = ignored.as_ref().filter(|_| exists) {
-            let problem = format!("topic {name} is marked for deletion but may still be in use: {reason}");
-            findings.add(Code::DeletionMarkerIgnored, path, problem);
-        } else if exists {
-            findings.add(Code::TopicPendingDeletion, path, "the topic is pending deletion");
-        } else {
+        if !cluster.topics.contains_key(name) {
             let problem = "the topic is already deleted, but its deletion marker remains";
             let finding = Code::TopicPendingDeletion.at(path, problem);
-            let finding = finding.with_severity(Severity::Info);
-            findings.push(finding.with_advice("not migrated", ""));
+            return finding
+                .with_severity(Severity::Info)
+                .with_advice("not migrated", "");
         }
-    }
+        match deletes_topics {
+            Some(true) => Code::TopicPendingDeletion.at(path, "the topic is pending deletion"),
+            Some(false) => {
+                let problem = format!(
+                    "topic {name} is marked for deletion, but delete.topic.enable is false for the old broker"
+                );
+                Code::MarkedTopicKept.at(path, problem)
+            }
+            None => {
+                let problem = format!(
+                    "topic {name} is marked for deletion but may still be in use: the cluster is older than \
+                     Kafka 0.11, and its delete.topic.enable is unknown"
+                );
+                Code::DeletionMarkerIgnored.at(path, problem)
+            }
+        }
+    })
 }

@@ -39,12 +39,18 @@ pub(super) fn steps(
             continue;
         }
         let path = directory.path.join(&replica.directory);
+        let write_id = |id| {
+            let file = format!("{}/{PARTITION_METADATA}", replica.directory);
+            FileStep::write(file, None, partition_metadata(id))
+        };
         let Some(topic) = find_topic(expected, replica, &path, findings) else {
+            // With the id, the replica becomes a stray only if the new cluster does not have the topic.
+            let id = expected.ids_if_kept.get(&name.topic).copied();
+            steps.extend(id.filter(|_| replica.metadata.is_none()).map(write_id));
             continue;
         };
         if needs_id(topic, replica, &path, findings) {
-            let file = format!("{}/{PARTITION_METADATA}", replica.directory);
-            steps.push(FileStep::write(file, None, partition_metadata(topic.id)));
+            steps.push(write_id(topic.id));
         }
         steps.extend(epochs::step(directory, replica));
         steps.extend(leftovers::untrimmed_indexes(directory, replica));

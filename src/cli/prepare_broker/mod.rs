@@ -18,7 +18,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::preflight::{missing_cluster_id, persistent_znodes};
+use kraft_bridge_migration::preflight::{deletion_markers, missing_cluster_id, persistent_znodes};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
@@ -273,6 +273,9 @@ fn source_findings(captured: CapturedCluster) -> Vec<Finding> {
     };
     let mut findings: Vec<Finding> = captured.findings.into_iter().filter(is_relevant).collect();
     findings.extend(missing_cluster_id(&captured.cluster));
+    // The plan reports each replica of a topic that is pending deletion.
+    let markers = deletion_markers(&captured.cluster);
+    findings.extend(markers.filter(|finding| finding.code != Code::TopicPendingDeletion));
     findings.extend(running_brokers_finding(&captured.cluster));
     findings.extend(persistent_znodes(&captured.cluster));
     findings

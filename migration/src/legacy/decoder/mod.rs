@@ -12,8 +12,8 @@ use super::finding_sink::FindingSink;
 use super::foreign::ForeignZnodes;
 use super::password_encoder::{PasswordEncoder, decrypt_passwords};
 use super::{
-    ConfigMap, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic, acls, brokers,
-    cluster, configs, consumers, producer_ids, quotas, tokens, topics,
+    ConfigMap, DeleteTopicEnable, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic,
+    acls, brokers, cluster, configs, consumers, producer_ids, quotas, tokens, topics,
 };
 use crate::finding::{Code, Finding};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
@@ -57,6 +57,13 @@ impl Decoder {
             passwords: Passwords::Decrypt(encoder),
             ..self
         }
+    }
+
+    /// Sets the brokers' `delete.topic.enable`, which decides the effect of deletion markers.
+    #[must_use]
+    pub fn with_delete_topic_enable(mut self, setting: DeleteTopicEnable) -> Decoder {
+        self.cluster.delete_topic_enable = setting;
+        self
     }
 
     /// Returns the cluster as decoded so far.

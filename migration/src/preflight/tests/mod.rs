@@ -11,7 +11,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::*;
 use crate::finding::Severity::{self, Blocker, Info, Warning};
-use crate::legacy::Decoder;
+use crate::legacy::{Decoder, DeleteTopicEnable};
 use crate::znode::{Stat, Znode, ZnodeSink};
 
 const CLUSTER_ID: (&str, &str) = ("/cluster/id", r#"{"version":"1","id":"my-cluster"}"#);
@@ -25,6 +25,7 @@ struct Fixture {
     consistent_cut: bool,
     target: Target,
     broker: Option<BrokerFacts>,
+    delete_topic_enable: DeleteTopicEnable,
     last_modified: Timestamp,
 }
 
@@ -39,6 +40,7 @@ fn given(znodes: &[(&'static str, &str)]) -> Fixture {
             min_insync_replicas: Some(2),
         },
         broker: None,
+        delete_topic_enable: DeleteTopicEnable::Unknown,
         last_modified: Timestamp(1_000),
     }
 }
@@ -58,7 +60,7 @@ impl Fixture {
     }
 
     fn report(&self) -> PreflightReport {
-        let mut decoder = Decoder::new();
+        let mut decoder = Decoder::new().with_delete_topic_enable(self.delete_topic_enable);
         for (path, data) in &self.znodes {
             let (data, stat) = (
                 data.as_bytes(),

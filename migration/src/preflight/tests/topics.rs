@@ -229,33 +229,47 @@ fn unclean_leader_election_is_reported() {
     }
 }
 
+fn marked_topic(has_run_0_11: bool, delete_topic_enable: DeleteTopicEnable) -> Fixture {
+    let mut znodes = vec![
+        ("/brokers/topics/t", r#"{"partitions":{"0":[1]}}"#),
+        ("/admin/delete_topics/t", ""),
+    ];
+    znodes.extend(has_run_0_11.then_some(PRODUCER_IDS));
+    Fixture {
+        delete_topic_enable,
+        ..given(&znodes)
+    }
+}
+
 #[test]
-fn deletion_marker_blocks_if_deletion_may_be_disabled() {
-    let (blocker, warning) = (
-        (Blocker, "deletion-marker-ignored"),
+fn marked_topic_is_kept_if_deletion_is_disabled() {
+    use DeleteTopicEnable::{Set, Unknown, Unset};
+    let (kept, deleted) = (
+        (Warning, "marked-topic-kept"),
         (Warning, "topic-pending-deletion"),
     );
-    // The outer `None` means no configuration file; the inner one means that the key is not set.
-    for (has_run_0_11, file, expected) in [
-        (true, Some(Some(false)), blocker),
-        (true, Some(None), warning),
-        (true, None, warning),
-        (false, Some(Some(true)), warning),
-        (false, Some(None), blocker),
-        (false, None, blocker),
+    for (has_run_0_11, setting, expected) in [
+        (true, Set(false), kept),
+        (true, Unset, deleted),
+        (true, Unknown, deleted),
+        (false, Set(true), deleted),
+        (false, Unset, kept),
+        (false, Unknown, (Blocker, "deletion-marker-ignored")),
     ] {
-        let mut znodes = vec![
-            ("/brokers/topics/t", r#"{"partitions":{"0":[1]}}"#),
-            ("/admin/delete_topics/t", ""),
-        ];
-        znodes.extend(has_run_0_11.then_some(PRODUCER_IDS));
-        let mut given = given(&znodes);
-        given.broker = file.map(|delete_topic_enable| BrokerFacts {
-            delete_topic_enable,
-            ..BrokerFacts::default()
-        });
-        assert_eq!(given.codes(), [expected], "{has_run_0_11} {file:?}");
+        let given = marked_topic(has_run_0_11, setting);
+        assert_eq!(given.codes()[0], expected, "{has_run_0_11} {setting:?}");
+        assert_eq!(given.report().not_migrated.topics == 0, expected == kept);
     }
+}
+
+#[test]
+fn marker_with_deletion_disabled_blocks_an_online_migration() {
+    let report = marked_topic(true, DeleteTopicEnable::Set(false)).report();
+    let finding = &report.for_online_migration().findings[0];
+    assert_eq!(
+        (finding.severity, finding.code),
+        (Blocker, Code::DeletionMarkerIgnored)
+    );
 }
 
 #[test]
