@@ -10,6 +10,8 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionId, Uuid};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ExpectedState {
     pub(crate) cluster_id: String,
+    /// True if the source has no id. Its brokers may then be too old to write `meta.properties`.
+    pub(crate) is_cluster_id_derived: bool,
     /// Topics that are migrated.
     pub(crate) topics: BTreeMap<String, ExpectedTopic>,
     /// Topics that are pending deletion and are not migrated.
@@ -71,6 +73,7 @@ impl ExpectedState {
         });
         ExpectedState {
             cluster_id: cluster_id.to_owned(),
+            is_cluster_id_derived: cluster.cluster_id.is_none(),
             topics,
             pending_deletions: pending.cloned().collect(),
             ids_if_kept: ids_if_kept.collect(),

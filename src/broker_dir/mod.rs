@@ -9,7 +9,7 @@
 //!
 //! | in a log directory | state in ZooKeeper mode | required in KRaft mode |
 //! |---|---|---|
-//! | `meta.properties` | version 0, `broker.id` | version 1, `node.id`, `directory.id` |
+//! | `meta.properties` | version 0, `broker.id`; absent in Kafka 0.8.2 | version 1, `node.id`, `directory.id` |
 //! | `<topic>-<n>/partition.metadata` | absent before inter-broker protocol 2.8 | the topic id; without it the replica is a stray (KAFKA-16814) |
 //! | `.kafka_cleanshutdown` | empty, or broker epoch −1 | unchanged: with another epoch the broker loses its ELR membership (KIP-966) |
 //! | `<topic>-<n>/leader-epoch-checkpoint` | with old message formats, epochs that differ between replicas | absent for those replicas |
@@ -30,6 +30,7 @@ mod groups;
 mod journal;
 mod offsets;
 pub(crate) mod old_formats;
+pub(crate) mod ownership;
 mod plan;
 mod records;
 mod replica_name;

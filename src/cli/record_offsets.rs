@@ -29,7 +29,7 @@ use crate::output::{Diagnostic, Output};
 /// not modify the log directories. Collect the files in one directory and pass that to `verify --offsets`.
 #[derive(Debug, Args)]
 pub(crate) struct RecordOffsets {
-    /// The broker's server.properties, old or new; only log.dirs is used.
+    /// The broker's server.properties, old or new; only log.dirs and, for Kafka 0.8.2, the broker id are used.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
     /// Directory in which to write broker-ID.offsets.json. An earlier file of this broker is replaced.
@@ -48,12 +48,13 @@ struct RecordOffsetsOutput {
 
 impl RecordOffsets {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let paths = log_dirs(&Properties::load(&self.config)?)?;
+        let properties = Properties::load(&self.config)?;
+        let paths = log_dirs(&properties)?;
         let directories = paths.iter().map(|path| scan(path));
         let directories = directories
             .collect::<anyhow::Result<Vec<_>>>()
             .with_context(|| format!("{}: log.dirs", self.config.display()))?;
-        let (broker_id, cluster_id) = identity(&directories)?;
+        let (broker_id, cluster_id) = identity(&directories, &properties)?;
         let mut offsets = BrokerOffsets {
             version: FORMAT_VERSION,
             cluster_id,
@@ -97,7 +98,8 @@ fn scan(path: &Path) -> anyhow::Result<LogDir> {
 }
 
 /// Returns the broker id and cluster id in `meta.properties`. Brokers before 2.4 do not store the cluster id.
-fn identity(directories: &[LogDir]) -> anyhow::Result<(NodeId, Option<String>)> {
+/// Kafka 0.8.2 writes no such file, so the broker id of its replicas comes from the configuration.
+fn identity(directories: &[LogDir], config: &Properties) -> anyhow::Result<(NodeId, Option<String>)> {
     let (mut broker_id, mut cluster_id) = (None, None);
     for directory in directories {
         let Some(content) = &directory.meta_properties else {
@@ -114,6 +116,10 @@ fn identity(directories: &[LogDir]) -> anyhow::Result<(NodeId, Option<String>)> 
             "{file} belongs to broker {id}, but another directory in log.dirs belongs to broker {first}"
         );
         cluster_id = cluster_id.or(identity.cluster_id);
+    }
+    if broker_id.is_none() && directories.iter().any(|directory| !directory.replicas.is_empty()) {
+        let configured = |key| config.parsed::<NodeId>(key, "a number");
+        broker_id = configured("node.id")?.or(configured("broker.id")?);
     }
     let broker_id = broker_id.with_context(|| {
         format!(

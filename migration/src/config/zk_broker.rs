@@ -30,7 +30,7 @@ const DELETE_TOPIC_ENABLE: &str = "delete.topic.enable";
 #[derive(Clone, Debug)]
 pub struct ZkBrokerConfig {
     /// `broker.id`, or `None` if the ID is generated.
-    pub(crate) broker_id: Option<NodeId>,
+    pub broker_id: Option<NodeId>,
     /// `log.dirs`, else `log.dir`, else `/tmp/kafka-logs`, as written.
     pub(crate) log_dirs: Vec<PathBuf>,
     /// `zookeeper.*`: the ensemble, without TLS settings. Use [`ZkBrokerConfig::connections`] to connect.

@@ -766,6 +766,14 @@ codes! {
         impact: "the owner of the replicas is unknown",
         fix: "if you are sure that they belong to this broker, create the file with version=0 and \
             broker.id=ID";
+    DirectoryOwnerUnconfirmed = "directory-owner-unconfirmed", Blocker(ByCode),
+        summary: "a log directory from Kafka 0.8.2 may not belong to this broker",
+        impact: "with a wrong id or an empty directory, the broker could become leader without the \
+            committed messages",
+        fix: "pass this broker's own server.properties as --old-config, set node.id to its broker.id, and \
+            check that log.dirs is unchanged and each disk is mounted. Accept this blocker only if the \
+            directory is this broker's, or replaces a lost disk",
+        note: "Kafka 0.8.2 writes no `meta.properties`, so `prepare-broker --apply` creates it";
     MalformedMetaProperties = "malformed-meta-properties" was "identity-malformed",
         Blocker(INVALID_DIRECTORY),
         summary: "a meta.properties file is malformed or has an unsupported version",

@@ -9,9 +9,9 @@ use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::Findings;
-use crate::broker_dir::BrokerNode;
 use crate::broker_dir::scan::LogDir;
 use crate::broker_dir::step::FileStep;
+use crate::broker_dir::{BrokerNode, ExpectedState};
 use crate::offline::voter_directory_id;
 
 /// The code and the problem of a blocker that prevents rewriting `meta.properties`.
@@ -19,7 +19,7 @@ type IdentityError = (Code, String);
 
 /// Returns the `meta.properties` step of each directory, in order; `None` if it needs none or is blocked.
 pub(super) fn steps(
-    cluster_id: &str,
+    expected: &ExpectedState,
     node: BrokerNode,
     directories: &[LogDir],
     findings: &mut Findings,
@@ -28,7 +28,7 @@ pub(super) fn steps(
     let mut steps = Vec::new();
     for directory in directories {
         let path = directory.path.join(META_PROPERTIES);
-        match plan_directory(cluster_id, node, directory) {
+        match plan_directory(expected, node, directory) {
             Err((code, problem)) => {
                 findings.add(code, &path, problem);
                 steps.push(None);
@@ -50,11 +50,12 @@ pub(super) fn steps(
 
 /// Returns the directory's id and the step that writes its `meta.properties`, if needed.
 fn plan_directory(
-    cluster_id: &str,
+    expected: &ExpectedState,
     node: BrokerNode,
     directory: &LogDir,
 ) -> Result<(Uuid, Option<FileStep>), IdentityError> {
-    let found = read(directory)?;
+    let cluster_id = expected.cluster_id.as_str();
+    let found = read(expected, directory)?;
     if let Some(found) = &found {
         check_owner(cluster_id, node, found)?;
     }
@@ -90,11 +91,12 @@ fn directory_id(
     Ok(listed.unwrap_or_else(|| voter_directory_id(cluster_id, node.id, found)))
 }
 
-fn read(directory: &LogDir) -> Result<Option<MetaProperties>, IdentityError> {
+fn read(expected: &ExpectedState, directory: &LogDir) -> Result<Option<MetaProperties>, IdentityError> {
     match directory.meta_properties.as_deref().map(MetaProperties::decode) {
         Some(Ok(found)) => Ok(Some(found)),
         Some(Err(error)) => Err((Code::MalformedMetaProperties, error.to_string())),
-        None if directory.replicas.is_empty() => Ok(None),
+        // `ownership` checks the directories of an old cluster.
+        None if directory.replicas.is_empty() || expected.is_cluster_id_derived => Ok(None),
         None => Err((
             Code::MetaPropertiesMissing,
             "the file is missing, but the directory contains replicas".to_owned(),

@@ -76,7 +76,7 @@ impl PreparePlan {
                 steps,
             });
         }
-        let identities = identity::steps(&expected.cluster_id, node, directories, &mut findings);
+        let identities = identity::steps(expected, node, directories, &mut findings);
         for (plan, step) in plans.iter_mut().zip(identities) {
             plan.steps.extend(step);
         }

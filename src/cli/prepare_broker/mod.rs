@@ -31,7 +31,7 @@ use super::source::SourceArgs;
 use crate::Source;
 use crate::accept::{Acceptance, accept};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
-use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan};
+use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, ownership};
 use crate::offline::{config_finding, weakened_security};
 use crate::output::Output;
 use crate::workflows::source::CapturedCluster;
@@ -160,6 +160,8 @@ impl PrepareBroker {
         );
         let mut findings = Vec::from_iter(voter::read(config, &mut directories)?);
         findings.extend(config_findings(config, &captured, &directories));
+        let old_id = captured.legacy_broker.as_ref().and_then(|old| old.broker_id);
+        findings.extend(ownership::findings(&expected, node.id, old_id, &directories));
         findings.extend(source_findings(captured));
         accept(&mut findings, &self.accept);
         let plan = PreparePlan::new(&expected, node, &directories)
