@@ -714,6 +714,16 @@ codes! {
         summary: "the broker's old configuration was not given",
         impact: "a weaker security or retention setting would go unnoticed",
         fix: "pass the old file with --old-config";
+    ListenerKeysIgnored = "listener-keys-ignored", Blocker(ByCode),
+        summary: "a broker's address is set by port, host.name, advertised.port or advertised.host.name",
+        impact: "Kafka ignores these keys since 3.0, so the broker would use another address than its \
+            clients expect",
+        fix: "replace them with listeners and advertised.listeners";
+    StaticQuotaIgnored = "static-quota-ignored", Warning,
+        summary: "a default quota is set by quota.producer.default or quota.consumer.default",
+        impact: "Kafka ignores these keys since 3.0, so clients without their own quota are not throttled",
+        fix: "after the migration, set the quota with `kafka-configs.sh --entity-type clients \
+            --entity-default`";
     DynamicListenerConfigs = "dynamic-listener-configs", Blocker(ByCode),
         summary: "a broker's dynamic listener configs differ from its configuration file",
         impact: "in KRaft mode the broker opens its listeners from the file alone, and may reject all of \

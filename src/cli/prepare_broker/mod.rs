@@ -4,6 +4,7 @@ mod controller_sasl;
 mod listeners;
 mod phase;
 mod remote_storage;
+mod removed_keys;
 mod restored;
 mod retention;
 mod text;
@@ -202,6 +203,11 @@ fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories
     findings.extend(weakened_security(config, cluster, old));
     findings.extend(threads::finding(config, cluster));
     findings.extend(listeners::finding(config, cluster));
+    findings.extend(removed_keys::findings(
+        config,
+        old.map(|old| &old.properties),
+        cluster,
+    ));
     findings.extend(controller_sasl::finding(config));
     findings.extend(remote_storage::finding(config, cluster));
     findings.extend(match old {

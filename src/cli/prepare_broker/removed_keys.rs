@@ -1,0 +1,117 @@
+//! Keys of old configuration files that Kafka ignores since 3.0, without an error.
+
+use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::{LegacyCluster, QuotaEntity, QuotaName};
+
+use crate::offline::config_finding;
+
+const LISTENERS: &str = "listeners";
+const ADVERTISED: &str = "advertised.listeners";
+const DEFAULT_PORT: &str = "9092";
+
+/// The static default quotas, each with the dynamic quota that replaces it.
+const QUOTAS: [(&str, &str); 2] = [
+    ("quota.consumer.default", "consumer_byte_rate"),
+    ("quota.producer.default", "producer_byte_rate"),
+];
+
+/// Reports the removed keys that nothing replaces. Without the `old` file, the new one is checked, since it
+/// usually starts as a copy.
+pub(super) fn findings(
+    config: &KafkaConfig,
+    old: Option<&Properties>,
+    cluster: &LegacyCluster,
+) -> Vec<Finding> {
+    let old = old.unwrap_or(&config.properties);
+    let listeners = missing_listeners(old, &config.properties)
+        .into_iter()
+        .map(|line| {
+            let problem = format!("the broker's address is set only by keys that Kafka ignores; add {line}");
+            config_finding(config, Code::ListenerKeysIgnored, problem)
+        });
+    let quotas =
+        missing_quotas(old, cluster).map(|problem| config_finding(config, Code::StaticQuotaIgnored, problem));
+    listeners.chain(quotas).collect()
+}
+
+/// Returns the lines that `new` needs to keep the addresses that `old` sets with a host name and a port.
+fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
+    let is_unset = |key| value(old, key).or(value(new, key)).is_none();
+    let line = |key, host: Option<&str>, port: Option<&str>| {
+        let (host, port) = (host.unwrap_or_default(), port.unwrap_or(DEFAULT_PORT));
+        if host.contains(':') {
+            format!("{key}=PLAINTEXT://[{host}]:{port}")
+        } else {
+            format!("{key}=PLAINTEXT://{host}:{port}")
+        }
+    };
+    let (host, port) = (value(old, "host.name"), value(old, "port"));
+    let advertised = (value(old, "advertised.host.name"), value(old, "advertised.port"));
+    let mut lines = Vec::new();
+    if is_unset(LISTENERS) && (host.is_some() || port.is_some_and(|port| port != DEFAULT_PORT)) {
+        lines.push(line(LISTENERS, host, port));
+    }
+    if is_unset(ADVERTISED) && advertised != (None, None) {
+        lines.push(line(ADVERTISED, advertised.0.or(host), advertised.1.or(port)));
+    }
+    lines
+}
+
+/// Describes each static default quota that no dynamic default overrides.
+fn missing_quotas<'a>(old: &'a Properties, cluster: &'a LegacyCluster) -> impl Iterator<Item = String> + 'a {
+    let defaults = cluster.quotas.get(&QuotaEntity::Client(QuotaName::Default));
+    QUOTAS.into_iter().filter_map(move |(key, quota)| {
+        let rate = value(old, key)?;
+        let is_replaced = defaults.is_some_and(|quotas| quotas.contains_key(quota));
+        (!is_replaced).then(|| format!("{key}={rate} is ignored, and clients have no default {quota}"))
+    })
+}
+
+fn value<'a>(file: &'a Properties, key: &str) -> Option<&'a str> {
+    file.get(key).filter(|value| !value.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    fn file(text: &str) -> Properties {
+        Properties::decode(Path::new("file"), text.as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn host_and_port_keys_need_listeners() {
+        for (old, new, expected) in [
+            ("port=9092", "", ""),
+            ("port=6667", "port=6667", "listeners=PLAINTEXT://:6667"),
+            ("host.name=::1", "", "listeners=PLAINTEXT://[::1]:9092"),
+            ("host.name=b1", "listeners=PLAINTEXT://b1:9092", ""),
+            (
+                "port=6667\nadvertised.host.name=public",
+                "listeners=PLAINTEXT://:6667",
+                "advertised.listeners=PLAINTEXT://public:6667",
+            ),
+            ("advertised.port=1", "advertised.listeners=PLAINTEXT://b1:1", ""),
+        ] {
+            assert_eq!(missing_listeners(&file(old), &file(new)).concat(), expected);
+        }
+    }
+
+    #[test]
+    fn static_quota_is_reported_unless_a_dynamic_default_exists() {
+        let defaults = [("consumer_byte_rate".to_owned(), 1.0)].into();
+        let cluster = LegacyCluster {
+            quotas: [(QuotaEntity::Client(QuotaName::Default), defaults)].into(),
+            ..LegacyCluster::default()
+        };
+        let old = file("quota.consumer.default=5\nquota.producer.default=7");
+
+        assert_eq!(
+            missing_quotas(&old, &cluster).collect::<String>(),
+            "quota.producer.default=7 is ignored, and clients have no default producer_byte_rate"
+        );
+    }
+}
