@@ -4,7 +4,7 @@
 //! ```text
 //! server.properties ─▶ ZkBrokerConfig ─┬─▶ ConnectOptions   the ensemble, and the ACL store
 //!                                      ├─▶ PasswordEncoder  decrypts passwords in broker configs
-//!                                      └─▶ BrokerFacts      log.dirs, authorizer, tokens, protocol version
+//!                                      └─▶ BrokerFacts      log.dirs, authorizer, tokens
 //! ```
 //!
 //! The keys and their defaults are those of Kafka's `KafkaConfig` up to 3.9.
@@ -51,8 +51,6 @@ pub struct ZkBrokerConfig {
     pub(crate) delegation_tokens: bool,
     /// `min.insync.replicas`, 1 by default.
     pub min_insync_replicas: u32,
-    /// `inter.broker.protocol.version`, if any.
-    pub(crate) inter_broker_protocol_version: Option<String>,
     /// Path of the configuration file.
     pub path: PathBuf,
     /// All keys and values of the file.
@@ -114,9 +112,6 @@ impl ZkBrokerConfig {
                 .iter()
                 .any(|key| properties.get(key).is_some_and(|value| !value.is_empty())),
             min_insync_replicas: min_insync_replicas(properties)?,
-            inter_broker_protocol_version: properties
-                .string("inter.broker.protocol.version")?
-                .map(str::to_owned),
             path: properties.path().to_owned(),
             properties: properties.clone(),
         })
@@ -158,7 +153,6 @@ impl ZkBrokerConfig {
             super_users: self.super_users.is_some(),
             unread_acl_store: self.uncaptured_acl_store(summary),
             delegation_tokens: self.delegation_tokens,
-            inter_broker_protocol_version: self.inter_broker_protocol_version.clone(),
         }
     }
 }
@@ -204,7 +198,7 @@ mod tests {
         let broker = decode(
             "broker.id=4\nzookeeper.connect=z1:2181/kafka\nlog.dirs=/d1,/d2\nmin.insync.replicas=2\n\
              authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nsuper.users=User:admin\n\
-             inter.broker.protocol.version=2.8\ndelegation.token.master.key=hush\n\
+             delegation.token.master.key=hush\n\
              password.encoder.secret=hush\n",
         )
         .unwrap();
@@ -217,7 +211,6 @@ mod tests {
             Some("kafka.security.authorizer.AclAuthorizer")
         );
         assert_eq!(broker.super_users.as_deref(), Some("User:admin"));
-        assert_eq!(broker.inter_broker_protocol_version.as_deref(), Some("2.8"));
         assert!(broker.delegation_tokens && broker.acl_store.is_none());
         assert!(broker.password_encoder.is_some());
         assert!(!format!("{broker:?}").contains("hush"));

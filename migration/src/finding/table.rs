@@ -186,10 +186,6 @@ codes! {
         impact: "the broker would not start",
         fix: "choose release 3.7 or later with --release-version",
         note: "for an online migration, upgrade such brokers to 3.9 first";
-    ProtocolBefore011 = "protocol-before-0.11", Warning,
-        summary: "the inter-broker protocol version is older than 0.11",
-        impact: "migrated unchanged, but migrating data written by releases before 0.11 is untested",
-        fix: "test the migration on a copy of a broker's log directories first";
     MalformedEndpoint = "malformed-endpoint" was "odd-endpoint", Warning,
         summary: "a broker registration has a malformed endpoint",
         impact: "not migrated; brokers register their listeners again at startup";

@@ -36,7 +36,6 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
         findings.add(Code::UnknownBroker, &broker.file, problem);
     }
     log_dirs(broker, preflight.target, findings);
-    protocol(broker, findings);
 }
 
 /// The replicas that one broker hosts.
@@ -93,16 +92,5 @@ fn log_dirs(broker: &BrokerFacts, target: &Target, findings: &mut Findings) {
             broker.log_dirs, target.release
         );
         findings.add(Code::MultipleLogDirs, &broker.file, problem);
-    }
-}
-
-fn protocol(broker: &BrokerFacts, findings: &mut Findings) {
-    let Some(version) = &broker.inter_broker_protocol_version else {
-        return;
-    };
-    let is_in = |line: &str| version == line || version.starts_with(&format!("{line}."));
-    if ["0.7", "0.8", "0.9", "0.10"].into_iter().any(is_in) {
-        let problem = format!("inter.broker.protocol.version is {version}");
-        findings.add(Code::ProtocolBefore011, &broker.file, problem);
     }
 }

@@ -78,8 +78,6 @@ pub struct BrokerFacts {
     pub unread_acl_store: Option<String>,
     /// True if `delegation.token.secret.key` is set.
     pub delegation_tokens: bool,
-    /// `inter.broker.protocol.version`
-    pub inter_broker_protocol_version: Option<String>,
 }
 
 /// Result of the preflight checks.

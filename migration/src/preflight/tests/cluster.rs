@@ -166,21 +166,6 @@ fn multiple_log_dirs_require_3_7() {
 }
 
 #[test]
-fn protocol_before_0_11_is_warning() {
-    for (version, expected) in [
-        ("0.10.2-IV0", &[(Warning, "protocol-before-0.11")][..]),
-        ("0.11.0", &[]),
-        ("2.8", &[]),
-    ] {
-        let facts = BrokerFacts {
-            inter_broker_protocol_version: Some(version.to_owned()),
-            ..BrokerFacts::default()
-        };
-        assert_eq!(given(&[]).broker(facts).codes(), expected, "{version}");
-    }
-}
-
-#[test]
 fn state_without_kraft_equivalent_is_counted() {
     let given = given(&[
         ("/consumers/g/offsets/t/0", "5"),
