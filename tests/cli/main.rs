@@ -21,6 +21,7 @@ mod layering;
 mod messages;
 mod migrate;
 mod newest_release;
+mod old_cluster;
 mod preflight;
 mod prepare_broker;
 mod private_files;

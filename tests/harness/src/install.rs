@@ -33,7 +33,7 @@ pub fn libs(product: Product, version: &str) -> anyhow::Result<PathBuf> {
     install(&product.to_string(), version)
 }
 
-/// Returns the `java` binary of Java 8, which Kafka 2.1 needs, installing it if it is not cached.
+/// Returns the `java` binary of Java 8, which Kafka 2.1 and releases before 0.11 need, installing it if it is not cached.
 ///
 /// # Errors
 ///

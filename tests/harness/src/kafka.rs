@@ -4,10 +4,13 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::install::{Product, libs};
+use crate::install::{Product, java_8, libs};
 use crate::jvm;
 use crate::process::{Process, java};
 use crate::tools::source;
+
+/// Version prefixes of the brokers that do not run on a current JVM.
+const NEED_JAVA_8: [&str; 4] = ["0.8.", "0.9.", "0.10.", "2.1."];
 
 /// A running `kafka.Kafka`; killed when dropped.
 #[derive(Debug)]
@@ -141,7 +144,12 @@ pub(crate) fn command_with(
         "kafka.Kafka".to_owned(),
         config.display().to_string(),
     ]);
-    Ok(java(&arguments))
+    if !NEED_JAVA_8.iter().any(|release| version.starts_with(release)) {
+        return Ok(java(&arguments));
+    }
+    let mut command = Command::new(java_8()?);
+    command.args(arguments);
+    Ok(command)
 }
 
 /// Starts nodes in parallel and waits until all are ready.

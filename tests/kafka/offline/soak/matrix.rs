@@ -8,6 +8,7 @@ use kraft_bridge_harness::Shutdown;
 use kraft_bridge_harness::kraft::Voters;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
+use super::old_releases;
 use crate::offline::migration::Case;
 use crate::offline::scenarios;
 
@@ -82,6 +83,18 @@ fn from_1_1_to_newest() {
 #[ignore = "soak test"]
 fn from_0_11_to_newest() {
     scenarios::migrate_and_check(&controlled_shutdown("0.11.0.3", KAFKA_NEWEST));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_0_10_2_to_newest() {
+    old_releases::migrate_and_check("0.10.2.2");
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_0_8_2_to_newest() {
+    old_releases::migrate_and_check("0.8.2.2");
 }
 
 #[test]

@@ -3,3 +3,4 @@
 mod broker_dirs;
 mod matrix;
 mod native_quorum;
+mod old_releases;

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_harness::install::java_8;
-use kraft_bridge_harness::kafka::{self, stop_all};
+use kraft_bridge_harness::kafka::stop_all;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{
@@ -26,6 +25,8 @@ pub(crate) struct Cluster {
     /// Ports of the controller and of brokers 1 and 2.
     ports: [u16; 3],
     pub(crate) zookeeper: Zookeeper,
+    /// The source arguments of kraft-bridge; initially the live ensemble.
+    pub(crate) source: Vec<String>,
     controller: Option<Kafka>,
     pub(crate) brokers: BTreeMap<usize, Kafka>,
 }
@@ -41,8 +42,15 @@ impl Cluster {
             config: vec!["maxSessionTimeout=30000".to_owned()],
             ..ZookeeperOptions::default()
         };
+        let bundled_with = if version.starts_with("0.") {
+            version
+        } else {
+            "2.8.2"
+        };
+        let zookeeper = Zookeeper::start(Product::Kafka, bundled_with, &dir, &options).unwrap();
         let cluster = Cluster {
-            zookeeper: Zookeeper::start(Product::Kafka, "2.8.2", &dir, &options).unwrap(),
+            source: vec![format!("--from=zk://{}", zookeeper.address)],
+            zookeeper,
             dir,
             version,
             ports: [(); 3].map(|()| free_port().unwrap()),
@@ -59,13 +67,13 @@ impl Cluster {
         let quorum = Properties::new()
             .with("controller.listener.names", "CONTROLLER")
             .with("controller.quorum.voters", format!("3000@{}", self.address(0)))
+            .with("authorizer.class.name", "")
             .with("broker.session.timeout.ms", 30_000)
             .with("auto.leader.rebalance.enable", false);
         for id in [1, 2] {
             let data = self.path(&format!("data/{id}"));
             fs::create_dir_all(&data).unwrap();
             let common = Properties::new()
-                .with("listeners", format!("PLAINTEXT://{}", self.address(id)))
                 .with("log.dirs", data.display())
                 .with("log.cleaner.dedupe.buffer.size", 4 << 20)
                 .with("log.cleaner.backoff.ms", 500)
@@ -73,6 +81,7 @@ impl Cluster {
                 .with("offsets.topic.replication.factor", 1);
             let zookeeper_mode = Properties::new()
                 .with("broker.id", id)
+                .and(self.old_listener(id))
                 .with("zookeeper.connect", &self.zookeeper.address)
                 .with("zookeeper.session.timeout.ms", 30_000)
                 .with("group.initial.rebalance.delay.ms", 0)
@@ -81,7 +90,11 @@ impl Cluster {
                 &format!("old-{id}.properties"),
                 zookeeper_mode.and(common.clone()).and(old.clone()),
             );
-            let kraft_mode = quorum.clone().with("node.id", id).with("process.roles", "broker");
+            let kraft_mode = quorum
+                .clone()
+                .with("node.id", id)
+                .with("process.roles", "broker")
+                .and(self.listener(id));
             write(
                 &format!("new-{id}.properties"),
                 kraft_mode.and(common).and(new.clone()),
@@ -102,6 +115,21 @@ impl Cluster {
         write("client.properties", client);
     }
 
+    fn listener(&self, id: usize) -> Properties {
+        Properties::new().with("listeners", format!("PLAINTEXT://{}", self.address(id)))
+    }
+
+    /// Returns the broker's address as it is set in ZooKeeper mode. Kafka 0.8.2 has no `listeners`.
+    fn old_listener(&self, id: usize) -> Properties {
+        if self.version.starts_with("0.8.") {
+            Properties::new()
+                .with("host.name", "127.0.0.1")
+                .with("port", self.ports[id])
+        } else {
+            self.listener(id)
+        }
+    }
+
     pub(crate) fn path(&self, file: &str) -> PathBuf {
         self.dir.join(file)
     }
@@ -118,12 +146,7 @@ impl Cluster {
         };
         for id in ids {
             let config = self.path(&format!("{mode}-{id}.properties"));
-            let mut command = kafka::command(version, &config, &[]).unwrap();
-            if version.starts_with("2.1.") {
-                let on_default_java = std::mem::replace(&mut command, Command::new(java_8().unwrap()));
-                command.args(on_default_java.get_args());
-            }
-            let broker = Kafka::spawn_command(&format!("broker {id}"), command, &config).unwrap();
+            let broker = Kafka::spawn(version, &config, &[]).unwrap();
             self.brokers.insert(*id, broker);
         }
         for broker in self.brokers.values_mut() {
@@ -213,11 +236,11 @@ impl Cluster {
         self.run(&[arguments, &["--config", config]].concat(), 0)
     }
 
-    /// Runs a command with ZooKeeper as its source, asserts its exit status, and returns its output.
-    fn run(&self, arguments: &[&str], status: i32) -> String {
+    /// Runs a command with the source arguments, asserts its exit status, and returns its output.
+    pub(crate) fn run(&self, arguments: &[&str], status: i32) -> String {
         let mut command = assert_cmd::Command::new(crate::PROGRAM);
         command.current_dir(&self.dir).args(arguments);
-        command.args(["--from", &format!("zk://{}", self.zookeeper.address)]);
+        command.args(&self.source);
         String::from_utf8(command.assert().code(status).get_output().stdout.clone()).unwrap()
     }
 
@@ -232,10 +255,10 @@ impl Cluster {
         Tools::new(WITNESS).unwrap().run(&calls).unwrap().pop().unwrap()
     }
 
-    /// Runs one of Kafka's tools against broker 1.
-    pub(crate) fn tool(&self, tool: Tool, arguments: &str) {
+    /// Runs one of Kafka's tools against broker 1, and returns its output.
+    pub(crate) fn tool(&self, tool: Tool, arguments: &str) -> String {
         let arguments = format!("--bootstrap-server {} {arguments}", self.address(1));
-        Tools::new(WITNESS).unwrap().call(tool, &arguments).unwrap();
+        Tools::new(WITNESS).unwrap().call(tool, &arguments).unwrap()
     }
 }
 

@@ -4,7 +4,7 @@
 //! ./test soak broker_dirs
 //! ```
 
-mod cluster;
+pub(super) mod cluster;
 mod data_check;
 mod epochs;
 mod old_formats;
