@@ -225,7 +225,8 @@ codes! {
         impact: "migrated unchanged; most tools will reject the topic name";
     TopicNamesCollide = "topic-names-collide", Info,
         summary: "topic names differ only in dots and underscores",
-        impact: "migrated unchanged; their metric names collide";
+        impact: "migrated unchanged; their metric names collide, so a Java consumer that reads both topics \
+            can fail";
     ReservedTopicName = "reserved-topic-name", Blocker(Never("brokers could not start with this topic")),
         summary: "a topic has the name of the KRaft metadata log",
         impact: "its brokers would fail in KRaft mode",
