@@ -1,5 +1,6 @@
 //! `kraft-bridge capture`
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -18,10 +19,15 @@ use crate::output::progress::Progress;
 use crate::output::{Diagnostic, Output, Terminal};
 use crate::workflows::source::passphrase;
 
+/// Maximum number of unreadable znodes in the text output.
+const LISTED_ZNODES_MAX: usize = 10;
+
 /// Save a cluster's ZooKeeper metadata to a file.
 ///
 /// Other commands accept the file as --from, on any host and without access to ZooKeeper. It contains
 /// credentials unless you pass --without-secrets; protect them with --encrypt-with.
+///
+/// Exits with 1 if znodes could not be read. The file is written, but cannot be migrated.
 #[derive(Debug, Args)]
 pub(crate) struct Capture {
     /// File to create; must not exist.
@@ -42,6 +48,8 @@ struct CaptureOutput {
     file: PathBuf,
     bytes: u64,
     secrets: &'static str,
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    unreadable: BTreeSet<String>,
     #[serde(flatten)]
     summary: CaptureSummary,
 }
@@ -59,7 +67,10 @@ impl Capture {
         };
         let mut capture = Source::from(&self.source).open()?;
         let mut writer = CaptureFileWriter::create(&self.output, secrets)?;
-        let summary = Progress::new(&mut writer).read_all(capture.as_mut())?;
+        let mut progress = Progress::new(&mut writer);
+        let summary = progress.read_all(capture.as_mut())?;
+        let unreadable = progress.unreadable;
+        let outcome = Outcome::from_success(unreadable.is_empty());
         writer.finish(&summary)?;
         let bytes = std::fs::metadata(&self.output)
             .with_context(|| self.output.display().to_string())?
@@ -68,9 +79,10 @@ impl Capture {
             file: self.output,
             bytes,
             secrets: secrets_label,
+            unreadable,
             summary,
         })?;
-        Ok(Outcome::Done)
+        Ok(outcome)
     }
 }
 
@@ -78,7 +90,19 @@ impl fmt::Display for CaptureOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&Terminal::stdout().paragraph(&summary_text(&self.summary)))?;
         let (file, bytes) = (self.file.display(), counted(self.bytes, "byte", "bytes"));
-        Diagnostic::ok(format!("wrote {file} ({bytes}, secrets {})", self.secrets)).fmt(f)
+        if self.unreadable.is_empty() {
+            return Diagnostic::ok(format!("wrote {file} ({bytes}, secrets {})", self.secrets)).fmt(f);
+        }
+        let znodes = counted(self.unreadable.len(), "znode", "znodes");
+        Diagnostic::error(format!(
+            "{file} ({bytes}) is incomplete: {znodes} could not be read"
+        ))
+        .lines("unreadable", self.unreadable.iter().take(LISTED_ZNODES_MAX))
+        .line(
+            "fix",
+            "capture again with the brokers' credentials (--zookeeper-jaas), or from a data directory",
+        )
+        .fmt(f)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Progress bars with count, rate and remaining time. Shown only if stderr is a terminal.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -13,6 +14,8 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) struct Progress<'a> {
     sink: &'a mut dyn ZnodeSink,
     bar: ProgressBar,
+    /// The paths that exist but could not be read.
+    pub(crate) unreadable: BTreeSet<String>,
 }
 
 impl<'a> Progress<'a> {
@@ -21,6 +24,7 @@ impl<'a> Progress<'a> {
         Progress {
             sink,
             bar: bar("{spinner} read {human_pos} znodes, {per_sec}, {elapsed}"),
+            unreadable: BTreeSet::new(),
         }
     }
 
@@ -29,8 +33,8 @@ impl<'a> Progress<'a> {
     /// # Errors
     ///
     /// [`CaptureError`] if reading the capture fails.
-    pub(crate) fn read_all(mut self, capture: &mut dyn Capture) -> Result<CaptureSummary, CaptureError> {
-        let result = capture.read(&mut self);
+    pub(crate) fn read_all(&mut self, capture: &mut dyn Capture) -> Result<CaptureSummary, CaptureError> {
+        let result = capture.read(self);
         self.bar.finish_and_clear();
         result
     }
@@ -47,14 +51,17 @@ impl ZnodeSink for Progress<'_> {
 
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
         self.bar.inc(1);
+        self.unreadable.remove(znode.path);
         self.sink.znode(znode)
     }
 
     fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.unreadable.remove(path);
         self.sink.deleted(path)
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
+        self.unreadable.insert(path.to_owned());
         self.sink.unreadable(path, reason)
     }
 }
