@@ -30,6 +30,8 @@ jobs:
         with:
           key: ${{ matrix.recipe }}
       - uses: taiki-e/install-action@just
+      # `just check` also lints the Kerberos build.
+      - run: sudo apt-get update -q && sudo apt-get install -yq libkrb5-dev libclang-dev pkg-config
       - run: just ${{ matrix.recipe }}
 
   kafka:

@@ -29,8 +29,29 @@ jobs:
           name: ${{ matrix.runner }}
           path: target/archives/*.tar.gz*
 
+  # The Kerberos build links to the system's library, so it is built on the oldest distribution that it supports.
+  kerberos-archive:
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    container: docker.io/library/almalinux:8
+    timeout-minutes: 60
+    steps:
+      - run: dnf install -y binutils clang-devel findutils gcc git krb5-devel pkgconf-pkg-config tar
+      - uses: actions/checkout@v5
+      - run: |
+          curl --proto '=https' -sSf https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
+      - run: rustup toolchain install
+      - run: packaging/dist --kerberos
+      - uses: actions/upload-artifact@v4
+        with:
+          name: kerberos-${{ matrix.runner }}
+          path: target/archives/*.tar.gz*
+
   image:
-    needs: [test, archive]
+    needs: [test, archive, kerberos-archive]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:

@@ -6,7 +6,8 @@ use kraft_bridge_metadata::authorizer::{
     AclIndex, Authorizer, AuthorizerMode, STANDARD_AUTHORIZER as STANDARD,
 };
 
-use crate::{ConfigError, KafkaConfig};
+use crate::kerberos::KerberosLogin;
+use crate::{ConfigError, KafkaConfig, SaslCredentials};
 
 /// The key that selects the authorizer.
 pub const CLASS: &str = "authorizer.class.name";
@@ -80,8 +81,26 @@ impl KafkaConfig {
         let Some(authorizer) = self.authorizer()?.filter(|_| self.quorum.voters.len() != 1) else {
             return Ok(None);
         };
-        let principal = self.quorum_client()?.principal().ok();
+        let client = self.quorum_client()?;
+        let principal = match &client.credentials {
+            Some(SaslCredentials::Kerberos(credentials)) => self.kerberos_principal(&credentials.login)?,
+            _ => client.principal().ok(),
+        };
         Ok(principal.filter(|principal| !authorizer.super_users.contains(principal)))
+    }
+
+    /// Returns the principal of `login` on peers with this node's rules, if its realm is their default realm.
+    fn kerberos_principal(&self, login: &KerberosLogin) -> Result<Option<String>, ConfigError> {
+        let mut listeners = self.controller_listeners()?.into_iter();
+        let listener = listeners.find(|listener| listener.name == self.listeners.controller_names[0]);
+        Ok(listener.and_then(|listener| {
+            let principal = login.principal()?;
+            let (_, realm) = principal.split_once('@')?;
+            Some(format!(
+                "User:{}",
+                listener.sasl?.kerberos?.rules.user(principal, realm)?
+            ))
+        }))
     }
 }
 

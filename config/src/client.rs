@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
 
-use crate::jaas::parse_login_module;
+use crate::jaas::{JAAS, parse_login_module};
+use crate::kerberos::{self, KerberosCredentials};
 use crate::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
 use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism};
@@ -30,7 +31,6 @@ const TRUST_STORE: StoreKeys = StoreKeys {
     key_password: None,
 };
 pub(super) const MECHANISM: &str = "sasl.mechanism";
-pub(super) const JAAS: &str = "sasl.jaas.config";
 pub(super) const PROTOCOL: &str = "security.protocol";
 
 /// Unsupported SASL keys, each with its error message.
@@ -80,6 +80,8 @@ pub struct ClientTls {
 pub enum SaslCredentials {
     /// A user name and a password, for PLAIN and SCRAM.
     Password(PasswordCredentials),
+    /// A Kerberos principal, for GSSAPI.
+    Kerberos(KerberosCredentials),
 }
 
 /// The credentials for PLAIN or SCRAM.
@@ -98,6 +100,7 @@ impl SaslCredentials {
     pub fn mechanism(&self) -> SaslMechanism {
         match self {
             SaslCredentials::Password(credentials) => credentials.mechanism,
+            SaslCredentials::Kerberos(_) => SaslMechanism::Gssapi,
         }
     }
 
@@ -105,6 +108,7 @@ impl SaslCredentials {
     pub fn name(&self) -> &str {
         match self {
             SaslCredentials::Password(credentials) => &credentials.user,
+            SaslCredentials::Kerberos(credentials) => credentials.login.name(),
         }
     }
 
@@ -112,6 +116,10 @@ impl SaslCredentials {
     fn principal(&self) -> Result<String, String> {
         match self {
             SaslCredentials::Password(credentials) => Ok(format!("User:{}", credentials.user)),
+            SaslCredentials::Kerberos(credentials) => Err(format!(
+                "the user that sasl.kerberos.principal.to.local.rules derives from {}",
+                credentials.login.name()
+            )),
         }
     }
 }
@@ -158,6 +166,14 @@ impl ClientConfig {
     ///
     /// Same as [`ClientConfig::load`].
     pub fn decode(properties: &Properties) -> Result<ClientConfig, ConfigError> {
+        ClientConfig::decode_for(properties, None)
+    }
+
+    /// Like [`ClientConfig::decode`]. `listener` is the listener whose JAAS sections apply, if any.
+    pub(super) fn decode_for(
+        properties: &Properties,
+        listener: Option<&str>,
+    ) -> Result<ClientConfig, ConfigError> {
         let (is_tls, is_sasl) = protocol(properties)?;
         if is_tls || is_sasl {
             reject_unsupported_keys(properties)?;
@@ -170,7 +186,7 @@ impl ClientConfig {
                 .unwrap_or(default.request_timeout),
             api_timeout: milliseconds(properties, "default.api.timeout.ms")?.unwrap_or(default.api_timeout),
             tls: is_tls.then(|| ClientTls::decode(properties)).transpose()?,
-            credentials: is_sasl.then(|| credentials(properties)).transpose()?,
+            credentials: is_sasl.then(|| credentials(properties, listener)).transpose()?,
         })
     }
 }
@@ -257,12 +273,15 @@ impl ClientTls {
     }
 }
 
-fn credentials(properties: &Properties) -> Result<SaslCredentials, ConfigError> {
-    let name = properties.string(MECHANISM)?.unwrap_or("GSSAPI");
+fn credentials(properties: &Properties, listener: Option<&str>) -> Result<SaslCredentials, ConfigError> {
+    let name = properties
+        .string(MECHANISM)?
+        .unwrap_or(SaslMechanism::DEFAULT.name());
     match SaslMechanism::from_name(name) {
         Some(
             mechanism @ (SaslMechanism::Plain | SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512),
         ) => password_credentials(properties, mechanism).map(SaslCredentials::Password),
+        Some(SaslMechanism::Gssapi) => kerberos::client(properties, listener).map(SaslCredentials::Kerberos),
         None => {
             let supported = SaslMechanism::names();
             let problem =
@@ -371,7 +390,10 @@ mod tests {
     fn unsupported_settings_are_rejected_with_a_fix() {
         for (text, expected) in [
             ("security.protocol=TLS", "expected PLAINTEXT, SSL"),
-            ("security.protocol=SASL_SSL", "GSSAPI is not supported"),
+            (
+                "security.protocol=SASL_SSL",
+                "GSSAPI, which is the default of sasl.mechanism",
+            ),
             (
                 "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER",
                 "OAUTHBEARER is not supported",

@@ -34,6 +34,14 @@ pub enum ConfigError {
         /// Advice on setting the key.
         hint: String,
     },
+    /// A Kerberos login module is missing or invalid.
+    #[error("{origin}: {problem}")]
+    Login {
+        /// The file, and the key or section.
+        origin: String,
+        /// The problem and its fix.
+        problem: String,
+    },
     /// A value is malformed or conflicts with another.
     #[error("{}: {prefix}{key}={value}: {problem}", path.display())]
     Invalid {

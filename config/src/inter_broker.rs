@@ -15,7 +15,8 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::client::{JAAS, milliseconds};
+use crate::client::milliseconds;
+use crate::jaas::JAAS;
 use crate::listeners::parse_protocol;
 use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, listener_prefix};
 

@@ -1,5 +1,6 @@
 //! Parses JAAS configuration: the file in `-Djava.security.auth.login.config`, which has Kafka's ZooKeeper
-//! credentials, and the value of `sasl.jaas.config`, which is one login module without a section.
+//! and Kerberos credentials, and the value of `sasl.jaas.config`, which is one login module without a
+//! section.
 //!
 //! ```text
 //! Client {
@@ -22,8 +23,10 @@ use kraft_bridge_protocol::Secret;
 
 use crate::SaslMechanism;
 
+/// The key whose value is one login module.
+pub(super) const JAAS: &str = "sasl.jaas.config";
 /// The section that the ZooKeeper client reads by default.
-const SECTION: &str = "Client";
+pub(super) const CLIENT_SECTION: &str = "Client";
 /// Login modules that only hold a `username` and a `password`. ZooKeeper's client uses DIGEST-MD5 with each
 /// of them.
 const PASSWORD_MODULES: [&str; 3] = [
@@ -53,43 +56,59 @@ pub enum JaasError {
     },
 }
 
-/// Reads the ZooKeeper credentials from the `Client` section of a JAAS file.
+/// A section of a JAAS file.
+pub(super) struct Section {
+    name: String,
+    pub(super) modules: Vec<LoginModule>,
+}
+
+impl Section {
+    /// Returns the file and the section's name, for error messages.
+    pub(super) fn origin(&self, file: &Path) -> String {
+        format!("{}: section {}", file.display(), self.name)
+    }
+}
+
+/// Reads the first of the sections `names` that a JAAS file contains.
 ///
 /// # Errors
 ///
-/// [`JaasError`] if the file cannot be read or parsed, or has no `Client` section with DIGEST-MD5
-/// credentials.
-pub fn zookeeper_credentials(path: &Path) -> Result<DigestCredentials, JaasError> {
+/// [`JaasError`] if the file cannot be read or parsed, or has none of these sections.
+pub(super) fn read_section(path: &Path, names: &[&str]) -> Result<Section, JaasError> {
     let text = fs::read_to_string(path).map_err(|source| JaasError::Io {
         path: path.to_owned(),
         source,
     })?;
-    decode(&text).map_err(|problem| JaasError::Invalid {
+    section(&text, names).map_err(|problem| JaasError::Invalid {
         path: path.to_owned(),
         problem,
     })
 }
 
-fn decode(text: &str) -> Result<DigestCredentials, String> {
-    let modules = client_section(&tokenize(text)?)?;
+/// Returns the DIGEST-MD5 credentials among the login modules of the `Client` section.
+///
+/// # Errors
+///
+/// Returns a description of the problem that contains no option values.
+pub(super) fn digest_credentials(modules: &[LoginModule]) -> Result<DigestCredentials, String> {
     let names: Vec<&str> = modules.iter().map(|module| module.class.as_str()).collect();
     let Some(module) = modules
         .iter()
         .find(|module| PASSWORD_MODULES.contains(&module.class.as_str()))
     else {
         return Err(format!(
-            "the {SECTION} section uses {}, but only {} are supported; read a ZooKeeper data directory \
-             instead",
+            "the {CLIENT_SECTION} section uses {}, but only Krb5LoginModule, {} are supported; read a \
+             ZooKeeper data directory instead",
             names.join(" and "),
             PASSWORD_MODULES.join(", ")
         ));
     };
     let option = |key: &str| match module.options.get(key) {
         Some(value) if value.contains("${") => Err(format!(
-            "{key} in the {SECTION} section refers to a system property; set the value directly"
+            "{key} in the {CLIENT_SECTION} section refers to a system property; set the value directly"
         )),
         Some(value) => Ok(value.clone()),
-        None => Err(format!("the {SECTION} section has no {key}")),
+        None => Err(format!("the {CLIENT_SECTION} section has no {key}")),
     };
     Ok(DigestCredentials {
         user: option("username")?,
@@ -108,7 +127,7 @@ pub(super) fn parse_login_module(text: &str, mechanism: SaslMechanism) -> Result
     let [module] = modules[..] else {
         return Err("expected one login module: class required key=\"value\" …;".to_owned());
     };
-    let module = login_module(module, "sasl.jaas.config")?;
+    let module = login_module(module, JAAS)?;
     let (class, name, expected) = (&module.class, mechanism.name(), mechanism.login_module());
     if class != expected {
         return Err(format!(
@@ -132,28 +151,35 @@ pub(super) struct LoginModule {
     pub(super) options: BTreeMap<String, String>,
 }
 
-/// Returns the login modules of the `Client` section.
-fn client_section(tokens: &[Token]) -> Result<Vec<LoginModule>, String> {
-    let mut rest = tokens;
-    let mut names = Vec::new();
+/// Returns the first of the sections `wanted` that the text contains.
+fn section(text: &str, wanted: &[&str]) -> Result<Section, String> {
+    let tokens = tokenize(text)?;
+    let mut rest = &tokens[..];
+    let mut sections = Vec::new();
     while let [Token::Text(name), Token::Punct('{'), after @ ..] = rest {
         let Some(end) = after.iter().position(|token| *token == Token::Punct('}')) else {
             return Err(format!("the section {name} is not closed"));
         };
-        if name == SECTION {
-            let modules = split_modules(&after[..end]);
-            return modules.map(|module| login_module(module, SECTION)).collect();
-        }
-        names.push(name.as_str());
+        sections.push((name.as_str(), &after[..end]));
         rest = &after[end + 1..];
         rest = rest.strip_prefix(&[Token::Punct(';')]).unwrap_or(rest);
     }
+    let find = |wanted: &&str| sections.iter().find(|(name, _)| name == wanted);
+    if let Some((name, body)) = wanted.iter().find_map(find) {
+        let modules = split_modules(body).map(|module| login_module(module, name));
+        return Ok(Section {
+            name: (*name).to_owned(),
+            modules: modules.collect::<Result<_, _>>()?,
+        });
+    }
+    let names: Vec<&str> = sections.iter().map(|(name, _)| *name).collect();
+    let wanted = wanted.join(" or ");
     Err(if !rest.is_empty() {
-        format!("invalid JAAS file: expected sections of the form {SECTION} {{ … }};")
+        format!("invalid JAAS file: expected sections of the form {wanted} {{ … }};")
     } else if names.is_empty() {
-        format!("no {SECTION} section (found: no sections)")
+        format!("no {wanted} section (found: no sections)")
     } else {
-        format!("no {SECTION} section (found: {})", names.join(", "))
+        format!("no {wanted} section (found: {})", names.join(", "))
     })
 }
 
@@ -251,6 +277,10 @@ mod tests {
 
     use super::*;
 
+    fn decode(text: &str) -> Result<DigestCredentials, String> {
+        digest_credentials(&section(text, &[CLIENT_SECTION])?.modules)
+    }
+
     fn credentials(text: &str) -> (String, String) {
         let credentials = decode(text).unwrap();
         (credentials.user, credentials.password.0)
@@ -287,8 +317,8 @@ mod tests {
                 "no Client section (found: KafkaServer)",
             ),
             (
-                "Client { com.sun.security.auth.module.Krb5LoginModule required; };",
-                "the Client section uses com.sun.security.auth.module.Krb5LoginModule, but only",
+                "Client { x.Custom required; };",
+                "the Client section uses x.Custom, but only",
             ),
             (
                 "Client { org.apache.zookeeper.server.auth.DigestLoginModule required username=a; };",
@@ -312,7 +342,7 @@ mod tests {
 
     #[test]
     fn error_names_the_file() {
-        let error = zookeeper_credentials(Path::new("/no/such/jaas.conf")).unwrap_err();
+        let error = crate::zookeeper_credentials(Path::new("/no/such/jaas.conf")).unwrap_err();
         assert!(error.to_string().starts_with("/no/such/jaas.conf: "), "{error}");
     }
 

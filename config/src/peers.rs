@@ -16,7 +16,8 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::client::{JAAS, MECHANISM, PROTOCOL, milliseconds};
+use crate::client::{MECHANISM, PROTOCOL, milliseconds};
+use crate::jaas::JAAS;
 use crate::listeners::protocol_name;
 use crate::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslMechanism, listener_prefix};
 
@@ -57,7 +58,10 @@ impl KafkaConfig {
         mechanism_key: &'static str,
     ) -> Result<ClientConfig, ConfigError> {
         let prefix = listener_prefix(listener);
-        let mechanism = self.properties.string(mechanism_key)?.unwrap_or_default();
+        let mechanism = self
+            .properties
+            .string(mechanism_key)?
+            .unwrap_or(SaslMechanism::DEFAULT.name());
         let key_prefix = SaslMechanism::from_name(mechanism).map(SaslMechanism::key_prefix);
         let mechanism_prefix = format!("{prefix}{}", key_prefix.unwrap_or_default());
 
@@ -73,7 +77,7 @@ impl KafkaConfig {
             .chain(cleared)
             .chain(mechanism_values)
             .chain(derived);
-        let mut config = ClientConfig::decode(&self.properties.with_overrides(values))
+        let mut config = ClientConfig::decode_for(&self.properties.with_overrides(values), Some(listener))
             .map_err(|error| with_source_key(error, mechanism_key, &format!("{mechanism_prefix}{JAAS}")))?;
         if let Some(tls) = &mut config.tls {
             // The settings are the same, but errors about a store then name its keys with their prefix.
@@ -191,7 +195,7 @@ mod tests {
         for (extra, expected) in [
             (
                 String::new(),
-                "sasl.mechanism.controller.protocol=: GSSAPI is not supported",
+                "listener.name.quorum.gssapi.sasl.jaas.config: the key is not set",
             ),
             ("sasl.mechanism.controller.protocol=PLAIN".to_owned(), jaas_key),
             // Kafka ignores the next two keys in a node's configuration file.
@@ -199,7 +203,7 @@ mod tests {
                 "sasl.mechanism.controller.protocol=PLAIN\nsasl.jaas.config=x required;".to_owned(),
                 jaas_key,
             ),
-            ("sasl.mechanism=PLAIN".to_owned(), "GSSAPI is not supported"),
+            ("sasl.mechanism=PLAIN".to_owned(), "GSSAPI, which is the default"),
             (
                 plain("user_controller=\"hush\""),
                 "the username option is missing",

@@ -32,10 +32,20 @@ enum Rule {
 
 /// Case conversion applied to the name.
 #[derive(Clone, Copy, Debug)]
-enum Case {
+pub(super) enum Case {
     Unchanged,
     Lower,
     Upper,
+}
+
+impl Case {
+    pub(super) fn apply(self, name: String) -> String {
+        match self {
+            Case::Unchanged => name,
+            Case::Lower => name.to_lowercase(),
+            Case::Upper => name.to_uppercase(),
+        }
+    }
 }
 
 impl Default for PrincipalMapper {
@@ -90,11 +100,6 @@ fn pattern_rule(text: &str) -> Result<(Rule, &str), String> {
         (None, Some(rest)) => (Case::Upper, rest),
         (None, None) => (Case::Unchanged, rest),
     };
-    let compile = |pattern: &str| {
-        Regex::new(pattern).map_err(|_| {
-            format!("{pattern}: invalid or unsupported regular expression (look-around is not supported)")
-        })
-    };
     let rule = Rule::Pattern {
         anchored: compile(&format!("^(?:{pattern})$"))?,
         pattern: compile(pattern)?,
@@ -102,6 +107,13 @@ fn pattern_rule(text: &str) -> Result<(Rule, &str), String> {
         case,
     };
     Ok((rule, rest))
+}
+
+/// Compiles a regular expression of a rule.
+pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
+    Regex::new(pattern).map_err(|_| {
+        format!("{pattern}: invalid or unsupported regular expression (look-around is not supported)")
+    })
 }
 
 /// Splits the text at the first unescaped slash.
@@ -129,17 +141,12 @@ impl Rule {
         if !anchored.is_match(subject) {
             return None;
         }
-        let name = replace_all(pattern, subject, replacement);
-        Some(match case {
-            Case::Unchanged => name,
-            Case::Lower => name.to_lowercase(),
-            Case::Upper => name.to_uppercase(),
-        })
+        Some(case.apply(replace_all(pattern, subject, replacement)))
     }
 }
 
 /// Replaces every match as Java does, including an empty match directly after another match.
-fn replace_all(pattern: &Regex, text: &str, replacement: &str) -> String {
+pub(super) fn replace_all(pattern: &Regex, text: &str, replacement: &str) -> String {
     let mut out = String::new();
     let (mut from, mut copied) = (0, 0);
     while let Some(captures) = pattern.captures_at(text, from) {
@@ -155,6 +162,16 @@ fn replace_all(pattern: &Regex, text: &str, replacement: &str) -> String {
     }
     out.push_str(&text[copied..]);
     out
+}
+
+/// Replaces the first match, with Java's syntax for the replacement.
+pub(super) fn replace_first(pattern: &Regex, text: &str, replacement: &str) -> String {
+    let expanded = |captures: &Captures<'_>| {
+        let mut out = String::new();
+        expand(replacement, captures, &mut out);
+        out
+    };
+    pattern.replace(text, expanded).into_owned()
 }
 
 /// Expands `$n` to capture group `n`, if it exists. A backslash escapes the next character.

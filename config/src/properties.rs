@@ -35,6 +35,8 @@ pub struct Properties {
     prefix: String,
     /// Prefix of the keys that override those with `prefix`, or `None`.
     mechanism_prefix: Option<String>,
+    /// The JAAS file given on the command line, if any.
+    jaas_file: Option<PathBuf>,
 }
 
 impl Properties {
@@ -70,7 +72,22 @@ impl Properties {
             values,
             prefix: String::new(),
             mechanism_prefix: None,
+            jaas_file: None,
         })
+    }
+
+    /// Sets the JAAS file that has the Kerberos login modules for which `sasl.jaas.config` is not set.
+    #[must_use]
+    pub fn with_jaas_file(self, file: Option<&Path>) -> Properties {
+        Properties {
+            jaas_file: file.map(Path::to_owned),
+            ..self
+        }
+    }
+
+    /// Returns the file set by [`Properties::with_jaas_file`].
+    pub(crate) fn jaas_file(&self) -> Option<&Path> {
+        self.jaas_file.as_deref()
     }
 
     /// Returns a view in which `listener.name.<name>.KEY` (name in lower case) overrides `KEY`.

@@ -39,9 +39,15 @@ mechanisms! {
     /// SCRAM-SHA-512.
     ScramSha512 = "SCRAM-SHA-512", "org.apache.kafka.common.security.scram.ScramLoginModule",
         "invalid username or password";
+    /// GSSAPI (RFC 4752), which is Kerberos.
+    Gssapi = "GSSAPI", "com.sun.security.auth.module.Krb5LoginModule",
+        "the Kerberos ticket or principal was rejected; the server's log has the cause";
 }
 
 impl SaslMechanism {
+    /// The default of every key that selects a mechanism.
+    pub const DEFAULT: SaslMechanism = SaslMechanism::Gssapi;
+
     /// Looks up a mechanism by its case-sensitive name.
     pub(crate) fn from_name(name: &str) -> Option<SaslMechanism> {
         SaslMechanism::ALL.into_iter().find(|known| known.name() == name)

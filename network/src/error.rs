@@ -94,6 +94,9 @@ pub enum ConnectionError {
         /// The server's error message.
         problem: String,
     },
+    /// The client has no Kerberos ticket for the server, or the server did not prove its identity.
+    #[error("is not accessible with Kerberos: {0}")]
+    Kerberos(String),
     /// The SASL exchange is malformed.
     #[error("failed SASL authentication: {0}")]
     Sasl(String),
@@ -125,6 +128,7 @@ impl ConnectionError {
             | E::NotAController
             | E::UnsupportedMechanism { .. }
             | E::AuthenticationFailed { .. }
+            | E::Kerberos(_)
             | E::Sasl(_)
             | E::Request(_) => true,
             E::Resolve(_)

@@ -14,6 +14,8 @@ mod dump;
 mod finalize;
 mod format;
 mod help;
+#[cfg(feature = "kerberos")]
+mod kerberos;
 mod man;
 #[cfg(test)]
 mod markdown_tests;
@@ -50,9 +52,15 @@ Exit status: 0 on success, 1 if blockers or differences were found, 2 on error.
 
 Environment: RUST_LOG sets the log level (default: warn). NO_COLOR turns colors off.";
 
+const LONG_VERSION: &str = if cfg!(feature = "kerberos") {
+    concat!(env!("CARGO_PKG_VERSION"), " (with Kerberos)")
+} else {
+    concat!(env!("CARGO_PKG_VERSION"), " (without Kerberos)")
+};
+
 /// Migrate an Apache Kafka cluster from ZooKeeper to KRaft without losing metadata.
 #[derive(Debug, Parser)]
-#[command(name = "kraft-bridge", version, max_term_width = 100, after_help = AFTER_HELP)]
+#[command(name = "kraft-bridge", version, long_version = LONG_VERSION, max_term_width = 100, after_help = AFTER_HELP)]
 struct Cli {
     /// Print results as JSON, and logs as one JSON object per line.
     #[arg(long, global = true, display_order = 100)]
@@ -113,6 +121,8 @@ impl Outcome {
 /// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
+    #[cfg(feature = "kerberos")]
+    kraft_bridge_kerberos::isolate_process();
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = match cli.command {

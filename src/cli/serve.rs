@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
-use kraft_bridge_config::{KafkaConfig, zookeeper_credentials};
+use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::online::driver::Overrides;
 use kraft_bridge_protocol::NodeId;
@@ -31,7 +31,8 @@ pub(crate) struct Serve {
     /// Serve a migration status page at / and Prometheus metrics at /metrics on this address.
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
-    /// The brokers' JAAS file, whose Client section authenticates to ZooKeeper.
+    /// The brokers' JAAS file, whose Client section authenticates to ZooKeeper. Its KafkaServer section
+    /// applies to Kerberos listeners without sasl.jaas.config.
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
     /// Start the online migration without waiting for this broker, which is permanently removed but still has
@@ -46,7 +47,8 @@ pub(crate) struct Serve {
 
 impl Serve {
     pub(super) fn run(&self) -> anyhow::Result<Outcome> {
-        let config = KafkaConfig::load(&self.config)?;
+        let properties = Properties::load(&self.config)?.with_jaas_file(self.zookeeper_jaas.as_deref());
+        let config = KafkaConfig::decode(properties)?;
         config.require_metadata_log_dir()?;
         let credentials = self.zookeeper_jaas.as_deref().map(zookeeper_credentials);
         let overrides = Overrides {
@@ -58,6 +60,8 @@ impl Serve {
             overrides,
             ..migration
         });
+        #[cfg(feature = "kerberos")]
+        super::kerberos::check_credentials(&config, migration.as_ref())?;
         kraft_bridge_server::serve(&config, !self.resign_when_elected, migration, self.metrics)?;
         Ok(Outcome::Done)
     }

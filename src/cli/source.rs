@@ -19,7 +19,7 @@ pub(crate) struct SourceArgs {
     /// encoder secret, TLS, the chroot in a data directory, and static configs.
     #[arg(long, value_name = "FILE")]
     old_config: Option<PathBuf>,
-    /// JAAS file whose Client section the brokers use to authenticate to ZooKeeper (DIGEST-MD5).
+    /// JAAS file whose Client section the brokers use to authenticate to ZooKeeper (DIGEST-MD5 or Kerberos).
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
     /// Maximum number of znodes to read per second from a live ensemble.

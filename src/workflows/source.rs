@@ -244,7 +244,7 @@ impl Source {
 
     fn apply_flags(&self, mut options: ConnectOptions) -> anyhow::Result<ConnectOptions> {
         if let Some(file) = &self.zookeeper_jaas {
-            options.digest = Some(zookeeper_credentials(file)?);
+            options.credentials = Some(zookeeper_credentials(file)?);
         }
         options.znodes_per_second = self.znodes_per_second;
         options.jute_maxbuffer = self.jute_maxbuffer;

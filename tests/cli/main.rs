@@ -17,6 +17,7 @@ mod finding_codes;
 mod format;
 mod full_disk;
 mod kafka_logs;
+mod kerberos;
 mod layering;
 mod messages;
 mod migrate;

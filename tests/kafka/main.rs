@@ -1,4 +1,4 @@
-//! Tests that need external programs: Apache Kafka and ZooKeeper, Chromium, or OpenSSL.
+//! Tests that need external programs: Apache Kafka and ZooKeeper, MIT Kerberos, Chromium, or OpenSSL.
 //!
 //! Plain `cargo test` skips this binary. Tests in a `soak` module take many minutes each and are ignored by
 //! default.
@@ -20,6 +20,8 @@ mod cases;
 mod differential;
 mod fencing;
 mod formats;
+#[cfg(feature = "kerberos")]
+mod kerberos;
 mod mixed_quorum;
 mod network;
 mod offline;

@@ -22,6 +22,7 @@ pub use security::UNSUPPORTED_LISTENER_KEYS;
 use security::{reject_unsupported_keys, sasl, tls};
 use tokio_rustls::rustls::SupportedCipherSuite;
 
+use crate::kerberos::KerberosListener;
 use crate::keystore::KeyMaterial;
 use crate::listeners::{Listener, uses_tls_and_sasl};
 use crate::principal_mapping::PrincipalMapper;
@@ -86,6 +87,8 @@ pub enum TlsVersion {
 pub struct SaslConfig {
     /// `sasl.enabled.mechanisms`
     pub mechanisms: BTreeSet<SaslMechanism>,
+    /// The Kerberos settings, or `None` if GSSAPI is not enabled.
+    pub kerberos: Option<KerberosListener>,
     /// SASL/PLAIN passwords by user name.
     pub plain_users: BTreeMap<String, Secret<String>>,
 }
@@ -174,7 +177,7 @@ fn decode(
         host: listener.host.clone(),
         port: listener.port,
         tls: is_tls.then(|| tls(properties, is_sasl)).transpose()?,
-        sasl: is_sasl.then(|| sasl(properties)).transpose()?,
+        sasl: is_sasl.then(|| sasl(properties, &listener.name)).transpose()?,
         limits: limits(properties)?,
     })
 }

@@ -7,12 +7,12 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
-use crate::client::{JAAS, key_store, trust_store};
-use crate::jaas::parse_login_module;
+use crate::client::{key_store, trust_store};
+use crate::jaas::{JAAS, parse_login_module};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties, SaslMechanism};
+use crate::{ConfigError, Properties, SaslMechanism, kerberos};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
@@ -152,12 +152,12 @@ fn tls_versions(properties: &Properties) -> Result<BTreeSet<TlsVersion>, ConfigE
     }
 }
 
-/// Parses a listener's `sasl.*` keys.
+/// Parses the `sasl.*` keys of the listener `name`.
 ///
 /// # Errors
 ///
 /// Same as [`tls`].
-pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
+pub(super) fn sasl(properties: &Properties, name: &str) -> Result<SaslConfig, ConfigError> {
     let mechanisms = mechanisms(properties)?;
     let plain_users = if mechanisms.contains(&SaslMechanism::Plain) {
         plain_users(&properties.for_mechanism(SaslMechanism::Plain))?
@@ -167,7 +167,10 @@ pub(super) fn sasl(properties: &Properties) -> Result<SaslConfig, ConfigError> {
     for mechanism in &mechanisms {
         reject_reauthentication(&properties.for_mechanism(*mechanism))?;
     }
+    let kerberos = (mechanisms.contains(&SaslMechanism::Gssapi))
+        .then(|| kerberos::listener(&properties.for_mechanism(SaslMechanism::Gssapi), name));
     Ok(SaslConfig {
+        kerberos: kerberos.transpose()?,
         mechanisms,
         plain_users,
     })
@@ -191,6 +194,9 @@ fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, Config
         SaslMechanism::names()
     );
     let names = properties.list(ENABLED_MECHANISMS)?;
+    if properties.get(ENABLED_MECHANISMS).is_none() {
+        return Ok(BTreeSet::from([SaslMechanism::DEFAULT]));
+    }
     if names.is_empty() {
         return Err(properties.missing(ENABLED_MECHANISMS, hint));
     }

@@ -205,13 +205,13 @@ fn errors_name_key_and_fix_without_secrets() {
         ),
         (
             "SASL_PLAINTEXT",
-            String::new(),
+            "sasl.enabled.mechanisms=".to_owned(),
             "listener.name.inside.sasl.enabled.mechanisms is missing: set listener.name.".to_owned(),
         ),
         (
             "SASL_PLAINTEXT",
-            "sasl.enabled.mechanisms=PLAIN,GSSAPI".to_owned(),
-            "sasl.enabled.mechanisms=PLAIN,GSSAPI: GSSAPI is not supported".to_owned(),
+            "sasl.enabled.mechanisms=PLAIN,NTLM".to_owned(),
+            "sasl.enabled.mechanisms=PLAIN,NTLM: NTLM is not supported".to_owned(),
         ),
         (
             "SASL_PLAINTEXT",

@@ -3,7 +3,7 @@
 //!
 //! Source: KIP-866. The keys are those of Apache Kafka 3.4 to 3.9 controllers.
 
-use kraft_bridge_config::{ConfigError, DigestCredentials, KafkaConfig, authorizer};
+use kraft_bridge_config::{ConfigError, KafkaConfig, ZookeeperCredentials, authorizer};
 
 use super::zk_broker::password_encoder;
 use super::zookeeper::{ZkClientRole, acl_store, connect_options};
@@ -37,7 +37,7 @@ impl OnlineMigrationConfig {
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn from_config(
         config: &KafkaConfig,
-        credentials: Option<DigestCredentials>,
+        credentials: Option<ZookeeperCredentials>,
     ) -> Result<Option<OnlineMigrationConfig>, ConfigError> {
         let properties = &config.properties;
         if !Self::is_enabled(config)? {
@@ -56,7 +56,7 @@ impl OnlineMigrationConfig {
                  (MIGRATION.md)",
             ));
         }
-        zookeeper.digest = credentials;
+        zookeeper.credentials = credentials;
         Ok(Some(OnlineMigrationConfig {
             zookeeper,
             password_encoder: password_encoder(properties)?,

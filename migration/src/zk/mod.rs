@@ -9,6 +9,8 @@ mod controller;
 mod digest_failure;
 #[cfg(any(feature = "live", test))]
 mod estimate;
+#[cfg(feature = "kerberos")]
+mod kerberos;
 #[cfg(feature = "live")]
 mod live;
 mod options;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_config::DigestCredentials;
+use kraft_bridge_config::ZookeeperCredentials;
 use kraft_bridge_config::keystore::KeyMaterial;
 
 use super::outage::Outage;
@@ -23,8 +23,8 @@ pub struct ConnectOptions {
     pub chroot: String,
     /// TLS settings, or `None` for plaintext.
     pub tls: Option<TlsOptions>,
-    /// SASL DIGEST-MD5 credentials, if any.
-    pub digest: Option<DigestCredentials>,
+    /// SASL credentials, if any.
+    pub credentials: Option<ZookeeperCredentials>,
     /// Maximum time without a response before another server is tried.
     pub session_timeout: Duration,
     /// Maximum time to establish the first connection.
@@ -46,7 +46,7 @@ impl ConnectOptions {
             servers: ensemble.servers,
             chroot: ensemble.chroot,
             tls: None,
-            digest: None,
+            credentials: None,
             session_timeout: SESSION_TIMEOUT,
             connection_timeout: SESSION_TIMEOUT,
             jute_maxbuffer: JUTE_MAXBUFFER,

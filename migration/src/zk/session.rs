@@ -16,6 +16,7 @@
 
 use std::time::Duration;
 
+use kraft_bridge_config::ZookeeperCredentials;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{sleep, timeout};
 use zookeeper_client::{
@@ -388,14 +389,13 @@ async fn read_paths(
 async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Client, CaptureError> {
     let mut attempt_timeout = INITIAL_CONNECT_TIMEOUT;
     let mut outage = None;
+    #[cfg(feature = "kerberos")]
+    if let Some(ZookeeperCredentials::Kerberos(credentials)) = &options.credentials {
+        let obtained = super::kerberos::obtain_ticket(credentials, &options.servers).await;
+        obtained.map_err(|problem| ensemble_error(options, problem))?;
+    }
     loop {
-        let connecting = async {
-            let connector = connector.clone();
-            match options.tls {
-                Some(_) => connector.secure_connect(&options.servers).await,
-                None => connector.connect(&options.servers).await,
-            }
-        };
+        let connecting = connect_once(options, connector.clone());
         let connected = timeout(attempt_timeout, connecting).await.unwrap_or_else(|_| {
             attempt_timeout *= 2;
             Err(Error::Timeout)
@@ -421,9 +421,33 @@ async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Clie
     }
 }
 
+/// Makes one attempt to open a session.
+async fn connect_once(options: &ConnectOptions, connector: Connector) -> Result<Client, Error> {
+    let (servers, uses_tls) = (options.servers.clone(), options.tls.is_some());
+    let connecting = async move {
+        if uses_tls {
+            connector.secure_connect(&servers).await
+        } else {
+            connector.connect(&servers).await
+        }
+    };
+    #[cfg(feature = "kerberos")]
+    if let Some(ZookeeperCredentials::Kerberos(_)) = options.credentials {
+        return super::kerberos::on_own_thread(connecting).await;
+    }
+    connecting.await
+}
+
 async fn auth_failure_message(options: &ConnectOptions) -> String {
-    match &options.digest {
-        Some(digest) => digest_failure::diagnose(options, &digest.user).await,
+    match &options.credentials {
+        Some(ZookeeperCredentials::Digest(digest)) => digest_failure::diagnose(options, &digest.user).await,
+        Some(ZookeeperCredentials::Kerberos(kerberos)) => format!(
+            "{}: the servers rejected the Kerberos ticket of {}; check the clock skew between the hosts, \
+             {}, and the servers' keytab and log",
+            kerberos.login.origin,
+            kerberos.login.name(),
+            kerberos.service_name_key
+        ),
         None => format!(
             "the servers require authentication; {}",
             digest_failure::CHECK_PASSWORD
@@ -435,9 +459,26 @@ fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {
     let mut connector = Client::connector()
         .with_session_timeout(options.session_timeout)
         .with_fail_eagerly();
-    if let Some(digest) = &options.digest {
-        let sasl = SaslOptions::digest_md5(digest.user.clone(), digest.password.0.clone());
-        connector = connector.with_sasl(sasl);
+    match &options.credentials {
+        Some(ZookeeperCredentials::Digest(digest)) => {
+            connector = connector.with_sasl(SaslOptions::digest_md5(
+                digest.user.clone(),
+                digest.password.0.clone(),
+            ));
+        }
+        #[cfg(feature = "kerberos")]
+        Some(ZookeeperCredentials::Kerberos(kerberos)) => {
+            connector =
+                connector.with_sasl(SaslOptions::gssapi().with_username(kerberos.service_name.clone()));
+        }
+        #[cfg(not(feature = "kerberos"))]
+        Some(ZookeeperCredentials::Kerberos(_)) => {
+            return Err(ensemble_error(
+                options,
+                "this build does not support Kerberos".to_owned(),
+            ));
+        }
+        None => {}
     }
     if let Some(tls) = &options.tls {
         let tls = tls::client_options(tls).map_err(|error| ensemble_error(options, error.to_string()))?;

@@ -89,6 +89,8 @@ impl ConnectionSettings {
 /// An open connection that is ready for requests.
 pub struct ClientConnection {
     stream: BoxedStream,
+    /// The server's host, which is part of its Kerberos principal.
+    pub(super) host: String,
     client_id: String,
     correlation_id: i32,
     /// The ApiVersions response received when the connection was opened.
@@ -111,6 +113,7 @@ impl ClientConnection {
         let connector = settings.tls.as_ref().map(|tls| tls.borrow().clone());
         let mut connection = ClientConnection {
             stream: open_stream(server, connector.as_ref(), limit).await?,
+            host: server.host.clone(),
             client_id: settings.client_id.clone(),
             correlation_id: 0,
             api_versions: ApiVersionsResponse::default(),

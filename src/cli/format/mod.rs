@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use anyhow::{Context, bail};
 use clap::Args;
-use kraft_bridge_config::{KafkaConfig, zookeeper_credentials};
+use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
@@ -107,7 +107,8 @@ struct Directory {
 
 impl Format {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let config = KafkaConfig::load(&self.config)?;
+        let properties = Properties::load(&self.config)?.with_jaas_file(self.zookeeper_jaas.as_deref());
+        let config = KafkaConfig::decode(properties)?;
         config.require_log_dirs()?;
         let (cluster_id, release) = self.identify(&config)?;
         self.check_flags(&config, release)?;

@@ -1,6 +1,6 @@
 //! Checks that the broker has credentials for the SASL mechanism with which it connects to the controllers.
 
-use kraft_bridge_config::{KafkaConfig, listener_prefix};
+use kraft_bridge_config::{KafkaConfig, SaslMechanism, listener_prefix};
 use kraft_bridge_metadata::records::SecurityProtocol::{SaslPlaintext, SaslSsl};
 use kraft_bridge_migration::finding::{Code, Finding};
 
@@ -18,7 +18,10 @@ pub(super) fn finding(config: &KafkaConfig) -> Option<Finding> {
     let configured: Vec<String> = keys
         .filter_map(|(key, _)| Some(key.strip_suffix(".sasl.jaas.config")?.to_uppercase()))
         .collect();
-    let selected = config.properties.get(MECHANISM).unwrap_or("GSSAPI");
+    let selected = config
+        .properties
+        .get(MECHANISM)
+        .unwrap_or(SaslMechanism::DEFAULT.name());
     let problem = format!(
         "{MECHANISM} is {selected}, but listener {listener} has credentials only for {}",
         configured.join(", ")

@@ -76,6 +76,8 @@ pub enum Tool {
     Churn,
     /// The exception of each admin client call that a controller handles: `java/AdminCalls.java`.
     AdminCalls,
+    /// Kafka's mapping of Kerberos principals to users: `java/ShortNames.java`.
+    ShortNames,
 }
 
 impl Tool {
@@ -132,6 +134,7 @@ impl Tool {
             Tool::CachedMetadata => "CachedMetadata",
             Tool::Churn => "Churn",
             Tool::AdminCalls => "AdminCalls",
+            Tool::ShortNames => "ShortNames",
         }
     }
 }
@@ -331,6 +334,7 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
         "CachedMetadata.java",
         "Churn.java",
         "Decisions.java",
+        "ShortNames.java",
         "Witness.java",
         "Znodes.java",
     ]

@@ -72,11 +72,13 @@ fn cluster_ids(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>>
 }
 
 /// Returns a case that authenticates with `mechanism`, and the principal that results.
-fn sasl_case(mechanism: SaslMechanism) -> (Case, &'static str) {
+fn sasl_case(mechanism: SaslMechanism) -> Option<(Case, &'static str)> {
     let name = mechanism.name();
     let enabled = format!("sasl.enabled.mechanisms={name}");
     let scram = sasl_properties(name, "scram,user=1", "scram-password");
-    match mechanism {
+    Some(match mechanism {
+        // It needs a KDC and a process of its own: see the `kerberos` module.
+        SaslMechanism::Gssapi => return None,
         SaslMechanism::Plain => {
             let client = sasl_properties(name, "alice", "alice-password");
             (Case::new("SASL_PLAINTEXT", PLAIN, client), "User:alice")
@@ -87,7 +89,7 @@ fn sasl_case(mechanism: SaslMechanism) -> (Case, &'static str) {
             let client = stores("other", "server") + &scram;
             (Case::new("SASL_SSL", server, client), "User:scram,user=1")
         }
-    }
+    })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -112,7 +114,7 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         (token_case("SCRAM-SHA-256", TOKEN_SECRET), TOKEN_OWNER),
         (token_case("SCRAM-SHA-512", TOKEN_SECRET), TOKEN_OWNER),
     ];
-    cases.extend(SaslMechanism::ALL.map(sasl_case));
+    cases.extend(SaslMechanism::ALL.into_iter().filter_map(sasl_case));
     let dir = tempfile::tempdir().unwrap();
     let (mut servers, mut targets, mut expected) = (Vec::new(), Vec::new(), Vec::new());
     for (index, (case, principal)) in cases.iter().enumerate() {

@@ -51,7 +51,7 @@ pub(crate) fn options(servers: &str) -> ConnectOptions {
         servers: servers.to_owned(),
         chroot: "/".to_owned(),
         tls: None,
-        digest: None,
+        credentials: None,
         session_timeout: Duration::from_secs(6),
         connection_timeout: Duration::from_secs(20),
         jute_maxbuffer: JUTE_MAXBUFFER,

@@ -3,7 +3,7 @@
 mod changes;
 mod cidr_acls;
 mod claims;
-mod common;
+pub(crate) mod common;
 mod consistency;
 mod controller;
 mod errors;

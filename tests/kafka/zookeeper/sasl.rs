@@ -1,6 +1,6 @@
 //! SASL DIGEST-MD5 authentication, and znodes that only an authenticated user may read.
 
-use kraft_bridge_config::DigestCredentials;
+use kraft_bridge_config::{DigestCredentials, ZookeeperCredentials};
 use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::zookeeper::ALLOW_DIGEST_MD5;
 use kraft_bridge_harness::{Product, ZookeeperOptions};
@@ -60,10 +60,10 @@ fn write_protected(server: &Server) {
 
 fn with_credentials(server: &Server, password: &str) -> ConnectOptions {
     let mut options = options(&server.zookeeper.address);
-    options.digest = Some(DigestCredentials {
+    options.credentials = Some(ZookeeperCredentials::Digest(DigestCredentials {
         user: "kafka".to_owned(),
         password: Secret(password.to_owned()),
-    });
+    }));
     options
 }
 

@@ -49,7 +49,7 @@ impl InputKind {
 }
 
 /// Every kind of input.
-pub const KINDS: [InputKind; 17] = [
+pub const KINDS: [InputKind; 20] = [
     CAPTURE,
     ENCRYPTED_CAPTURE,
     SNAPSHOT,
@@ -65,6 +65,9 @@ pub const KINDS: [InputKind; 17] = [
     QUORUM_STATE,
     META_PROPERTIES,
     JKS,
+    KEYTAB,
+    TICKET_CACHE,
+    PRINCIPAL_RULES,
     REQUEST,
     RESPONSE,
 ];
@@ -112,6 +115,12 @@ kinds! {
     META_PROPERTIES = meta_properties, noop;
     /// A JKS store.
     JKS = jks, noop;
+    /// A Kerberos keytab.
+    KEYTAB = keytab, noop;
+    /// A Kerberos ticket cache.
+    TICKET_CACHE = ticket_cache, noop;
+    /// A line with `sasl.kerberos.principal.to.local.rules`, then a principal.
+    PRINCIPAL_RULES = principal_rules, noop;
     /// A request to a quorum node, with its header.
     REQUEST = request, noop;
     /// A response, preceded by two bytes for the API key and version, as split by [`feed::response`].

@@ -256,6 +256,21 @@ pub fn jks() -> Vec<Vec<u8>> {
     contents("jks", |name| name.ends_with(".jks"))
 }
 
+/// Returns a keytab with a deleted entry, and an entry of `a/b@R` with a made-up key.
+pub fn keytab() -> Vec<Vec<u8>> {
+    vec![b"\x05\x02\xff\xff\xff\xfe\0\0\0\0\0\x0e\0\x02\0\x01R\0\x01a\0\x01bkey".to_vec()]
+}
+
+/// Returns an empty ticket cache of `a@R`.
+pub fn ticket_cache() -> Vec<Vec<u8>> {
+    vec![b"\x05\x04\0\0\0\0\0\x01\0\0\0\x01\0\0\0\x01R\0\0\0\x01a".to_vec()]
+}
+
+/// Returns rules that use every element of the syntax, and a principal.
+pub fn principal_rules() -> Vec<Vec<u8>> {
+    vec![b"RULE:[2:$1@$0](.*@R)s/(.)@.*/$1/g/L,DEFAULT\nKafka/host@R".to_vec()]
+}
+
 fn fixtures(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../../fixtures")

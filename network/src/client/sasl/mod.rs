@@ -1,5 +1,7 @@
 //! Client-side SASL authentication (KIP-43, KIP-152). Mechanisms are modules that implement [`Exchange`].
 
+#[cfg(feature = "kerberos")]
+mod gssapi;
 mod password;
 
 use std::time::Duration;
@@ -28,9 +30,17 @@ struct Step {
 }
 
 /// Starts an exchange. A mechanism may first obtain a token or a ticket, without blocking the runtime.
-async fn start(credentials: &SaslCredentials) -> Result<Box<dyn Exchange>, ConnectionError> {
+async fn start(credentials: &SaslCredentials, host: &str) -> Result<Box<dyn Exchange>, ConnectionError> {
     match credentials {
         SaslCredentials::Password(credentials) => Ok(Box::new(password::start(credentials)?)),
+        #[cfg(feature = "kerberos")]
+        SaslCredentials::Kerberos(credentials) => Ok(Box::new(
+            kraft_bridge_kerberos::Initiator::start(credentials, host).await?,
+        )),
+        #[cfg(not(feature = "kerberos"))]
+        SaslCredentials::Kerberos(_) => Err(ConnectionError::Kerberos(format!(
+            "this build cannot obtain a ticket for {host}"
+        ))),
     }
 }
 
@@ -45,7 +55,7 @@ pub(super) async fn authenticate(
     credentials: &SaslCredentials,
 ) -> Result<Option<Duration>, ConnectionError> {
     handshake(connection, credentials).await?;
-    let mut exchange = start(credentials).await?;
+    let mut exchange = start(credentials, &connection.host).await?;
     let mut previous: Option<SaslAuthenticateResponse> = None;
     loop {
         let challenge = previous.as_ref().map(|previous| previous.auth_bytes.0.as_slice());

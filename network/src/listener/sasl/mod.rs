@@ -6,6 +6,8 @@
 //!  SaslHandshake v1 ─▶ mechanism ─▶ SASL messages in SaslAuthenticate
 //! ```
 
+#[cfg(feature = "kerberos")]
+mod gssapi;
 mod plain;
 mod salt;
 mod scram;
@@ -32,6 +34,10 @@ fn start<H: RequestHandler>(mechanism: SaslMechanism) -> Box<dyn Exchange<H>> {
         SaslMechanism::Plain => Box::new(Plain),
         SaslMechanism::ScramSha256 => Box::new(Scram::new(ScramMechanism::Sha256)),
         SaslMechanism::ScramSha512 => Box::new(Scram::new(ScramMechanism::Sha512)),
+        #[cfg(feature = "kerberos")]
+        SaslMechanism::Gssapi => Box::<kraft_bridge_kerberos::Acceptor>::default(),
+        #[cfg(not(feature = "kerberos"))]
+        SaslMechanism::Gssapi => unreachable!("this build rejects a configuration that enables GSSAPI"),
     }
 }
 

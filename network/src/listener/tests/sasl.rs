@@ -40,6 +40,8 @@ async fn each_mechanism_accepts_only_valid_credentials() {
         let (user, password) = match mechanism {
             SaslMechanism::Plain => ("alice", "alice-password"),
             SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => (USER, "scram-password"),
+            // It needs a KDC and a process of its own: see tests/kafka/kerberos.
+            SaslMechanism::Gssapi => continue,
         };
         let mechanism = mechanism.name();
         let mut client = TestClient::connect(server.address()).await;

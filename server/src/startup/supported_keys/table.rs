@@ -50,7 +50,7 @@ pub(super) const SUPPORTED_KEYS: &[(&str, &[Key])] = &[
     ]),
     ("Security", &[
         ("ssl.*", "", "TLS: JKS, PKCS12 and PEM stores, client authentication, protocols, ciphers, principals"),
-        ("sasl.*", "", "SASL: `PLAIN`, `SCRAM-SHA-256` and `SCRAM-SHA-512`"),
+        ("sasl.*", "", "SASL: `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512` and `GSSAPI`"),
         ("connection.failed.authentication.delay.ms", "100", "Delay before closing after a failed attempt"),
         ("connections.max.reauth.ms", "0", "Must be 0: re-authentication is not supported"),
         ("authorizer.class.name", "", "Kafka's `StandardAuthorizer`, to enforce ACLs"),

@@ -1,10 +1,12 @@
 //! Entry points of the parsers. Each succeeds or returns an error with a location; anything else panics.
 
+mod kerberos;
 mod rpc;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
+pub use kerberos::{keytab, principal_rules, ticket_cache};
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | a file | its length; a capture frame, batch or payload is held once, with room for decompression |
 //! | an encrypted capture | 19 MiB more for key derivation, which makes guessing expensive |
+//! | Kerberos principal rules | 32 MiB more for compiling regular expressions, which the `regex` crate limits |
 //! | a compressed snapshot | the length of its longest payload, which is delivered in one buffer |
 //! | a payload decoded into the legacy model | see `model.rs`: the model is the requested output |
 //! | a data directory | its files, plus a number per znode and the paths that the logs touch (`model.rs`) |
@@ -40,12 +41,12 @@ pub(crate) fn peak(run: impl FnOnce()) -> usize {
 
 /// Returns the memory limit for an input of `input` bytes.
 pub(crate) fn allowed(kind: &InputKind, input: usize) -> usize {
-    let passphrase = if kind.name == "encrypted_capture" {
-        19 * MEBIBYTE
-    } else {
-        0
+    let fixed = match kind.name {
+        "encrypted_capture" => 19 * MEBIBYTE,
+        "principal_rules" => 32 * MEBIBYTE,
+        _ => 0,
     };
     // Requests have many small elements.
     let expansion = if kind.name == "request" { 9 } else { 2 };
-    expansion * input + MEBIBYTE + passphrase
+    expansion * input + MEBIBYTE + fixed
 }

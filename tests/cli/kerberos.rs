@@ -1,0 +1,51 @@
+//! What a build does with a Kerberos configuration before it contacts a KDC. See also `tests/kafka/kerberos`.
+
+use std::fs;
+
+use crate::support::{data_directory, kraft_bridge};
+
+const HAS_KERBEROS: bool = cfg!(feature = "kerberos");
+const JAAS: &str = "Client { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true \
+                    keyTab=\"/no/such.keytab\" principal=\"kafka@R\"; };";
+
+#[test]
+fn version_shows_whether_the_build_has_kerberos() {
+    let output = kraft_bridge().arg("--version").output().unwrap();
+    let expected = if HAS_KERBEROS {
+        "(with Kerberos)\n"
+    } else {
+        "(without Kerberos)\n"
+    };
+    assert!(output.stdout.ends_with(expected.as_bytes()), "{output:?}");
+}
+
+#[test]
+fn kerberos_is_required_only_for_a_live_ensemble() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("jaas.conf"), JAAS).unwrap();
+    let capture = || {
+        let mut command = kraft_bridge();
+        command.current_dir(dir.path());
+        command.args([
+            "capture",
+            "--zookeeper-jaas",
+            "jaas.conf",
+            "--output",
+            "out",
+            "--from",
+        ]);
+        command
+    };
+    let live = capture().arg("zk://localhost:1").assert().code(2);
+    let error = String::from_utf8_lossy(&live.get_output().stderr);
+    let cause = if HAS_KERBEROS {
+        "cannot read keyTab"
+    } else {
+        "this build of kraft-bridge does not support Kerberos"
+    };
+    assert!(
+        error.contains(&format!("jaas.conf: section Client: {cause}")),
+        "{error}"
+    );
+    capture().arg(data_directory()).assert().success();
+}
