@@ -184,3 +184,38 @@ fn set_acl_without_authentication_is_rejected() {
         "{claimed:?}"
     );
 }
+
+/// ZooKeeper 3.4 does not report a session's identity, so there only `zookeeper.set.acl` is compared.
+#[test]
+fn takeover_requires_the_acls_of_the_brokers() {
+    let other_user = [
+        Acl::new(Permission::ALL, AuthId::new("sasl", "broker")),
+        Acl::new(Permission::READ, AuthId::anyone()),
+    ];
+    for (version, acls, expected) in [
+        (
+            ZOOKEEPER_NEWEST,
+            Acls::new(&other_user),
+            "is [sasl:broker] and this controller's is [sasl:kafka]",
+        ),
+        (
+            "3.4.14",
+            Acls::anyone_all(),
+            "the broker has zookeeper.set.acl=false",
+        ),
+    ] {
+        let (_jaas, server) = start_with_user(version, "");
+        let broker = Writer::open(&server.zookeeper.address);
+        elect(&broker);
+        broker.create([("/brokers", &b""[..]), ("/brokers/ids", b"")]);
+        broker.create_with(CreateMode::Ephemeral, acls, [("/brokers/ids/1", &b"{}"[..])]);
+        let options = with_credentials(&server, "made-up-secret");
+        let claimed = Controller::open_with(options, true, 17).unwrap().claim();
+        assert!(
+            matches!(&claimed, Err(WriteError::Rejected { path, problem })
+                if path == "/brokers/ids/1" && problem.contains(expected)),
+            "{claimed:?}"
+        );
+        assert_eq!(broker.version("/controller_epoch"), 0);
+    }
+}

@@ -6,7 +6,8 @@ use super::access::acls;
 use super::ensemble::{
     Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteFailure,
 };
-use super::error::ZnodeConflict;
+use super::error::{WriteError, ZnodeConflict};
+use super::ownership::{find_mismatch, identities};
 use crate::capture::CaptureError;
 use crate::zk::options::ConnectOptions;
 use crate::zk::session::{Session, await_response};
@@ -108,6 +109,26 @@ impl Ensemble for EnsembleClient {
 
     async fn recover(&mut self) -> Result<(), CaptureError> {
         self.session.recover().await
+    }
+
+    async fn check_ownership(&mut self) -> Result<(), WriteError> {
+        let own = loop {
+            if !self.set_acl {
+                break None;
+            }
+            match identities(self.session.client()).await {
+                Ok(own) => break own,
+                Err(error) => tracing::debug!(%error, "Failed to read the session's identities; retrying"),
+            }
+            self.session.recover().await?;
+        };
+        loop {
+            match find_mismatch(self.session.client(), own.as_ref(), self.set_acl).await {
+                Ok(mismatch) => return mismatch.map_or(Ok(()), Err),
+                Err(error) => tracing::debug!(%error, "Failed to read the brokers' znode ACLs; retrying"),
+            }
+            self.session.recover().await?;
+        }
     }
 
     async fn close(self) {

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::error::ZnodeConflict;
+use super::error::{WriteError, ZnodeConflict};
 use crate::capture::CaptureError;
 use crate::znode::ZnodeOp;
 
@@ -31,6 +31,15 @@ pub trait Ensemble {
     ///
     /// [`CaptureError`] if no server is reachable.
     fn recover(&mut self) -> impl Future<Output = Result<(), CaptureError>>;
+
+    /// Checks that this session's znodes get the same ACLs as the brokers'. An ensemble without ACLs passes.
+    ///
+    /// # Errors
+    ///
+    /// [`WriteError::Rejected`] if they do not, and [`WriteError::Unreachable`].
+    fn check_ownership(&mut self) -> impl Future<Output = Result<(), WriteError>> {
+        async { Ok(()) }
+    }
 
     /// Closes the session, so that the servers need not wait for it to expire.
     fn close(self) -> impl Future<Output = ()>;

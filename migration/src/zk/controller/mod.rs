@@ -21,6 +21,8 @@ mod client;
 mod ensemble;
 mod error;
 mod multi;
+#[cfg(feature = "live")]
+mod ownership;
 mod packing;
 mod reading;
 mod results;
@@ -87,6 +89,7 @@ impl<E: Ensemble> ControllerSession<E> {
         now: Timestamp,
         still_leads: impl AsyncFn() -> bool,
     ) -> Result<LeadershipClaim, WriteError> {
+        self.ensemble.check_ownership().await?;
         self.acquire(leader, still_leads, |znodes| znodes.claim(leader, now))
             .await
     }

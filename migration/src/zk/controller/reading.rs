@@ -19,12 +19,7 @@ impl<E: Ensemble> ControllerSession<E> {
                 .await
             {
                 Ok([epoch, controller, migration]) => return decode(epoch, controller, migration),
-                Err(ReadFailure::Denied(path)) => {
-                    return Err(rejected(
-                        path,
-                        "access is denied; authenticate with the brokers' credentials (--zookeeper-jaas)",
-                    ));
-                }
+                Err(ReadFailure::Denied(path)) => return Err(denied(path)),
                 Err(ReadFailure::Lost(problem)) => {
                     tracing::debug!(problem, "Failed to read the controller znodes; retrying")
                 }
@@ -86,6 +81,14 @@ fn decode(
 
 fn malformed(finding: Finding) -> WriteError {
     rejected(&finding.path, &finding.problem)
+}
+
+/// Returns the error for a znode that the session may not read.
+pub(super) fn denied(path: &str) -> WriteError {
+    rejected(
+        path,
+        "access is denied; authenticate with the brokers' credentials (--zookeeper-jaas)",
+    )
 }
 
 fn rejected(path: &str, problem: &str) -> WriteError {
