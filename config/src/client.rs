@@ -15,6 +15,7 @@ use kraft_bridge_protocol::Secret;
 use crate::jaas::{JAAS, parse_login_module};
 use crate::kerberos::{self, KerberosCredentials};
 use crate::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
+use crate::oauth::{self, OAuthCredentials};
 use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism};
 
@@ -41,7 +42,8 @@ pub const UNSUPPORTED_CLIENT_KEYS: [(&str, &str); 2] = [
     ),
     (
         "sasl.login.callback.handler.class",
-        "custom Java classes are not supported; set the credentials in sasl.jaas.config",
+        "custom Java classes are not supported; set the credentials in sasl.jaas.config, and for OAUTHBEARER use \
+         Kafka's OAuthBearerLoginCallbackHandler",
     ),
 ];
 
@@ -82,6 +84,8 @@ pub enum SaslCredentials {
     Password(PasswordCredentials),
     /// A Kerberos principal, for GSSAPI.
     Kerberos(KerberosCredentials),
+    /// The source of an OAUTHBEARER token.
+    OAuth(OAuthCredentials),
 }
 
 /// The credentials for PLAIN or SCRAM.
@@ -101,6 +105,7 @@ impl SaslCredentials {
         match self {
             SaslCredentials::Password(credentials) => credentials.mechanism,
             SaslCredentials::Kerberos(_) => SaslMechanism::Gssapi,
+            SaslCredentials::OAuth(_) => SaslMechanism::OAuthBearer,
         }
     }
 
@@ -109,6 +114,7 @@ impl SaslCredentials {
         match self {
             SaslCredentials::Password(credentials) => &credentials.user,
             SaslCredentials::Kerberos(credentials) => credentials.login.name(),
+            SaslCredentials::OAuth(credentials) => credentials.name(),
         }
     }
 
@@ -120,6 +126,7 @@ impl SaslCredentials {
                 "the user that sasl.kerberos.principal.to.local.rules derives from {}",
                 credentials.login.name()
             )),
+            SaslCredentials::OAuth(credentials) => credentials.principal(),
         }
     }
 }
@@ -219,7 +226,11 @@ fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
     let found = UNSUPPORTED_STORE_KEYS
         .into_iter()
         .chain(UNSUPPORTED_CLIENT_KEYS)
-        .find(|(key, _)| properties.get(key).is_some_and(|value| !value.is_empty()));
+        .find(|(key, _)| {
+            properties
+                .get(key)
+                .is_some_and(|value| !value.is_empty() && !oauth::is_built_in_handler(key, value))
+        });
     match found {
         Some((key, hint)) => Err(properties.invalid_secret(key, hint)),
         None => Ok(()),
@@ -282,6 +293,7 @@ fn credentials(properties: &Properties, listener: Option<&str>) -> Result<SaslCr
             mechanism @ (SaslMechanism::Plain | SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512),
         ) => password_credentials(properties, mechanism).map(SaslCredentials::Password),
         Some(SaslMechanism::Gssapi) => kerberos::client(properties, listener).map(SaslCredentials::Kerberos),
+        Some(SaslMechanism::OAuthBearer) => oauth::credentials(properties).map(SaslCredentials::OAuth),
         None => {
             let supported = SaslMechanism::names();
             let problem =
@@ -395,8 +407,8 @@ mod tests {
                 "GSSAPI, which is the default of sasl.mechanism",
             ),
             (
-                "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER",
-                "OAUTHBEARER is not supported",
+                "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=NTLM",
+                "NTLM is not supported",
             ),
             (
                 "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN",

@@ -46,6 +46,7 @@ pub mod kerberos;
 pub mod keystore;
 mod listeners;
 mod log_dirs;
+pub mod oauth;
 mod peers;
 mod principal_mapping;
 mod properties;

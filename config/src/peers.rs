@@ -23,7 +23,7 @@ use crate::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslMechanism, li
 
 const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const TIMEOUT_MS: u64 = 2_000;
-const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+pub(super) const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 
 /// Client keys that are ignored in a node's configuration file.
 const CLIENT_ONLY_KEYS: [&str; 4] = ["client.id", "request.timeout.ms", "default.api.timeout.ms", JAAS];

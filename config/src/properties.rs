@@ -211,6 +211,15 @@ impl Properties {
         properties
     }
 
+    /// Returns the options in the value of `key` as properties, whose errors name this file and that key.
+    pub(crate) fn nested(&self, key: &str, values: BTreeMap<String, String>) -> Properties {
+        Properties {
+            path: self.origin(key).into(),
+            values,
+            ..Properties::default()
+        }
+    }
+
     /// Returns the entries whose keys start with `prefix`, with the prefix removed.
     pub fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         let values = self.values.iter();

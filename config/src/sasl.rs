@@ -42,6 +42,9 @@ mechanisms! {
     /// GSSAPI (RFC 4752), which is Kerberos.
     Gssapi = "GSSAPI", "com.sun.security.auth.module.Krb5LoginModule",
         "the Kerberos ticket or principal was rejected; the server's log has the cause";
+    /// OAUTHBEARER (RFC 7628).
+    OAuthBearer = "OAUTHBEARER", "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+        "invalid token; the server's log has the cause";
 }
 
 impl SaslMechanism {

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::rpc::{ErrorCode, ResponseError};
 use tokio_rustls::rustls;
 
+use crate::oauth::EndpointError;
 use crate::tls::explain;
 
 /// An error on the connection to one server. The message continues a sentence that starts with the server's
@@ -97,6 +98,9 @@ pub enum ConnectionError {
     /// The client has no Kerberos ticket for the server, or the server did not prove its identity.
     #[error("is not accessible with Kerberos: {0}")]
     Kerberos(String),
+    /// The client has no valid OAUTHBEARER token.
+    #[error("requires a token, but none is available: {0}")]
+    Token(#[from] EndpointError),
     /// The SASL exchange is malformed.
     #[error("failed SASL authentication: {0}")]
     Sasl(String),
@@ -138,6 +142,7 @@ impl ConnectionError {
             | E::Closed
             | E::Io(_)
             | E::Response(_) => false,
+            E::Token(error) => error.is_permanent,
         }
     }
 }

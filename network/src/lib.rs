@@ -30,6 +30,7 @@ pub mod clock;
 mod error;
 pub mod listener;
 pub mod log_limiter;
+pub mod oauth;
 mod random;
 pub mod stream;
 pub mod tls;

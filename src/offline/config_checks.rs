@@ -51,7 +51,7 @@ fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding
     let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
     let uses_scram = credentials.is_some_and(|credentials| match credentials.mechanism() {
         SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => true,
-        SaslMechanism::Plain | SaslMechanism::Gssapi => false,
+        SaslMechanism::Plain | SaslMechanism::Gssapi | SaslMechanism::OAuthBearer => false,
     });
     let has_peers = config.quorum.voters.len() > 1 || config.quorum.bootstrap_servers.len() > 1;
     if uses_scram && has_peers {

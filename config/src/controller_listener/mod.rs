@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::Secret;
+pub(crate) use security::ENABLED_MECHANISMS;
 pub use security::UNSUPPORTED_LISTENER_KEYS;
 use security::{reject_unsupported_keys, sasl, tls};
 use tokio_rustls::rustls::SupportedCipherSuite;
@@ -25,6 +26,7 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use crate::kerberos::KerberosListener;
 use crate::keystore::KeyMaterial;
 use crate::listeners::{Listener, uses_tls_and_sasl};
+use crate::oauth::OAuthValidation;
 use crate::principal_mapping::PrincipalMapper;
 use crate::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 
@@ -91,6 +93,10 @@ pub struct SaslConfig {
     pub kerberos: Option<KerberosListener>,
     /// SASL/PLAIN passwords by user name.
     pub plain_users: BTreeMap<String, Secret<String>>,
+    /// The validation of tokens, or `None` if OAUTHBEARER is not enabled.
+    pub oauth: Option<OAuthValidation>,
+    /// `connections.max.reauth.ms`, for the mechanisms that have this limit.
+    pub session_lifetimes: BTreeMap<SaslMechanism, Duration>,
 }
 
 /// Size, time and connection limits of a listener.

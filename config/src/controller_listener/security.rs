@@ -1,6 +1,7 @@
 //! TLS and SASL settings of a controller listener.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
 use tokio_rustls::rustls::SupportedCipherSuite;
@@ -12,10 +13,10 @@ use crate::jaas::{JAAS, parse_login_module};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties, SaslMechanism, kerberos};
+use crate::{ConfigError, Properties, SaslMechanism, kerberos, oauth};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
-const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
+pub(crate) const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
 /// Prefix of the `PlainLoginModule` options that define a user's password.
 const PLAIN_USER_PREFIX: &str = "user_";
 
@@ -58,8 +59,9 @@ pub(super) fn reject_unsupported_keys(properties: &Properties) -> Result<(), Con
         .chain(UNSUPPORTED_LISTENER_KEYS)
         .find(|(key, _)| {
             let value = properties.get(key).unwrap_or("");
-            // Kafka's default principal builder may be set explicitly.
-            !value.is_empty() && !value.ends_with(".DefaultKafkaPrincipalBuilder")
+            let is_built_in =
+                value.ends_with(".DefaultKafkaPrincipalBuilder") || oauth::is_built_in_handler(key, value);
+            !value.is_empty() && !is_built_in
         });
     match found {
         Some((key, hint)) => Err(properties.invalid_secret(key, hint)),
@@ -164,28 +166,32 @@ pub(super) fn sasl(properties: &Properties, name: &str) -> Result<SaslConfig, Co
     } else {
         BTreeMap::new()
     };
-    for mechanism in &mechanisms {
-        reject_reauthentication(&properties.for_mechanism(*mechanism))?;
-    }
     let kerberos = (mechanisms.contains(&SaslMechanism::Gssapi))
         .then(|| kerberos::listener(&properties.for_mechanism(SaslMechanism::Gssapi), name));
+    let oauth = mechanisms.get(&SaslMechanism::OAuthBearer);
+    let oauth = oauth.map(|mechanism| oauth::validation(&properties.for_mechanism(*mechanism)));
     Ok(SaslConfig {
         kerberos: kerberos.transpose()?,
-        mechanisms,
         plain_users,
+        oauth: oauth.transpose()?,
+        session_lifetimes: session_lifetimes(properties, &mechanisms)?,
+        mechanisms,
     })
 }
 
-/// Rejects a positive `connections.max.reauth.ms`.
-fn reject_reauthentication(properties: &Properties) -> Result<(), ConfigError> {
-    let key = "connections.max.reauth.ms";
-    match properties.parsed::<i64>(key, "a number")? {
-        Some(1..) => Err(properties.invalid(
-            key,
-            "re-authentication is not supported; set this key to 0 for this listener",
-        )),
-        _ => Ok(()),
+/// Parses `connections.max.reauth.ms` for each mechanism. Only a positive value is a limit.
+fn session_lifetimes(
+    properties: &Properties,
+    mechanisms: &BTreeSet<SaslMechanism>,
+) -> Result<BTreeMap<SaslMechanism, Duration>, ConfigError> {
+    let mut lifetimes = BTreeMap::new();
+    for &mechanism in mechanisms {
+        let properties = properties.for_mechanism(mechanism);
+        if let Some(millis @ 1..) = properties.parsed::<i64>("connections.max.reauth.ms", "a number")? {
+            lifetimes.insert(mechanism, Duration::from_millis(millis.unsigned_abs()));
+        }
     }
+    Ok(lifetimes)
 }
 
 fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, ConfigError> {

@@ -238,17 +238,8 @@ fn errors_name_key_and_fix_without_secrets() {
         ),
         (
             "SASL_PLAINTEXT",
-            "sasl.enabled.mechanisms=SCRAM-SHA-256\nconnections.max.reauth.ms=1000".to_owned(),
-            "connections.max.reauth.ms=1000: re-authentication is not supported".to_owned(),
-        ),
-        (
-            "SASL_PLAINTEXT",
-            "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n\
-             listener.name.inside.scram-sha-512.connections.max.reauth.ms=1000"
-                .to_owned(),
-            "listener.name.inside.scram-sha-512.connections.max.reauth.ms=1000: re-authentication is not \
-             supported"
-                .to_owned(),
+            "sasl.enabled.mechanisms=SCRAM-SHA-256\nconnections.max.reauth.ms=1h".to_owned(),
+            "connections.max.reauth.ms=1h: expected a number".to_owned(),
         ),
     ] {
         let error = error_message(security, &keys);
@@ -262,10 +253,18 @@ fn errors_name_key_and_fix_without_secrets() {
 
 #[test]
 fn mechanism_reauth_key_overrides_global_key() {
-    let keys = "sasl.enabled.mechanisms=SCRAM-SHA-512\nconnections.max.reauth.ms=1000\n\
-                listener.name.inside.scram-sha-512.connections.max.reauth.ms=0\n\
-                listener.name.inside.scram-sha-256.connections.max.reauth.ms=1000";
-    assert!(listener("SASL_PLAINTEXT", keys).is_ok());
+    let keys = "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\nconnections.max.reauth.ms=1000\n\
+                listener.name.inside.connections.max.reauth.ms=2000\n\
+                listener.name.inside.scram-sha-512.connections.max.reauth.ms=0";
+    let lifetimes = listener("SASL_PLAINTEXT", keys)
+        .unwrap()
+        .sasl
+        .unwrap()
+        .session_lifetimes;
+    assert_eq!(
+        lifetimes,
+        [(SaslMechanism::ScramSha256, Duration::from_secs(2))].into()
+    );
 }
 
 #[test]

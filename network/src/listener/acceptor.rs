@@ -17,6 +17,7 @@ use super::connection_quotas::{ConnectionQuotas, ConnectionSlot};
 use super::log::ListenerLog;
 use super::memory_pool::MemoryPool;
 use super::{ListenerError, RequestHandler, versions};
+use crate::oauth::TokenValidator;
 use crate::tls::server;
 
 /// Backoff after a failed accept, for example when file descriptors run out.
@@ -34,7 +35,7 @@ impl SocketServer {
     ///
     /// # Errors
     ///
-    /// [`ListenerError`] if the address cannot be bound or a store is invalid.
+    /// [`ListenerError`] if the address cannot be bound, a store is invalid or the JWKS endpoint fails.
     pub async fn bind<H: RequestHandler>(
         config: ListenerConfig,
         handler: Arc<H>,
@@ -45,6 +46,7 @@ impl SocketServer {
             listener: config.name.clone(),
             source,
         })?;
+        let tokens = token_validator(&config).await?;
         let (address, listeners) = listen(&config).await.map_err(|source| ListenerError::Bind {
             listener: config.name.clone(),
             address: format!("{}:{}", config.host.as_deref().unwrap_or(""), config.port),
@@ -62,6 +64,7 @@ impl SocketServer {
             memory_pool: MemoryPool::new(limits.queued_bytes_max),
             config,
             tls,
+            tokens,
             handler,
             served,
         });
@@ -79,6 +82,20 @@ impl SocketServer {
     pub fn address(&self) -> SocketAddr {
         self.address
     }
+}
+
+/// Loads the signing keys, if the listener accepts OAUTHBEARER.
+async fn token_validator(config: &ListenerConfig) -> Result<Option<Arc<TokenValidator>>, ListenerError> {
+    let Some(oauth) = config.sasl.as_ref().and_then(|sasl| sasl.oauth.as_ref()) else {
+        return Ok(None);
+    };
+    let validator = TokenValidator::start(oauth)
+        .await
+        .map_err(|source| ListenerError::SigningKeys {
+            listener: config.name.clone(),
+            source,
+        })?;
+    Ok(Some(Arc::new(validator)))
 }
 
 /// Returns each listener's share of half the open file limit. The other half is reserved for the log.

@@ -8,6 +8,7 @@ use kraft_bridge_protocol::wire::WireError;
 use tokio_rustls::rustls::{self, CertificateError};
 
 use crate::error::{is_closed_by_peer, tls_error};
+use crate::oauth::EndpointError;
 use crate::tls::{TlsError, describe_tls_error};
 
 /// An error opening a listener.
@@ -30,6 +31,14 @@ pub enum ListenerError {
         listener: String,
         /// The store's error.
         source: TlsError,
+    },
+    /// The keys for validating OAUTHBEARER tokens cannot be loaded.
+    #[error("listener {listener}: failed to load the token signing keys: {source}")]
+    SigningKeys {
+        /// Name of the listener.
+        listener: String,
+        /// The endpoint's error.
+        source: EndpointError,
     },
 }
 
@@ -76,7 +85,12 @@ pub(super) enum CloseReason {
     NotAuthenticated { api: &'static str },
     #[error("SASL authentication failed: {0}")]
     AuthFailed(String),
-    #[error("the client's delegation token has expired")]
+    #[error(
+        "the client did not re-authenticate before its SASL session expired (connections.max.reauth.ms, or the \
+         lifetime of its token)"
+    )]
+    SessionExpired,
+    #[error("the client's token has expired")]
     TokenExpired,
     #[error("the password or token that the client used during this node's startup is no longer valid")]
     CredentialRevoked,

@@ -10,7 +10,7 @@
 //! written. Memory grows with the bytes that a client sends, not with the size that it declares. An error
 //! closes only that connection and logs one line.
 //!
-//! Source: KIP-43, KIP-152 (SASL), KIP-511 (ApiVersions); the protocol guide.
+//! Source: KIP-43, KIP-152 (SASL), KIP-368 (re-authentication), KIP-511 (ApiVersions); the protocol guide.
 
 mod acceptor;
 mod authorization;

@@ -1,13 +1,14 @@
 //! Tests with Apache Kafka's command-line tools as clients.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties, SaslMechanism};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Call, Tool, Tools};
+use kraft_bridge_harness::{Call, IdentityProvider, Tool, Tools};
 use kraft_bridge_network::listener::SocketServer;
 use tokio::task::block_in_place;
 
@@ -23,6 +24,9 @@ const WITH_VERSION_1: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/fixtures/jks/ca-and-version-1.pem\n"
 );
+
+static PROVIDER: LazyLock<IdentityProvider> =
+    LazyLock::new(|| IdentityProvider::start(Duration::from_secs(3600)).unwrap());
 
 /// A listener configuration and the matching client properties.
 struct Case {
@@ -68,7 +72,11 @@ fn cluster_ids(version: &str, targets: &[String]) -> anyhow::Result<Vec<String>>
             Call::new(Tool::Cluster, &arguments)
         })
         .collect();
-    block_in_place(|| Tools::new(version)?.run(&calls))
+    block_in_place(|| {
+        Tools::new(version)?
+            .with_jvm_argument(PROVIDER.jvm_argument())
+            .run(&calls)
+    })
 }
 
 /// Returns a case that authenticates with `mechanism`, and the principal that results.
@@ -89,6 +97,7 @@ fn sasl_case(mechanism: SaslMechanism) -> Option<(Case, &'static str)> {
             let client = stores("other", "server") + &scram;
             (Case::new("SASL_SSL", server, client), "User:scram,user=1")
         }
+        SaslMechanism::OAuthBearer => (oauth_case(""), "User:alice"),
     })
 }
 
@@ -135,17 +144,22 @@ async fn kafka_tools_show_the_authentication_error() {
         PLAIN,
         sasl_properties("PLAIN", "alice", "wrong"),
     );
-    for (mechanism, case) in [
-        ("PLAIN", password_case),
-        ("SCRAM-SHA-512", token_case("SCRAM-SHA-512", b"another secret")),
+    for (expected, case) in [
+        ("PLAIN: invalid username or password", password_case),
+        (
+            "SCRAM-SHA-512: invalid username or password",
+            token_case("SCRAM-SHA-512", b"another secret"),
+        ),
+        (
+            "OAUTHBEARER: invalid token",
+            oauth_case("sasl.oauthbearer.expected.audience=other"),
+        ),
     ] {
         let dir = tempfile::tempdir().unwrap();
         let (_server, target) = case.open(&dir.path().join("client.properties")).await;
         let error = format!("{:?}", cluster_ids(KAFKA_NEWEST, &[target]).unwrap_err());
-        let expected = format!(
-            "SaslAuthenticationException: Authentication failed with SASL mechanism {mechanism}: invalid \
-             username or password"
-        );
+        let expected =
+            format!("SaslAuthenticationException: Authentication failed with SASL mechanism {expected}");
         assert!(error.contains(&expected), "{error}");
     }
 }
@@ -156,6 +170,16 @@ fn jks_case(own: &str, trust: &str, version: &str) -> Case {
     let server = format!("{trust}ssl.client.auth=required\nssl.enabled.protocols={version}");
     let client = jks_stores(own, "ca") + "ssl.endpoint.identification.algorithm=";
     Case::new("SSL", jks_stores(own, "ca") + &server, client)
+}
+
+/// Returns a case that authenticates with OAUTHBEARER, to a listener with the `extra` keys.
+fn oauth_case(extra: &str) -> Case {
+    let server = PROVIDER.listener_properties("CONTROLLER", "controller").text() + extra;
+    Case::new(
+        "SASL_PLAINTEXT",
+        server,
+        PROVIDER.client_properties("alice").text(),
+    )
 }
 
 /// Returns a case that authenticates with a delegation token.

@@ -2,6 +2,7 @@
 
 #[cfg(feature = "kerberos")]
 mod gssapi;
+mod oauth;
 mod password;
 
 use std::time::Duration;
@@ -19,6 +20,11 @@ use crate::error::ConnectionError;
 trait Exchange: Send {
     /// Processes the server's challenge, which is `None` before the first message.
     fn step(&mut self, challenge: Option<&[u8]>) -> Result<Step, ConnectionError>;
+
+    /// Adds what the client knows about a rejection to the server's error message.
+    fn explain_rejection(&self, message: String) -> String {
+        message
+    }
 }
 
 /// The client's next message.
@@ -41,6 +47,7 @@ async fn start(credentials: &SaslCredentials, host: &str) -> Result<Box<dyn Exch
         SaslCredentials::Kerberos(_) => Err(ConnectionError::Kerberos(format!(
             "this build cannot obtain a ticket for {host}"
         ))),
+        SaslCredentials::OAuth(credentials) => Ok(Box::new(oauth::start(credentials).await?)),
     }
 }
 
@@ -66,7 +73,20 @@ pub(super) async fn authenticate(
         {
             return Ok(session_lifetime(previous));
         }
-        let response = send(connection, credentials, message).await?;
+        let request = SaslAuthenticateRequest {
+            auth_bytes: Blob(message),
+            ..Default::default()
+        };
+        let response = connection.send(&request).await?;
+        if response.error_code != ErrorCode::None {
+            let message = response
+                .error_message
+                .unwrap_or_else(|| response.error_code.to_string());
+            return Err(ConnectionError::AuthenticationFailed {
+                user: credentials.name().to_owned(),
+                problem: exchange.explain_rejection(message),
+            });
+        }
         if is_finished {
             return Ok(session_lifetime(&response));
         }
@@ -99,25 +119,5 @@ async fn handshake(
             "the listener does not use SASL; set security.protocol to PLAINTEXT or SSL".to_owned(),
         )),
         error => Err(ConnectionError::Sasl(error.to_string())),
-    }
-}
-
-/// Sends one SASL message and returns the server's response.
-async fn send(
-    connection: &mut ClientConnection,
-    credentials: &SaslCredentials,
-    message: Vec<u8>,
-) -> Result<SaslAuthenticateResponse, ConnectionError> {
-    let request = SaslAuthenticateRequest {
-        auth_bytes: Blob(message),
-        ..Default::default()
-    };
-    let response = connection.send(&request).await?;
-    match response.error_code {
-        ErrorCode::None => Ok(response),
-        error => Err(ConnectionError::AuthenticationFailed {
-            user: credentials.name().to_owned(),
-            problem: response.error_message.unwrap_or_else(|| error.to_string()),
-        }),
     }
 }

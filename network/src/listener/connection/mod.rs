@@ -1,20 +1,23 @@
 //! Serves one client connection: TLS handshake, SASL authentication, then requests.
 
+mod authentication;
+mod session;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::ListenerConfig;
 use kraft_bridge_protocol::rpc::{
-    AnyRequest, AnyResponse, Api, ApiVersion, ApiVersionsRequest, ErrorCode, RequestHeader,
-    SaslAuthenticateResponse, SaslHandshakeRequest, error_response,
+    AnyRequest, AnyResponse, Api, ApiVersion, ApiVersionsRequest, ErrorCode, RequestHeader, error_response,
 };
-use kraft_bridge_protocol::wire::{Blob, Reader};
+use kraft_bridge_protocol::wire::Reader;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tokio_rustls::TlsAcceptor;
 
+use self::session::Session;
 use super::authorization::deny_unauthorized;
 use super::connection_quotas::ConnectionSlot;
 use super::error::CloseReason;
@@ -22,9 +25,9 @@ use super::frames::{FramedStream, RequestFrame};
 use super::log::ListenerLog;
 use super::memory_pool::MemoryPool;
 use super::request_context::{ANONYMOUS, Authorization, ClientIdentity};
-use super::sasl::{SaslServer, SaslStep};
 use super::{RequestContext, RequestHandler, versions};
 use crate::clock::wall;
+use crate::oauth::TokenValidator;
 use crate::stream::{BoxedStream, plaintext};
 use crate::tls::subject;
 
@@ -34,13 +37,13 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// reason
 /// gets logged.
 const ACL_WAIT_TIMEOUT: Duration = Duration::from_secs(1);
-/// Maximum logged length of a client-supplied mechanism name. Valid SASL names are no longer.
-const MECHANISM_CHARS_MAX: usize = 20;
 
 /// State shared by all connections of a listener.
 pub(super) struct ListenerState<H> {
     pub(super) config: ListenerConfig,
     pub(super) tls: Option<watch::Receiver<TlsAcceptor>>,
+    /// The validator of OAUTHBEARER tokens, if that mechanism is enabled.
+    pub(super) tokens: Option<Arc<TokenValidator>>,
     pub(super) handler: Arc<H>,
     pub(super) log: Arc<ListenerLog>,
     pub(super) memory_pool: MemoryPool,
@@ -89,6 +92,7 @@ async fn establish<H: RequestHandler>(
         peer,
         frames: FramedStream::new(stream, shared.memory_pool.clone()),
         identity: (!uses_sasl).then(|| ClientIdentity::for_principal(principal)),
+        session: None,
     };
     connection.authenticate().await?;
     Ok(connection)
@@ -125,135 +129,11 @@ struct ServerConnection<'a, H> {
     frames: FramedStream,
     /// The client's identity, or `None` until it has authenticated.
     identity: Option<ClientIdentity>,
+    /// The SASL session, or `None` if the connection needs no re-authentication.
+    session: Option<Session>,
 }
 
 impl<H: RequestHandler> ServerConnection<'_, H> {
-    /// Serves requests until the client has authenticated. Returns immediately without SASL.
-    async fn authenticate(&mut self) -> Result<(), CloseReason> {
-        let mut sasl_server = SaslServer::new();
-        while self.identity.is_none() {
-            let limits = &self.shared.config.limits;
-            let bytes_max = limits.auth_bytes_max.min(limits.request_bytes_max);
-            let frame = self
-                .frames
-                .next(bytes_max, limits.auth_timeout, limits.auth_timeout)
-                .await?;
-            if let Err(reason) = self.handle_auth_frame(&frame.payload, &mut sasl_server).await {
-                self.frames.close(CLOSE_TIMEOUT).await;
-                return Err(reason);
-            }
-        }
-        Ok(())
-    }
-
-    async fn handle_auth_frame(
-        &mut self,
-        payload: &[u8],
-        sasl_server: &mut SaslServer<H>,
-    ) -> Result<(), CloseReason> {
-        if sasl_server.uses_raw_frames && sasl_server.has_mechanism() {
-            return self.handle_sasl_message(None, payload, sasl_server).await;
-        }
-        let Some((header, request)) = self.decode(payload).await? else {
-            return Ok(());
-        };
-        match request {
-            AnyRequest::ApiVersions(request) => self.handle_api_versions(&header, &request).await,
-            AnyRequest::SaslHandshake(request) if !sasl_server.has_mechanism() => {
-                self.handle_sasl_handshake(&header, &request, sasl_server).await
-            }
-            AnyRequest::SaslAuthenticate(request) if sasl_server.has_mechanism() => {
-                self.handle_sasl_message(Some(&header), &request.auth_bytes.0, sasl_server)
-                    .await
-            }
-            _ => Err(CloseReason::NotAuthenticated {
-                api: api_name(&header),
-            }),
-        }
-    }
-
-    async fn handle_sasl_handshake(
-        &mut self,
-        header: &RequestHeader,
-        request: &SaslHandshakeRequest,
-        sasl_server: &mut SaslServer<H>,
-    ) -> Result<(), CloseReason> {
-        let Some(sasl) = &self.shared.config.sasl else {
-            return Ok(());
-        };
-        let response = sasl_server.handshake(request, header.api_version, sasl);
-        self.respond(header, &AnyResponse::SaslHandshake(response))
-            .await?;
-        if sasl_server.has_mechanism() {
-            Ok(())
-        } else {
-            let requested: String = request.mechanism.chars().take(MECHANISM_CHARS_MAX).collect();
-            Err(CloseReason::AuthFailed(format!(
-                "unsupported SASL mechanism {requested:?} (see sasl.enabled.mechanisms)"
-            )))
-        }
-    }
-
-    /// Handles a SASL message. `header` is `None` if it arrived in a raw frame.
-    async fn handle_sasl_message(
-        &mut self,
-        header: Option<&RequestHeader>,
-        message: &[u8],
-        sasl_server: &mut SaslServer<H>,
-    ) -> Result<(), CloseReason> {
-        let Some(sasl) = &self.shared.config.sasl else {
-            return Ok(());
-        };
-        let step = match sasl_server.step(message, sasl, &*self.shared.handler) {
-            Ok(SaslStep::Done { identity, .. }) if identity.is_expired(wall()) => {
-                Err("the delegation token has expired".to_owned())
-            }
-            step => step,
-        };
-        match step {
-            Ok(SaslStep::Continue(message)) => self.send_sasl_message(header, message).await,
-            Ok(SaslStep::Done { message, identity }) => {
-                self.identity = Some(identity);
-                self.send_sasl_message(header, message).await
-            }
-            Err(problem) => {
-                sleep(self.shared.config.limits.failed_auth_delay).await;
-                if let Some(header) = header {
-                    let response = SaslAuthenticateResponse {
-                        error_code: ErrorCode::SaslAuthenticationFailed,
-                        error_message: Some(sasl_server.failure_message()),
-                        ..Default::default()
-                    };
-                    self.respond(header, &AnyResponse::SaslAuthenticate(response))
-                        .await?;
-                }
-                Err(CloseReason::AuthFailed(problem))
-            }
-        }
-    }
-
-    /// Sends a SASL message, in a raw frame if `header` is `None`.
-    async fn send_sasl_message(
-        &mut self,
-        header: Option<&RequestHeader>,
-        message: Vec<u8>,
-    ) -> Result<(), CloseReason> {
-        if let Some(header) = header {
-            let response = SaslAuthenticateResponse {
-                auth_bytes: Blob(message),
-                ..Default::default()
-            };
-            return self
-                .respond(header, &AnyResponse::SaslAuthenticate(response))
-                .await;
-        }
-        let length = i32::try_from(message.len()).expect("SASL messages are short");
-        let frame = [&length.to_be_bytes()[..], &message[..]].concat();
-        self.frames
-            .write(&frame, self.shared.config.limits.write_timeout)
-            .await
-    }
-
     /// Reads the next request and responds to it.
     async fn serve_next(&mut self) -> Result<(), CloseReason> {
         let limits = &self.shared.config.limits;
@@ -265,6 +145,17 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
             return Ok(());
         };
         drop(payload);
+        if let Some(session) = self.session {
+            let now = Instant::now();
+            match &request {
+                AnyRequest::SaslHandshake(request) if session.allows_reauthentication(now) => {
+                    drop(reservation);
+                    return self.reauthenticate(session, &header, request).await;
+                }
+                _ if session.is_expired(now) => return Err(CloseReason::SessionExpired),
+                _ => {}
+            }
+        }
         if let AnyRequest::ApiVersions(request) = &request {
             return self.handle_api_versions(&header, request).await;
         }

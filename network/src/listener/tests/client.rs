@@ -67,6 +67,11 @@ impl TestClient {
     /// Sends a request and returns the response, or `None` if the server disconnects.
     pub(super) async fn call<R: Request>(&mut self, request: &R, version: i16) -> Option<R::Response> {
         self.send(&frame(request, version)).await;
+        self.response::<R>(version).await
+    }
+
+    /// Returns the next response, or `None` if the server disconnects.
+    pub(super) async fn response<R: Request>(&mut self, version: i16) -> Option<R::Response> {
         let payload = self.receive().await?;
         Some(decode_response::<R>(&payload.into(), version, CORRELATION_ID).unwrap())
     }
@@ -107,7 +112,20 @@ impl TestClient {
         self.call(&request, version).await
     }
 
-    /// Runs a SASL exchange and returns its final error code.
+    /// Runs an OAUTHBEARER exchange and returns its last response.
+    pub(super) async fn authenticate_with_token(&mut self, token: &str) -> SaslAuthenticateResponse {
+        assert_eq!(
+            self.sasl_handshake("OAUTHBEARER", 1).await.unwrap().error_code,
+            ErrorCode::None
+        );
+        let message = format!("n,,\x01auth=Bearer {token}\x01\x01");
+        match self.sasl_authenticate(message.as_bytes(), 2).await.unwrap() {
+            response if response.auth_bytes.0.is_empty() => response,
+            _error_challenge => self.sasl_authenticate(b"\x01", 2).await.unwrap(),
+        }
+    }
+
+    /// Runs a SASL exchange with a password and returns its final error code.
     pub(super) async fn authenticate(&mut self, mechanism: &str, user: &str, password: &str) -> ErrorCode {
         let response = self.sasl_handshake(mechanism, 1).await.unwrap();
         if response.error_code != ErrorCode::None {

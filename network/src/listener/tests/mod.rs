@@ -2,6 +2,8 @@
 
 mod client;
 mod misbehaving;
+mod oauth;
+mod reauthentication;
 mod requests;
 mod sasl;
 mod subprocess;

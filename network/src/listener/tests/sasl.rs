@@ -42,6 +42,8 @@ async fn each_mechanism_accepts_only_valid_credentials() {
             SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => (USER, "scram-password"),
             // It needs a KDC and a process of its own: see tests/kafka/kerberos.
             SaslMechanism::Gssapi => continue,
+            // It has no password; see the module `oauth`.
+            SaslMechanism::OAuthBearer => continue,
         };
         let mechanism = mechanism.name();
         let mut client = TestClient::connect(server.address()).await;
@@ -82,7 +84,7 @@ async fn only_api_versions_is_served_before_authentication() {
 }
 
 #[tokio::test]
-async fn second_authentication_is_rejected() {
+async fn second_authentication_is_rejected_without_session_expiry() {
     let server = open(sasl_listener()).await;
     let mut client = TestClient::connect(server.address()).await;
     client.authenticate("PLAIN", "alice", "alice-password").await;

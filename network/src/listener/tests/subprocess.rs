@@ -15,7 +15,7 @@ const SUBPROCESS_VAR: &str = "KRAFT_BRIDGE_TEST_SUBPROCESS";
 
 /// Reruns the current test in a subprocess after the shell command `before`. In the subprocess, runs the test
 /// body.
-fn run_in_subprocess(before: &str, body: impl Future<Output = ()>) {
+pub(super) fn run_in_subprocess(before: &str, body: impl Future<Output = ()>) {
     if std::env::var_os(SUBPROCESS_VAR).is_some() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         return runtime.unwrap().block_on(body);
@@ -108,7 +108,7 @@ async fn count_accepted(listeners: usize) -> usize {
 
 /// Captured log output.
 #[derive(Clone, Default)]
-struct CapturedLog(Arc<Mutex<Vec<u8>>>);
+pub(super) struct CapturedLog(Arc<Mutex<Vec<u8>>>);
 
 impl io::Write for CapturedLog {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
@@ -122,7 +122,7 @@ impl io::Write for CapturedLog {
 
 impl CapturedLog {
     /// Captures all log output until the guard is dropped.
-    fn start() -> (CapturedLog, DefaultGuard) {
+    pub(super) fn start() -> (CapturedLog, DefaultGuard) {
         let captured = CapturedLog::default();
         let writer = captured.clone();
         let subscriber = tracing_subscriber::fmt()
@@ -132,7 +132,7 @@ impl CapturedLog {
         (captured, tracing::subscriber::set_default(subscriber))
     }
 
-    fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         String::from_utf8(self.0.lock().unwrap().clone()).unwrap()
     }
 }

@@ -50,9 +50,9 @@ pub(super) const SUPPORTED_KEYS: &[(&str, &[Key])] = &[
     ]),
     ("Security", &[
         ("ssl.*", "", "TLS: JKS, PKCS12 and PEM stores, client authentication, protocols, ciphers, principals"),
-        ("sasl.*", "", "SASL: `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512` and `GSSAPI`"),
+        ("sasl.*", "", "SASL: `PLAIN`, `SCRAM-SHA-256`, `SCRAM-SHA-512`, `GSSAPI` and `OAUTHBEARER`"),
         ("connection.failed.authentication.delay.ms", "100", "Delay before closing after a failed attempt"),
-        ("connections.max.reauth.ms", "0", "Must be 0: re-authentication is not supported"),
+        ("connections.max.reauth.ms", "0", "Time until a SASL client must re-authenticate; 0 for no limit"),
         ("authorizer.class.name", "", "Kafka's `StandardAuthorizer`, to enforce ACLs"),
         ("super.users", "", "Must list all controllers' principals, or a restarted quorum elects no leader"),
         ("allow.everyone.if.no.acl.found", "false", "Allow access to resources that have no ACL"),
