@@ -2,6 +2,7 @@
 
 mod controller_sasl;
 mod listeners;
+mod oauth;
 mod phase;
 mod remote_storage;
 mod removed_keys;
@@ -16,6 +17,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -50,6 +52,9 @@ pub(crate) struct PrepareBroker {
     /// The server.properties that the broker will be started with in KRaft mode.
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
+    /// Kafka release that the broker will run in KRaft mode. Default: the newest release; with --online, 3.9.
+    #[arg(long, value_name = "RELEASE", conflicts_with = "undo")]
+    release_version: Option<Release>,
     /// Apply the changes. Without this flag, they are only printed.
     #[arg(long, conflicts_with = "undo")]
     apply: bool,
@@ -163,6 +168,16 @@ impl PrepareBroker {
         findings.extend(config_findings(config, &captured, &directories));
         let old_id = captured.legacy_broker.as_ref().and_then(|old| old.broker_id);
         findings.extend(ownership::findings(&expected, node.id, old_id, &directories));
+        // An online migration restarts the brokers on the release that they run, which supports ZooKeeper.
+        let default_release = if self.online {
+            Release::V3_9
+        } else {
+            Release::NEWEST
+        };
+        findings.extend(oauth::findings(
+            config,
+            self.release_version.unwrap_or(default_release),
+        ));
         findings.extend(source_findings(captured));
         accept(&mut findings, &self.accept);
         let plan = PreparePlan::new(&expected, node, &directories)
