@@ -49,7 +49,7 @@ impl InputKind {
 }
 
 /// Every kind of input.
-pub const KINDS: [InputKind; 20] = [
+pub const KINDS: [InputKind; 23] = [
     CAPTURE,
     ENCRYPTED_CAPTURE,
     SNAPSHOT,
@@ -70,6 +70,9 @@ pub const KINDS: [InputKind; 20] = [
     PRINCIPAL_RULES,
     REQUEST,
     RESPONSE,
+    OAUTH_MESSAGE,
+    JWKS,
+    TOKEN_RESPONSE,
 ];
 
 macro_rules! kinds {
@@ -125,4 +128,10 @@ kinds! {
     REQUEST = request, noop;
     /// A response, preceded by two bytes for the API key and version, as split by [`feed::response`].
     RESPONSE = response, noop;
+    /// A client's first OAUTHBEARER message, with its token.
+    OAUTH_MESSAGE = oauth_message, noop;
+    /// The response of a JWKS endpoint.
+    JWKS = jwks, noop;
+    /// The response of an OAuth token endpoint.
+    TOKEN_RESPONSE = token_response, noop;
 }

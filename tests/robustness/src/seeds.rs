@@ -16,7 +16,7 @@ use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 
 use crate::checksums;
-use crate::feed::{FILES, PASSPHRASE, response_header_bytes};
+use crate::feed::{FILES, PASSPHRASE, oauth, response_header_bytes};
 use crate::paths::PATHS;
 
 /// Returns captures of the cluster in `fixtures/zookeeper`, with and without secrets.
@@ -29,6 +29,23 @@ pub fn encrypted_capture() -> Vec<Vec<u8>> {
     let passphrase = PASSPHRASE;
     let salt = [7; 16];
     vec![captured(SecretsMode::Encrypted { passphrase, salt })]
+}
+
+/// Returns OAUTHBEARER messages with and without the optional parts.
+pub fn oauth_message() -> Vec<Vec<u8>> {
+    let message =
+        |id, extension| format!("n,{id},\x01auth=Bearer {}\x01{extension}\x01", oauth::TOKEN).into_bytes();
+    vec![message("", ""), message("a=alice", "trace=1\x01")]
+}
+
+/// Returns a JWKS with an RSA key.
+pub fn jwks() -> Vec<Vec<u8>> {
+    vec![oauth::JWKS.to_vec()]
+}
+
+/// Returns a token endpoint's response.
+pub fn token_response() -> Vec<Vec<u8>> {
+    vec![format!(r#"{{"access_token":"{}","token_type":"Bearer"}}"#, oauth::TOKEN).into_bytes()]
 }
 
 fn captured(secrets: SecretsMode<'_>) -> Vec<u8> {

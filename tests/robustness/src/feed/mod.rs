@@ -1,6 +1,7 @@
 //! Entry points of the parsers. Each succeeds or returns an error with a location; anything else panics.
 
 mod kerberos;
+pub(crate) mod oauth;
 mod rpc;
 
 use std::fs;
@@ -23,6 +24,7 @@ use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::quorum_state::QuorumState;
+pub use oauth::{jwks, oauth_message, token_response};
 pub(crate) use rpc::response_header_bytes;
 pub use rpc::{request, response};
 
