@@ -4,6 +4,7 @@ mod handler;
 mod listener;
 mod old_certificates;
 mod peer_pool;
+mod soak;
 
 /// Returns the `ssl.*` keys for a key store and a trust store in `fixtures/jks`.
 fn jks_stores(own: &str, trusted: &str) -> String {

@@ -89,7 +89,7 @@ fn settings(dir: &Path, port: u16) -> Properties {
         )
 }
 
-fn describe_quorum() -> AnyRequest {
+pub(super) fn describe_quorum() -> AnyRequest {
     AnyRequest::DescribeQuorum(DescribeQuorumRequest {
         topics: DescribeQuorumTopic::metadata_log(DescribeQuorumPartition::default()),
         ..Default::default()

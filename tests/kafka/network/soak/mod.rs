@@ -1,0 +1,3 @@
+//! Tests of authentication that start several JVMs or wait for credentials to expire.
+
+mod oauth;
