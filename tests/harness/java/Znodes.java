@@ -1,7 +1,9 @@
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.Comparator;
+import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.stream.Collectors;
 import org.apache.zookeeper.CreateMode;
 import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZKUtil;
@@ -14,6 +16,7 @@ import org.apache.zookeeper.ZooKeeper;
  * {@code states} prints topic, partition, leader, leader epoch and ISR of each partition;
  * {@code create PATH [TEXT]} creates a persistent znode, and its parents;
  * {@code get PATH} prints a znode's payload; {@code children PATH} prints the names of its children, one per line;
+ * {@code acls PATH…} prints the ACL of each znode on one line;
  * {@code set PATH TEXT} replaces the payload; {@code delete PATH} deletes the znode recursively.
  */
 public class Znodes {
@@ -30,6 +33,7 @@ public class Znodes {
                 case "create" -> create(zookeeper, arguments[2], arguments.length > 3 ? arguments[3] : "");
                 case "get" -> System.out.println(text(zookeeper, arguments[2]));
                 case "children" -> zookeeper.getChildren(arguments[2], false).stream().sorted().forEach(System.out::println);
+                case "acls" -> printAcls(zookeeper, List.of(arguments).subList(2, arguments.length));
                 case "set" -> zookeeper.setData(arguments[2], arguments[3].getBytes(), -1);
                 case "delete" -> ZKUtil.deleteRecursive(zookeeper, arguments[2]);
                 default -> throw new IllegalArgumentException("unknown command: " + arguments[1]);
@@ -48,6 +52,14 @@ public class Znodes {
     private static String text(ZooKeeper zookeeper, String path) throws Exception {
         byte[] data = zookeeper.getData(path, false, null);
         return data == null ? "" : new String(data);
+    }
+
+    private static void printAcls(ZooKeeper zookeeper, List<String> paths) throws Exception {
+        for (String path : paths) {
+            System.out.println(zookeeper.getACL(path, null).stream()
+                    .map(acl -> acl.getId().getScheme() + ":" + acl.getId().getId() + ":" + ZKUtil.getPermString(acl.getPerms()))
+                    .sorted().collect(Collectors.joining(" ")));
+        }
     }
 
     private static void printStates(ZooKeeper zookeeper) throws Exception {

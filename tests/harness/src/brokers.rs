@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::keystore;
 use crate::process::free_port;
 use crate::properties::Properties;
+use crate::security::Security;
 use crate::tools::{Tools, WITNESS};
 
 /// The key that signs delegation tokens.
@@ -27,17 +28,19 @@ pub struct Broker {
     pub log_dirs: Vec<PathBuf>,
 }
 
-/// Three brokers that share a root directory.
+/// Brokers that share a root directory.
 #[derive(Clone, Debug)]
 pub struct Brokers {
     /// Root directory of the cluster's files.
     pub dir: PathBuf,
     /// Kafka version in ZooKeeper mode.
     pub version: String,
-    /// Brokers 1, 2 and 3, in order.
+    /// The brokers in order, by default 1, 2 and 3.
     pub members: Vec<Broker>,
     /// Whether the brokers authenticate to ZooKeeper.
     pub zk_sasl: bool,
+    /// The security settings of the brokers and their controllers.
+    pub security: Security,
 }
 
 impl Brokers {
@@ -65,6 +68,7 @@ impl Brokers {
             version: version.to_owned(),
             members,
             zk_sasl: false,
+            security: Security::default(),
         };
         keystore::create(&dir.join("static.p12"), STATIC_PASSWORD)?;
         keystore::create(&dir.join("dynamic.p12"), DYNAMIC_PASSWORD)?;
@@ -92,11 +96,21 @@ impl Brokers {
     ///
     /// See [`Tools::new`].
     pub fn tools(&self) -> anyhow::Result<Tools> {
-        Tools::new(if self.version.starts_with("3.") {
+        self.tools_of(if self.version.starts_with("3.") {
             WITNESS
         } else {
             &self.version
         })
+    }
+
+    /// Returns the tools of a release, with the JVM arguments that this cluster's clients need.
+    ///
+    /// # Errors
+    ///
+    /// See [`Tools::new`].
+    pub fn tools_of(&self, version: &str) -> anyhow::Result<Tools> {
+        let arguments = self.security.jvm_arguments.iter().cloned();
+        Ok(arguments.fold(Tools::new(version)?, Tools::with_jvm_argument))
     }
 
     /// Returns the comma-separated `host:port` of the SASL listeners.
@@ -104,7 +118,7 @@ impl Brokers {
         let addresses: Vec<_> = self
             .members
             .iter()
-            .map(|m| format!("127.0.0.1:{}", m.port))
+            .map(|m| self.security.address(m.port))
             .collect();
         addresses.join(",")
     }
@@ -152,10 +166,12 @@ impl Brokers {
 
     /// Returns the JVM arguments of every node.
     pub fn jvm_arguments(&self) -> Vec<String> {
-        vec![
+        let mut arguments = vec![
             format!("-Djava.security.auth.login.config={}", self.jaas_file().display()),
             format!("-Dzookeeper.sasl.client={}", self.zk_sasl),
-        ]
+        ];
+        arguments.extend(self.security.jvm_arguments.iter().cloned());
+        arguments
     }
 
     /// Returns the settings that a broker has in both modes.
@@ -165,40 +181,33 @@ impl Brokers {
             .iter()
             .map(|dir| dir.display().to_string())
             .collect();
+        let listener = format!("CLIENTS://{}", self.security.address(broker.port));
+        let protocol = format!("CLIENTS:{}", self.security.broker_protocol);
         let mut settings = Properties::new()
             .with("log.dirs", log_dirs.join(","))
             .with("inter.broker.listener.name", "CLIENTS")
-            .with("sasl.enabled.mechanisms", "SCRAM-SHA-256,SCRAM-SHA-512")
-            .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512")
-            .with("super.users", "User:admin;User:broker;User:ANONYMOUS")
             .with("auto.create.topics.enable", false)
             // Throttling applies per fetch, so small fetches keep a reassignment in progress for minutes.
             .with("replica.fetch.max.bytes", 65536)
             .with("group.initial.rebalance.delay.ms", 0)
             .with("offsets.topic.num.partitions", 10)
             .with("transaction.state.log.num.partitions", 5)
-            .with("listeners", format!("CLIENTS://127.0.0.1:{}", broker.port))
-            .with("listener.security.protocol.map", "CLIENTS:SASL_PLAINTEXT");
-        if self.at_least(1, 1) {
+            .with("listeners", &listener)
+            .with("listener.security.protocol.map", &protocol);
+        if self.security.has_tls_listener && self.at_least(1, 1) {
             let key = |name: &str| format!("listener.name.secure.ssl.keystore.{name}");
             settings = settings
                 .with(
                     "listeners",
-                    format!(
-                        "CLIENTS://127.0.0.1:{},SECURE://127.0.0.1:{}",
-                        broker.port, broker.secure_port
-                    ),
+                    format!("{listener},SECURE://127.0.0.1:{}", broker.secure_port),
                 )
-                .with(
-                    "listener.security.protocol.map",
-                    "CLIENTS:SASL_PLAINTEXT,SECURE:SSL",
-                )
+                .with("listener.security.protocol.map", format!("{protocol},SECURE:SSL"))
                 .with(key("type"), "PKCS12")
                 .with(key("location"), self.dir.join("static.p12").display())
                 .with(key("password"), STATIC_PASSWORD)
                 .with("listener.name.secure.ssl.key.password", STATIC_PASSWORD);
         }
-        settings
+        settings.and(self.security.broker.clone())
     }
 }
 

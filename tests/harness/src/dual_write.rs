@@ -17,11 +17,11 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
-use crate::brokers::{Broker, release, scram_jaas_entry};
+use crate::brokers::{Broker, release};
 use crate::clock::{now, pause};
 use crate::fill::fill;
 use crate::kafka::Kafka;
-use crate::kraft::{KraftCluster, PROTOCOLS, Voters};
+use crate::kraft::{KraftCluster, Voters};
 use crate::legacy::{ENCODER_SECRET, LegacyCluster, Shutdown};
 use crate::properties::Properties;
 use crate::tools::{Tool, Tools};
@@ -56,7 +56,7 @@ impl Migrator {
     };
 }
 
-/// ZooKeeper, three brokers and their KRaft controllers during a migration.
+/// ZooKeeper, brokers and their KRaft controllers during a migration.
 #[derive(Debug)]
 pub struct DualWrite {
     /// ZooKeeper and the brokers that are still in ZooKeeper mode.
@@ -109,15 +109,25 @@ impl DualWrite {
     ///
     /// Fails if a controller does not start.
     pub fn prepare(legacy: LegacyCluster, migrator: Migrator) -> anyhow::Result<DualWrite> {
+        let mut cluster = DualWrite::configure(legacy, migrator)?;
+        cluster.start_new_quorum()?;
+        Ok(cluster)
+    }
+
+    /// Writes the configuration files for a migration, without formatting or starting the controllers.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file cannot be written.
+    pub fn configure(legacy: LegacyCluster, migrator: Migrator) -> anyhow::Result<DualWrite> {
         let version = &legacy.brokers.version;
         let kraft = KraftCluster::configure(version, &legacy.brokers, migrator.count, Voters::Static)?;
-        let mut cluster = DualWrite {
+        let cluster = DualWrite {
             legacy,
             kraft,
             migrator,
         };
         cluster.write_controller_configs(&cluster.migration_settings())?;
-        cluster.start_new_quorum()?;
         Ok(cluster)
     }
 
@@ -328,11 +338,20 @@ impl DualWrite {
     pub fn leave_migration(&mut self, interval: Duration) -> anyhow::Result<()> {
         for broker in self.legacy.brokers.members.clone() {
             pause(interval);
-            let settings = self.legacy.settings(&broker);
-            self.legacy.stop_broker(&broker)?;
-            self.legacy.start_broker(&broker, &settings)?;
+            self.disable_migration(&broker)?;
         }
         Ok(())
+    }
+
+    /// Restarts one broker without migration settings.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker does not stop or start.
+    pub fn disable_migration(&mut self, broker: &Broker) -> anyhow::Result<()> {
+        let settings = self.legacy.settings(broker);
+        self.legacy.stop_broker(broker)?;
+        self.legacy.start_broker(broker, &settings)
     }
 
     /// Reads the cluster id from ZooKeeper.
@@ -349,17 +368,14 @@ impl DualWrite {
 
     /// Returns the additional settings that a node needs during the migration.
     fn migration_settings(&self) -> Properties {
+        let security = &self.legacy.brokers.security;
         Properties::new()
             .with("zookeeper.metadata.migration.enable", true)
             .and(self.legacy.zk_settings().clone())
             .with("password.encoder.secret", ENCODER_SECRET)
             .with("inter.broker.listener.name", "CLIENTS")
-            .with("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512")
-            .with(
-                "listener.name.clients.scram-sha-512.sasl.jaas.config",
-                scram_jaas_entry("broker", "broker-password", ""),
-            )
-            .with("listener.security.protocol.map", PROTOCOLS)
+            .and(security.inter_broker.clone())
+            .with("listener.security.protocol.map", security.protocol_map())
     }
 
     fn write_controller_configs(&self, extra: &Properties) -> anyhow::Result<()> {
@@ -372,7 +388,8 @@ impl DualWrite {
     fn migrating_broker(&self, broker: &Broker) -> Properties {
         // The ZooKeeper-mode authorizer overrides the KRaft one.
         let settings = self.kraft.quorum_settings().and(self.legacy.settings(broker));
-        settings.and(self.migration_settings())
+        let settings = settings.and(self.migration_settings());
+        settings.and(self.legacy.brokers.security.broker.clone())
     }
 }
 

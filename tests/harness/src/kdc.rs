@@ -135,6 +135,17 @@ impl Kdc {
         Ok(keytab)
     }
 
+    /// Shortens the lifetime of the principal's future tickets.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the principal does not exist.
+    pub fn limit_tickets(&self, keytab: &Keytab, lifetime: Duration) -> anyhow::Result<()> {
+        let lifetime = format!("{}s", lifetime.as_secs());
+        let arguments = ["modprinc", "-maxlife", &lifetime, &keytab.principal];
+        run(self.command("kadmin.local").args(arguments))
+    }
+
     /// Gives the principal a new key and adds it to the keytab. Copies of the keytab become stale.
     ///
     /// # Errors

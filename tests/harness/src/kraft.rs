@@ -13,9 +13,6 @@ use crate::kafka::{Kafka, start_all, stop_all};
 use crate::process::{free_port, tail};
 use crate::properties::Properties;
 
-/// `listener.security.protocol.map` of brokers and controllers.
-pub(crate) const PROTOCOLS: &str = "CLIENTS:SASL_PLAINTEXT,SECURE:SSL,CONTROLLER:PLAINTEXT";
-
 /// The kind of voter configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Voters {
@@ -102,11 +99,14 @@ impl KraftCluster {
             .join(format!("kraft-mode-{}.properties", broker.id))
     }
 
-    /// Returns the `host:port` list of the controller listeners, which are plaintext and allow all
-    /// operations.
+    /// Returns the `host:port` list of the controller listeners.
     pub fn controller_addresses(&self) -> String {
-        let addresses: Vec<_> = self.controllers.iter().map(address).collect();
+        let addresses: Vec<_> = self.controllers.iter().map(|c| self.address(c)).collect();
         addresses.join(",")
+    }
+
+    fn address(&self, controller: &Controller) -> String {
+        self.brokers.security.address(controller.port)
     }
 
     /// Starts all controllers.
@@ -302,12 +302,12 @@ impl KraftCluster {
                 "controller.quorum.voters",
                 self.controllers
                     .iter()
-                    .map(|c| format!("{}@{}", c.id, address(c)))
+                    .map(|c| format!("{}@{}", c.id, self.address(c)))
                     .collect::<Vec<_>>(),
             ),
             Voters::Dynamic => (
                 "controller.quorum.bootstrap.servers",
-                self.controllers.iter().map(address).collect(),
+                vec![self.controller_addresses()],
             ),
         };
         Properties::new()
@@ -322,14 +322,17 @@ impl KraftCluster {
 
     /// Returns a controller's settings, without any for ZooKeeper.
     pub(crate) fn controller_settings(&self, controller: &Controller) -> Properties {
+        let security = &self.brokers.security;
         self.quorum_settings()
             .with("process.roles", "controller")
             .with("node.id", controller.id)
-            .with("listeners", format!("CONTROLLER://127.0.0.1:{}", controller.port))
-            .with("listener.security.protocol.map", "CONTROLLER:PLAINTEXT")
+            .with("listeners", format!("CONTROLLER://{}", self.address(controller)))
+            .with(
+                "listener.security.protocol.map",
+                format!("CONTROLLER:{}", security.controller_protocol),
+            )
             .with("log.dirs", controller.log_dir.display())
-            .with("super.users", "User:admin;User:broker;User:ANONYMOUS")
-            .with("sasl.enabled.mechanisms", "SCRAM-SHA-256,SCRAM-SHA-512")
+            .and(security.controller.clone())
     }
 
     fn broker_settings(&self, broker: &Broker) -> Properties {
@@ -338,13 +341,11 @@ impl KraftCluster {
             .and(self.quorum_settings())
             .with("process.roles", "broker")
             .with("node.id", broker.id)
-            .with("listener.security.protocol.map", PROTOCOLS)
+            .with(
+                "listener.security.protocol.map",
+                self.brokers.security.protocol_map(),
+            )
     }
-}
-
-/// Returns the `host:port` of a controller's listener.
-fn address(controller: &Controller) -> String {
-    format!("127.0.0.1:{}", controller.port)
 }
 
 /// Concatenates the log output of the nodes.

@@ -35,7 +35,7 @@ pub enum Shutdown {
     Abrupt,
 }
 
-/// Three brokers and their ZooKeeper.
+/// Brokers and their ZooKeeper.
 #[derive(Debug)]
 pub struct LegacyCluster {
     /// The brokers, shared with the KRaft cluster that replaces this one.
@@ -96,20 +96,31 @@ impl LegacyCluster {
         LegacyCluster::bootstrap(brokers, servers, zk_settings, shutdown)
     }
 
-    fn bootstrap(
+    /// Creates a cluster from running ZooKeeper `servers` and the brokers' `zookeeper.*` settings, without
+    /// starting the brokers.
+    pub fn new(
         brokers: Brokers,
         mut servers: Vec<Zookeeper>,
         zk_settings: Properties,
         shutdown: Shutdown,
-    ) -> anyhow::Result<LegacyCluster> {
-        let mut cluster = LegacyCluster {
+    ) -> LegacyCluster {
+        LegacyCluster {
             brokers,
             zookeeper: servers.remove(0),
             others: servers,
             zk_settings,
             shutdown,
             running: BTreeMap::new(),
-        };
+        }
+    }
+
+    fn bootstrap(
+        brokers: Brokers,
+        servers: Vec<Zookeeper>,
+        zk_settings: Properties,
+        shutdown: Shutdown,
+    ) -> anyhow::Result<LegacyCluster> {
+        let mut cluster = LegacyCluster::new(brokers, servers, zk_settings, shutdown);
         Znodes::new(&cluster.zookeeper.address).create("/kafka", "")?;
         // Inter-broker authentication needs these users before the first broker starts.
         let users = ["admin", "broker"].map(|user| cluster.scram_user_by_zookeeper(user));
@@ -133,9 +144,9 @@ impl LegacyCluster {
         &self.zk_settings
     }
 
-    /// Returns the plaintext connect string of the first server, for unauthenticated tools.
+    /// Returns the plaintext connect string of the first server, for tools.
     fn unsecured(&self) -> String {
-        format!("{}/kafka", self.zookeeper.address)
+        format!("{}/kafka", self.zookeeper.address).replace("127.0.0.1", self.brokers.security.host)
     }
 
     /// Stops ZooKeeper. No broker may depend on it any longer.
@@ -265,7 +276,7 @@ impl LegacyCluster {
 
     /// Returns a client for the znodes inside the cluster's chroot.
     pub fn znodes(&self) -> Znodes {
-        Znodes::new(self.unsecured())
+        Znodes::new(self.unsecured()).with_jvm_arguments(&self.brokers.security.jvm_arguments)
     }
 
     /// Returns the call that creates a SCRAM user directly in ZooKeeper, which works up to Kafka 3.9.

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 
+use crate::brokers::Brokers;
 use crate::process::Process;
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
@@ -18,6 +19,7 @@ const LAG_MAX: Duration = Duration::from_secs(120);
 pub struct Load {
     producer: Process,
     consumer: Process,
+    tools: Tools,
     /// Broker addresses.
     bootstrap_servers: String,
     /// Client properties file.
@@ -38,6 +40,22 @@ pub struct LoadResult {
     pub longest_pause: Duration,
 }
 
+impl LoadResult {
+    /// Asserts that every acknowledged record was consumed and can still be read.
+    ///
+    /// # Panics
+    ///
+    /// If a record is missing.
+    pub fn assert_no_loss(&self) {
+        assert!(
+            self.lost.is_empty() && self.missed.is_empty(),
+            "acknowledged records were lost: {:?}; missed by the concurrent consumer: {:?}",
+            self.lost,
+            self.missed
+        );
+    }
+}
+
 impl Load {
     /// Starts the producer and the consumer, with output in `producer.out` and `consumer.out` in `dir`.
     ///
@@ -45,8 +63,27 @@ impl Load {
     ///
     /// Fails if either cannot be started.
     pub fn start(bootstrap_servers: &str, client: &Path, topic: &str, dir: &Path) -> anyhow::Result<Load> {
+        Load::start_with(Tools::new(WITNESS)?, bootstrap_servers, client, topic, dir)
+    }
+
+    /// Like [`Load::start`], but as a user of these brokers.
+    ///
+    /// # Errors
+    ///
+    /// See [`Load::start`].
+    pub fn start_as(user: &str, brokers: &Brokers, topic: &str) -> anyhow::Result<Load> {
+        let (tools, client) = (brokers.tools_of(WITNESS)?, brokers.client_file(user));
+        Load::start_with(tools, &brokers.bootstrap_servers(), &client, topic, &brokers.dir)
+    }
+
+    fn start_with(
+        tools: Tools,
+        bootstrap_servers: &str,
+        client: &Path,
+        topic: &str,
+        dir: &Path,
+    ) -> anyhow::Result<Load> {
         let connection = format!("--bootstrap-server {bootstrap_servers} --topic {topic}");
-        let tools = Tools::new(WITNESS)?;
         let start = |name: &str, tool, arguments: String| {
             let command = tools.command(&Call::new(tool, &format!("{connection} {arguments}")));
             Process::start(name, command, &dir.join(name).with_extension("out"))
@@ -57,6 +94,7 @@ impl Load {
         Ok(Load {
             consumer: start("consumer", Tool::ConsoleConsumer, consume)?,
             producer: start("producer", Tool::VerifiableProducer, produce)?,
+            tools,
             bootstrap_servers: bootstrap_servers.to_owned(),
             client: client.to_owned(),
             topic: topic.to_owned(),
@@ -90,7 +128,7 @@ impl Load {
             self.client.display()
         );
         let consumer = Call::new(Tool::ConsoleConsumer, &arguments);
-        let output = Tools::new(WITNESS)?.command(&consumer).output()?;
+        let output = self.tools.command(&consumer).output()?;
         let readable = numbers(&String::from_utf8_lossy(&output.stdout));
         let times: Vec<u64> = acknowledgements.into_keys().collect();
         let pauses = times.windows(2).map(|pair| pair[1] - pair[0]);

@@ -42,7 +42,8 @@ struct State {
     /// All published keys. The last one signs.
     keys: Vec<(Header, EncodingKey)>,
     is_available: bool,
-    tokens_issued: usize,
+    /// The subject of each token that the token endpoint has issued.
+    subjects: Vec<String>,
     jwks_requests: usize,
 }
 
@@ -62,7 +63,7 @@ impl IdentityProvider {
                 lifetime,
                 keys: vec![(header(Algorithm::RS256, 0), key)],
                 is_available: true,
-                tokens_issued: 0,
+                subjects: Vec::new(),
                 jwks_requests: 0,
             })),
         };
@@ -130,7 +131,13 @@ impl IdentityProvider {
 
     /// Returns the number of tokens that the token endpoint has issued.
     pub fn tokens_issued(&self) -> usize {
-        lock(&self.state).tokens_issued
+        lock(&self.state).subjects.len()
+    }
+
+    /// Returns the number of tokens that the token endpoint has issued to `user`.
+    pub fn tokens_issued_to(&self, user: &str) -> usize {
+        let state = lock(&self.state);
+        state.subjects.iter().filter(|subject| *subject == user).count()
     }
 
     /// Returns the number of requests to the JWKS endpoint, including failed ones.
@@ -213,7 +220,7 @@ impl State {
             _ if is_jwks => (200, self.jwks()?),
             _ if !is_grant => (404, json!({})),
             Some((user, CLIENT_SECRET)) => {
-                self.tokens_issued += 1;
+                self.subjects.push(user.to_owned());
                 (
                     200,
                     json!({"access_token": self.token(user, &Value::Null)?, "token_type": "Bearer"}),

@@ -68,7 +68,8 @@ impl Observation {
 ///
 /// Fails if the command fails.
 pub fn witness(brokers: &Brokers, user: &str, command: &str) -> anyhow::Result<String> {
-    Ok(Tools::new(WITNESS)?
+    Ok(brokers
+        .tools_of(WITNESS)?
         .run(&[witness_call(brokers, user, command)])?
         .concat())
 }

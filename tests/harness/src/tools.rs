@@ -257,14 +257,10 @@ impl Tools {
         let logging = source("tools-log4j.properties");
         let mut command = Command::new("java");
         command
+            .arg("-Dzookeeper.sasl.client=false")
             .args(&self.jvm_arguments)
             .arg(format!("-Dlog4j.configuration=file:{}", logging.display()))
-            .args([
-                "-Dzookeeper.sasl.client=false",
-                "-cp",
-                &self.class_path,
-                main_class,
-            ]);
+            .args(["-cp", &self.class_path, main_class]);
         command
     }
 

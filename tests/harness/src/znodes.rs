@@ -8,6 +8,7 @@ use crate::tools::{Call, Tool, Tools, WITNESS};
 #[derive(Clone, Debug)]
 pub struct Znodes {
     connect: String,
+    jvm_arguments: Vec<String>,
 }
 
 impl Znodes {
@@ -15,7 +16,26 @@ impl Znodes {
     pub fn new(connect: impl Into<String>) -> Znodes {
         Znodes {
             connect: connect.into(),
+            jvm_arguments: Vec::new(),
         }
+    }
+
+    /// Sets the JVM arguments with which the client authenticates.
+    #[must_use]
+    pub(crate) fn with_jvm_arguments(mut self, arguments: &[String]) -> Znodes {
+        self.jvm_arguments = arguments.to_vec();
+        self
+    }
+
+    /// Returns the ACL of each znode, as in `sasl:kafka:cdrwa world:anyone:r`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a znode does not exist or the client may not read it.
+    pub fn acls(&self, paths: &[String]) -> anyhow::Result<Vec<String>> {
+        let words = ["acls"].into_iter().chain(paths.iter().map(String::as_str));
+        let output = self.run(&words.collect::<Vec<_>>())?;
+        Ok(output.lines().map(str::to_owned).collect())
     }
 
     /// Returns a znode's data as text, or an empty string if it has none.
@@ -89,6 +109,8 @@ impl Znodes {
     fn run(&self, words: &[&str]) -> anyhow::Result<String> {
         let call = Call::new(Tool::Znodes, &self.connect);
         let call = words.iter().fold(call, |call, word| call.and(*word));
-        Ok(Tools::new(WITNESS)?.run(&[call])?.concat())
+        let arguments = self.jvm_arguments.iter().cloned();
+        let tools = arguments.fold(Tools::new(WITNESS)?, Tools::with_jvm_argument);
+        Ok(tools.run(&[call])?.concat())
     }
 }
