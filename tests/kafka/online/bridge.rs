@@ -7,7 +7,9 @@ use std::time::Duration;
 use kraft_bridge_harness::{DualWrite, Migrator, wait_for};
 use serde_json::Value;
 
-use crate::verify::support::{ensemble, old_config, quorum, report, verify_with_settle};
+use crate::verify::support::{
+    admin_command, ensemble, old_config, quorum, report, verify_with_settle, zookeeper_jaas,
+};
 
 /// Three kraft-bridge controllers.
 pub(crate) const BRIDGE: Migrator = Migrator {
@@ -79,15 +81,16 @@ pub(crate) fn rehearse(cluster: &DualWrite) -> (i32, Value) {
 /// Runs a command that reads both ZooKeeper and KRaft. Returns its exit code and JSON output.
 pub(crate) fn run_with_zk(cluster: &DualWrite, command: &str, options: &[&str]) -> (i32, Value) {
     let (ensemble, old_config) = (ensemble(cluster), old_config(cluster));
-    let from = ["--from", &ensemble, "--old-config", old_config.to_str().unwrap()];
-    run_json(cluster, command, &[&from, options].concat())
+    let jaas = zookeeper_jaas(cluster);
+    let mut arguments = vec!["--from", &ensemble, "--old-config", old_config.to_str().unwrap()];
+    arguments.extend(jaas.as_deref());
+    arguments.extend(options);
+    run_json(cluster, command, &arguments)
 }
 
 /// Runs a command against the quorum, whose URI follows the options. Returns its exit code and JSON output.
 pub(crate) fn run_json(cluster: &DualWrite, command: &str, options: &[&str]) -> (i32, Value) {
-    let mut process = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
-    let output = process
-        .args([command, "--json"])
+    let output = admin_command(cluster, command)
         .args(options)
         .arg(quorum(cluster))
         .output()

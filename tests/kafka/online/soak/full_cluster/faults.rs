@@ -11,9 +11,9 @@ use kraft_bridge_harness::{
 };
 
 use super::traffic::Traffic;
-use super::under_load::wait_for_replicas;
 use crate::fresh_dir;
 use crate::online::bridge::{BRIDGE, run_json, serve};
+use crate::online::soak::rolling::wait_for_replicas;
 use crate::verify::support::{ensemble, quorum, verify};
 use crate::verify::watching::VerifyWatch;
 

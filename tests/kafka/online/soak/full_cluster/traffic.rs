@@ -33,8 +33,7 @@ impl Traffic {
     pub(crate) fn start(brokers: &Brokers) -> Traffic {
         let create = format!("create {TOPIC} 3 3 min.insync.replicas=2");
         witness(brokers, "admin", &create).unwrap();
-        let client = brokers.client_file("admin");
-        let load = Load::start(&brokers.bootstrap_servers(), &client, TOPIC, &brokers.dir).unwrap();
+        let load = Load::start_as("admin", brokers, TOPIC).unwrap();
         let stop = Arc::new(AtomicBool::new(false));
         let (thread_stop, thread_brokers) = (Arc::clone(&stop), brokers.clone());
         Traffic {
@@ -59,12 +58,7 @@ impl Traffic {
             changes.len() - known,
             produced.longest_pause
         );
-        assert!(
-            produced.lost.is_empty() && produced.missed.is_empty(),
-            "acknowledged records were lost: {:?}; missed by the concurrent consumer: {:?}",
-            produced.lost,
-            produced.missed
-        );
+        produced.assert_no_loss();
         let list = format!("{} --list", self.brokers.connection());
         let listed = self.brokers.tools().unwrap().call(Tool::Topics, &list).unwrap();
         assert_eq!(contradictions(&changes, &listed), Vec::<String>::new());

@@ -5,14 +5,13 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{
-    Brokers, DualWrite, KraftCluster, LegacyCluster, Migrator, Shutdown, Tool, Tools, fill, release, witness,
-};
+use kraft_bridge_harness::{DualWrite, LegacyCluster, Migrator, Shutdown, fill};
 
 use super::traffic::Traffic;
 use crate::fencing::assert_no_spurious_fencing;
 use crate::fresh_dir;
 use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize, serve};
+use crate::online::soak::rolling::{upgrade, wait_for_replicas};
 use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, verify};
 use crate::verify::watching::VerifyWatch;
 
@@ -124,23 +123,4 @@ fn assert_equal(watch: &mut VerifyWatch) {
         assert_ne!(pass["verdict"], "different", "{pass:#}\n{report:#}");
     });
     assert_eq!(pass["verdict"], "equal", "{pass:#}\n{:#}", watch.report);
-}
-
-/// Waits, like an operator before the next restart, until all replicas are in sync except the throttled ones.
-pub(crate) fn wait_for_replicas(brokers: &Brokers) {
-    witness(brokers, "admin", "await 3 120 isr moving-0 moving-1").unwrap();
-}
-
-/// Upgrades the brokers one by one, then the feature levels.
-fn upgrade(cluster: &mut KraftCluster, version: &str) {
-    version.clone_into(&mut cluster.version);
-    for index in 0..cluster.brokers.members.len() {
-        cluster.restart_broker(index).unwrap();
-        wait_for_replicas(&cluster.brokers);
-    }
-    let connection = cluster.brokers.connection();
-    let upgrade = format!("{connection} upgrade --release-version {}", release(version));
-    let tools = Tools::new(version).unwrap();
-    let output = tools.call(Tool::Features, &upgrade).unwrap();
-    assert!(output.contains("metadata.version was upgraded"), "{output}");
 }
