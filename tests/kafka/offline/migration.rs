@@ -6,8 +6,7 @@ use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kraft_bridge_harness::kraft::Voters;
-use kraft_bridge_harness::versions::NEWEST_RELEASE;
-use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster};
+use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster, release};
 
 use crate::fresh_dir;
 
@@ -49,14 +48,6 @@ impl Case {
                 .unwrap();
         } else {
             cluster.start_controllers().unwrap();
-        }
-    }
-
-    fn release(&self) -> &'static str {
-        if self.is_to_kafka_4() {
-            NEWEST_RELEASE
-        } else {
-            "3.9"
         }
     }
 }
@@ -121,7 +112,7 @@ pub(crate) fn migrate(case: &Case, stopped: &StoppedCluster) -> KraftCluster {
     let mut arguments = vec![
         "migrate".to_owned(),
         "--release-version".to_owned(),
-        case.release().to_owned(),
+        release(case.to),
     ];
     arguments.extend(source.iter().cloned());
     for controller in &cluster.controllers {

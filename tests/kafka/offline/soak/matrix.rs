@@ -1,4 +1,4 @@
-//! Offline migration for every supported pair of releases and kind of quorum. Slow, so run separately:
+//! Offline migration for each supported release and kind of quorum. Slow, so run separately:
 //!
 //! ```text
 //! ./test soak matrix
@@ -65,6 +65,30 @@ fn from_3_9_to_newest_with_three_dynamic_voters() {
 #[ignore = "soak test"]
 fn from_3_9_to_newest_after_controlled_shutdown() {
     scenarios::migrate_and_check(&controlled_shutdown(KAFKA_3_9, KAFKA_NEWEST));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_8_to_4_3() {
+    scenarios::migrate_and_check(&controlled_shutdown("3.8.1", "4.3.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_7_to_4_2() {
+    scenarios::migrate_and_check(&controlled_shutdown("3.7.2", "4.2.0"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_6_to_4_1() {
+    scenarios::migrate_and_check(&controlled_shutdown("3.6.2", "4.1.1"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn from_3_4_to_4_0() {
+    scenarios::migrate_and_check(&controlled_shutdown("3.4.1", "4.0.2"));
 }
 
 #[test]
