@@ -53,6 +53,22 @@ pub fn create_truststore(path: &Path, keystore: &Path, password: &str) -> anyhow
     )
 }
 
+/// Writes the unencrypted keys and the certificates of a PKCS12 store to the PEM file `path`.
+///
+/// # Errors
+///
+/// Fails if `openssl` is missing or fails.
+pub fn export_pem(path: &Path, store: &Path, password: &str) -> anyhow::Result<()> {
+    let output = Command::new("openssl")
+        .args(["pkcs12", "-nodes", "-passin", &format!("pass:{password}"), "-in"])
+        .arg(store)
+        .output()
+        .context("cannot start openssl; run `apt-get install openssl`")?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "openssl failed: {errors}");
+    Ok(std::fs::write(path, output.stdout)?)
+}
+
 fn keytool(keystore: &Path, password: &str, arguments: &str) -> anyhow::Result<()> {
     let is_jks = keystore.extension().is_some_and(|extension| extension == "jks");
     let kind = if is_jks { "JKS" } else { "PKCS12" };

@@ -1,8 +1,8 @@
 //! Checks for every authentication method and for the error messages of failed connections.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use kraft_bridge_harness::Properties;
+use kraft_bridge_harness::{Properties, keystore};
 
 use super::dump::{dump, dump_with, of_type};
 use super::node::{CLUSTER_ID, Node, STORE_PASSWORD, STORES};
@@ -30,6 +30,19 @@ fn mutual_tls() -> Properties {
         )
         .with("ssl.keystore.type", "PKCS12")
         .with("ssl.keystore.password", STORE_PASSWORD)
+}
+
+/// Like [`mutual_tls`], but with PEM stores in `dir`.
+fn mutual_tls_with_pem(dir: &Path) -> Properties {
+    let mut settings = config("SSL");
+    for (kind, store) in [("keystore", "client.p12"), ("truststore", "trusts-server.p12")] {
+        let path = dir.join(format!("{kind}.pem"));
+        keystore::export_pem(&path, &STORES.path().join(store), STORE_PASSWORD).unwrap();
+        settings = settings
+            .with(format!("ssl.{kind}.location"), path.display())
+            .with(format!("ssl.{kind}.type"), "PEM");
+    }
+    settings
 }
 
 fn plain(user: &str, password: &str) -> Properties {
@@ -62,7 +75,9 @@ pub(crate) fn assert_every_mechanism_works(node: &Node) {
     for (listener, host, properties) in [
         ("TLS", "127.0.0.1", mutual_tls()),
         ("TLS", "localhost", any_name),
+        ("TLS", "127.0.0.1", mutual_tls_with_pem(node.dir.path())),
         ("PASSWORDS", "127.0.0.1", plain("admin", "admin-password")),
+        ("SCRAM", "127.0.0.1", scram("SCRAM-SHA-256", "other-password")),
         ("SCRAM", "127.0.0.1", scram("SCRAM-SHA-512", "admin-password")),
     ] {
         let uri = node.uri(listener, host);

@@ -49,7 +49,8 @@ impl Node {
         let tools = Tools::new(version).unwrap();
         let format = format!(
             "format -c {} -t {CLUSTER_ID} --release-version {release} --add-scram \
-             SCRAM-SHA-512=[name=admin,password=admin-password]",
+             SCRAM-SHA-512=[name=admin,password=admin-password] --add-scram \
+             SCRAM-SHA-256=[name=admin,password=other-password]",
             config.display()
         );
         tools.call(Tool::Storage, &format).unwrap();

@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_config::{KafkaConfig, ListenerConfig, Properties, SaslMechanism};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Call, IdentityProvider, Tool, Tools};
+use kraft_bridge_harness::{Call, IdentityProvider, Tool, Tools, keystore};
 use kraft_bridge_network::listener::SocketServer;
 use tokio::task::block_in_place;
 
@@ -108,9 +108,11 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         stores("server", "other") + "ssl.client.auth=required",
         stores("other", "server"),
     );
+    let dir = tempfile::tempdir().unwrap();
     let mut cases = vec![
         (Case::new("PLAINTEXT", "", ""), "User:ANONYMOUS"),
         (mutual_tls, "User:CN=broker"),
+        (pem_case(dir.path()), "User:CN=broker"),
         (
             jks_case("version-1", WITH_VERSION_1, "TLSv1.2"),
             "User:CN=localhost",
@@ -124,7 +126,6 @@ async fn kafka_tools_authenticate_with_every_protocol() {
         (token_case("SCRAM-SHA-512", TOKEN_SECRET), TOKEN_OWNER),
     ];
     cases.extend(SaslMechanism::ALL.into_iter().filter_map(sasl_case));
-    let dir = tempfile::tempdir().unwrap();
     let (mut servers, mut targets, mut expected) = (Vec::new(), Vec::new(), Vec::new());
     for (index, (case, principal)) in cases.iter().enumerate() {
         let (server, target) = case.open(&dir.path().join(index.to_string())).await;
@@ -179,6 +180,21 @@ fn oauth_case(extra: &str) -> Case {
         "SASL_PLAINTEXT",
         server,
         PROVIDER.client_properties("alice").text(),
+    )
+}
+
+/// Returns a case of mutual TLS in which the listener has PEM stores in `dir`.
+fn pem_case(dir: &Path) -> Case {
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/tls");
+    let server = [("keystore", "server.p12"), ("truststore", "trusts-other.p12")].map(|(kind, store)| {
+        let path = dir.join(format!("{kind}.pem"));
+        keystore::export_pem(&path, &fixtures.join(store), "store-password").unwrap();
+        format!("ssl.{kind}.type=PEM\nssl.{kind}.location={}\n", path.display())
+    });
+    Case::new(
+        "SSL",
+        server.concat() + "ssl.client.auth=required",
+        stores("other", "server"),
     )
 }
 
