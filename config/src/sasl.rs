@@ -71,19 +71,14 @@ impl SaslMechanism {
 mod tests {
     use super::*;
 
-    /// The documents also name unsupported mechanisms, so the test looks for the whole list.
+    /// The page also names unsupported mechanisms, so the test looks for the whole list.
     #[test]
-    fn documents_list_every_mechanism_as_supported() {
+    fn online_requirements_list_every_mechanism() {
         let list = format!("supports {} and TLS certificates", SaslMechanism::names());
-        for (path, text) in [
-            ("README.md", include_str!("../../README.md")),
-            (
-                "docs/online-migration.md",
-                include_str!("../../docs/online-migration.md"),
-            ),
-        ] {
-            let unwrapped = text.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(unwrapped.contains(&list), "{path} must contain {list:?}");
-        }
+        let page = include_str!("../../docs/online-migration.md");
+        assert!(
+            page.contains(&list),
+            "docs/online-migration.md must contain {list:?}"
+        );
     }
 }

@@ -30,6 +30,7 @@ mod record_offsets;
 mod serve;
 mod snapshot_source;
 mod support;
+mod support_matrix;
 mod terminal_output;
 mod verify;
 mod verify_report;
