@@ -227,9 +227,8 @@ fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
         .into_iter()
         .chain(UNSUPPORTED_CLIENT_KEYS)
         .find(|(key, _)| {
-            properties
-                .get(key)
-                .is_some_and(|value| !value.is_empty() && !oauth::is_built_in_handler(key, value))
+            let value = properties.non_empty(key);
+            value.is_some_and(|value| !oauth::is_built_in_handler(key, value))
         });
     match found {
         Some((key, hint)) => Err(properties.invalid_secret(key, hint)),
@@ -309,7 +308,7 @@ fn password_credentials(
     mechanism: SaslMechanism,
 ) -> Result<PasswordCredentials, ConfigError> {
     let class = mechanism.login_module();
-    let Some(text) = properties.get(JAAS).filter(|text| !text.is_empty()) else {
+    let Some(text) = properties.non_empty(JAAS) else {
         let hint = format!("set it to {class} required username=\"…\" password=\"…\";");
         return Err(properties.missing(JAAS, hint));
     };

@@ -18,7 +18,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 use crate::client::milliseconds;
 use crate::jaas::JAAS;
 use crate::listeners::parse_protocol;
-use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, listener_prefix};
+use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
 const CONTROL_PLANE: &str = "control.plane.listener.name";
 const INTER_BROKER: &str = "inter.broker.listener.name";
@@ -49,12 +49,9 @@ impl KafkaConfig {
     ///
     /// [`ConfigError`] if the mechanism cannot be read.
     pub fn broker_jaas_key(&self, listener: &str) -> Result<String, ConfigError> {
-        let mechanism = self.properties.string(MECHANISM)?.unwrap_or("GSSAPI");
-        Ok(format!(
-            "{}{}.{JAAS}",
-            listener_prefix(listener),
-            mechanism.to_lowercase()
-        ))
+        let mechanism = self.properties.string(MECHANISM)?;
+        let mechanism = mechanism.unwrap_or(SaslMechanism::DEFAULT.name()).to_lowercase();
+        Ok(format!("{}{mechanism}.{JAAS}", listener_prefix(listener)))
     }
 
     /// Returns the name and security protocol of the listener for control requests.
@@ -99,13 +96,9 @@ impl KafkaConfig {
 /// Returns the name, in upper case, of the listener on which a ZooKeeper-mode broker with this configuration
 /// receives control requests.
 pub fn legacy_control_listener(file: &Properties) -> String {
-    let mut names = [CONTROL_PLANE, INTER_BROKER, INTER_BROKER_PROTOCOL]
-        .into_iter()
-        .filter_map(|key| file.get(key));
-    names
-        .find(|name| !name.is_empty())
-        .unwrap_or("PLAINTEXT")
-        .to_uppercase()
+    let keys = [CONTROL_PLANE, INTER_BROKER, INTER_BROKER_PROTOCOL];
+    let name = keys.into_iter().find_map(|key| file.non_empty(key));
+    name.unwrap_or("PLAINTEXT").to_uppercase()
 }
 
 /// Listener on which the controller sends control requests to ZooKeeper-mode brokers.

@@ -99,7 +99,7 @@ impl Properties {
     }
 
     /// Returns a view of a listener's keys in which `listener.name.<name>.<mechanism>.KEY` overrides the others.
-    pub fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
+    pub(crate) fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
         Properties {
             mechanism_prefix: Some(format!("{}{}", self.prefix, mechanism.key_prefix())),
             ..self.clone()
@@ -111,9 +111,10 @@ impl Properties {
         !self.effective_prefix(key).is_empty()
     }
 
-    /// Returns whether a key is set with the listener prefix and the mechanism prefix.
-    pub(crate) fn has_mechanism_override(&self, key: &str) -> bool {
-        self.mechanism_prefix.as_deref() == Some(self.effective_prefix(key))
+    /// Returns the raw value of a key, if it is set with the listener prefix and the mechanism prefix.
+    pub(crate) fn mechanism_override(&self, key: &str) -> Option<&str> {
+        let is_override = self.mechanism_prefix.as_deref() == Some(self.effective_prefix(key));
+        self.get(key).filter(|_| is_override)
     }
 
     fn effective_prefix(&self, key: &str) -> &str {
@@ -133,6 +134,11 @@ impl Properties {
         self.values.get(&key).map(|value| trimmed(value))
     }
 
+    /// Returns the raw value of a key, or `None` if it is absent or empty.
+    pub fn non_empty(&self, key: &str) -> Option<&str> {
+        self.get(key).filter(|value| !value.is_empty())
+    }
+
     /// Returns whether a value has surrounding whitespace, which most parsers ignore.
     pub(super) fn has_padding(&self, key: &str) -> bool {
         let key = self.effective_key(key);
@@ -145,7 +151,7 @@ impl Properties {
     ///
     /// [`ConfigError::Invalid`] if the value contains an unresolved `${provider:…}` reference.
     pub fn string(&self, key: &'static str) -> Result<Option<&str>, ConfigError> {
-        match self.get(key).filter(|value| !value.is_empty()) {
+        match self.non_empty(key) {
             Some(value) if self.is_unresolved(value) => Err(self.invalid(key, UNRESOLVED_REFERENCE)),
             value => Ok(value),
         }

@@ -161,18 +161,17 @@ fn tls_versions(properties: &Properties) -> Result<BTreeSet<TlsVersion>, ConfigE
 /// Same as [`tls`].
 pub(super) fn sasl(properties: &Properties, name: &str) -> Result<SaslConfig, ConfigError> {
     let mechanisms = mechanisms(properties)?;
-    let plain_users = if mechanisms.contains(&SaslMechanism::Plain) {
-        plain_users(&properties.for_mechanism(SaslMechanism::Plain))?
-    } else {
-        BTreeMap::new()
+    let enabled = |mechanism| {
+        mechanisms
+            .get(&mechanism)
+            .map(|_| properties.for_mechanism(mechanism))
     };
-    let kerberos = (mechanisms.contains(&SaslMechanism::Gssapi))
-        .then(|| kerberos::listener(&properties.for_mechanism(SaslMechanism::Gssapi), name));
-    let oauth = mechanisms.get(&SaslMechanism::OAuthBearer);
-    let oauth = oauth.map(|mechanism| oauth::validation(&properties.for_mechanism(*mechanism)));
+    let plain_users = enabled(SaslMechanism::Plain).map(|keys| plain_users(&keys));
+    let kerberos = enabled(SaslMechanism::Gssapi).map(|keys| kerberos::listener(&keys, name));
+    let oauth = enabled(SaslMechanism::OAuthBearer).map(|keys| oauth::validation(&keys));
     Ok(SaslConfig {
+        plain_users: plain_users.transpose()?.unwrap_or_default(),
         kerberos: kerberos.transpose()?,
-        plain_users,
         oauth: oauth.transpose()?,
         session_lifetimes: session_lifetimes(properties, &mechanisms)?,
         mechanisms,
@@ -216,10 +215,10 @@ fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, Config
 /// Returns the users that the PLAIN login module defines with options such as `user_alice="…"`.
 fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String>>, ConfigError> {
     let module = SaslMechanism::Plain.login_module();
-    let text = properties
-        .get(JAAS)
-        .filter(|_| properties.has_mechanism_override(JAAS));
-    let Some(text) = text.filter(|text| !text.is_empty()) else {
+    let Some(text) = properties
+        .mechanism_override(JAAS)
+        .filter(|text| !text.is_empty())
+    else {
         return Err(properties.missing(
             JAAS,
             format!(

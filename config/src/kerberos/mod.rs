@@ -85,10 +85,7 @@ pub(crate) fn client(
 ///
 /// Same as [`client`].
 pub(crate) fn listener(properties: &Properties, name: &str) -> Result<KerberosListener, ConfigError> {
-    let inline = properties
-        .get(JAAS)
-        .filter(|_| properties.has_mechanism_override(JAAS));
-    let (login, _) = login(properties, inline, Some(name))?;
+    let (login, _) = login(properties, properties.mechanism_override(JAAS), Some(name))?;
     if !matches!(login.source, CredentialSource::Keytab { .. }) {
         return Err(ConfigError::Login {
             origin: login.origin,

@@ -29,13 +29,8 @@ impl KafkaConfig {
             protocol.is_some_and(|protocol| uses_tls_and_sasl(*protocol).1)
         };
         let mut found = BrokerOAuth::default();
-        for listener in self
-            .listeners
-            .listeners
-            .iter()
-            .map(|listener| &listener.name)
-            .filter(uses_sasl)
-        {
+        let names = self.listeners.listeners.iter().map(|listener| &listener.name);
+        for listener in names.filter(uses_sasl) {
             let properties = self.properties.for_listener(listener);
             let mut enabled = properties.get(ENABLED_MECHANISMS).unwrap_or_default().split(',');
             if enabled.any(|mechanism| mechanism.trim() == name) {
@@ -56,12 +51,7 @@ impl BrokerOAuth {
     /// Adds the settings of one callback handler, if it is Kafka's own for signed tokens.
     fn inspect(&mut self, file: &Properties, listener: &str, handler: Handler) {
         let mechanism = SaslMechanism::OAuthBearer;
-        let key = format!(
-            "{}{}{}",
-            listener_prefix(listener),
-            mechanism.key_prefix(),
-            handler.key
-        );
+        let key = listener_prefix(listener) + &mechanism.key_prefix() + handler.key;
         let Some(class) = file.get(&key).filter(|class| handler.is_signed(class)) else {
             return;
         };
@@ -69,12 +59,7 @@ impl BrokerOAuth {
             self.removed_handlers.insert((key, handler.class()));
         }
         let properties = file.for_listener(listener).for_mechanism(mechanism);
-        let url = |key| {
-            properties
-                .get(key)
-                .filter(|url| !url.is_empty())
-                .map(str::to_owned)
-        };
+        let url = |key| properties.non_empty(key).map(str::to_owned);
         if handler.key == LOGIN.key {
             self.urls.extend(url(TOKEN_URL));
         }

@@ -189,7 +189,7 @@ fn reject_other_grants(properties: &Properties) -> Result<(), ConfigError> {
 
 /// Parses the grant. The keys of Kafka 4.1 override the JAAS options that they replace.
 fn grant(properties: &Properties, options: &Properties) -> Result<ClientCredentialsGrant, ConfigError> {
-    let optional = |key, option| match properties.get(key).filter(|value| !value.is_empty()) {
+    let optional = |key, option| match properties.non_empty(key) {
         Some(value) if properties.is_unresolved(value) => {
             Err(properties.invalid_secret(key, UNRESOLVED_REFERENCE))
         }

@@ -56,10 +56,11 @@ pub struct ExpectedClaims {
 pub(crate) fn validation(properties: &Properties) -> Result<OAuthValidation, ConfigError> {
     require_built_in_validator(properties)?;
     // Kafka ignores a JAAS entry without the mechanism prefix.
-    let options = properties
-        .has_mechanism_override(JAAS)
-        .then(|| jaas_options(properties));
-    let endpoint = OAuthEndpoint::decode(properties, &options.transpose()?.unwrap_or_default(), ENDPOINT)?;
+    let options = match properties.mechanism_override(JAAS) {
+        Some(_) => jaas_options(properties)?,
+        None => Properties::default(),
+    };
+    let endpoint = OAuthEndpoint::decode(properties, &options, ENDPOINT)?;
     if let Some((key, waiver)) = missing_expectations(properties).next() {
         let hint = format!("set it to the value in the clients' tokens, or set {waiver}=true to accept any");
         return Err(properties.missing(key, hint));
@@ -87,8 +88,7 @@ pub(crate) fn validation(properties: &Properties) -> Result<OAuthValidation, Con
 fn require_built_in_validator(properties: &Properties) -> Result<(), ConfigError> {
     let fix = format!("set it to {}", VALIDATOR.class());
     let unsigned = format!("Kafka's default handler accepts unsigned tokens, which is not supported; {fix}");
-    let class = properties.get(VALIDATOR.key);
-    match class.filter(|_| properties.has_mechanism_override(VALIDATOR.key)) {
+    match properties.mechanism_override(VALIDATOR.key) {
         None => Err(properties.missing(VALIDATOR.key, unsigned)),
         Some(class) if !VALIDATOR.is_built_in(class) => Err(properties.invalid(
             VALIDATOR.key,

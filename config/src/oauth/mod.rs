@@ -80,17 +80,15 @@ pub(crate) fn is_built_in_handler(key: &str, class: &str) -> bool {
 
 /// Returns whether `key` is unset or names one of the `built_in` classes of [`PACKAGE`].
 fn is_unset_or(properties: &Properties, key: &str, built_in: &[&str]) -> bool {
-    let class = properties.get(key).filter(|class| !class.is_empty());
-    class.is_none_or(|class| {
-        class
-            .strip_prefix(PACKAGE)
-            .is_some_and(|name| built_in.contains(&name))
+    properties.non_empty(key).is_none_or(|class| {
+        let name = class.strip_prefix(PACKAGE);
+        name.is_some_and(|name| built_in.contains(&name))
     })
 }
 
 /// Returns the options in `sasl.jaas.config`, which are empty if the key is not set.
 fn jaas_options(properties: &Properties) -> Result<Properties, ConfigError> {
-    let Some(text) = properties.get(JAAS).filter(|text| !text.is_empty()) else {
+    let Some(text) = properties.non_empty(JAAS) else {
         return Ok(Properties::default());
     };
     let invalid = |problem: String| properties.invalid_secret(JAAS, problem);

@@ -37,7 +37,7 @@ pub(super) fn findings(
 
 /// Returns the lines that `new` needs to keep the addresses that `old` sets with a host name and a port.
 fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
-    let is_unset = |key| value(old, key).or(value(new, key)).is_none();
+    let is_unset = |key| old.non_empty(key).or(new.non_empty(key)).is_none();
     let line = |key, host: Option<&str>, port: Option<&str>| {
         let (host, port) = (host.unwrap_or_default(), port.unwrap_or(DEFAULT_PORT));
         if host.contains(':') {
@@ -46,8 +46,11 @@ fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
             format!("{key}=PLAINTEXT://{host}:{port}")
         }
     };
-    let (host, port) = (value(old, "host.name"), value(old, "port"));
-    let advertised = (value(old, "advertised.host.name"), value(old, "advertised.port"));
+    let (host, port) = (old.non_empty("host.name"), old.non_empty("port"));
+    let advertised = (
+        old.non_empty("advertised.host.name"),
+        old.non_empty("advertised.port"),
+    );
     let mut lines = Vec::new();
     if is_unset(LISTENERS) && (host.is_some() || port.is_some_and(|port| port != DEFAULT_PORT)) {
         lines.push(line(LISTENERS, host, port));
@@ -62,14 +65,10 @@ fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
 fn missing_quotas<'a>(old: &'a Properties, cluster: &'a LegacyCluster) -> impl Iterator<Item = String> + 'a {
     let defaults = cluster.quotas.get(&QuotaEntity::Client(QuotaName::Default));
     QUOTAS.into_iter().filter_map(move |(key, quota)| {
-        let rate = value(old, key)?;
+        let rate = old.non_empty(key)?;
         let is_replaced = defaults.is_some_and(|quotas| quotas.contains_key(quota));
         (!is_replaced).then(|| format!("{key}={rate} is ignored, and clients have no default {quota}"))
     })
-}
-
-fn value<'a>(file: &'a Properties, key: &str) -> Option<&'a str> {
-    file.get(key).filter(|value| !value.is_empty())
 }
 
 #[cfg(test)]
