@@ -19,7 +19,7 @@ pub enum DeleteTopicEnable {
 
 impl LegacyCluster {
     /// Returns whether the controller deletes marked topics; `None` if that is unknown.
-    pub fn deletes_topics(&self) -> Option<bool> {
+    pub(crate) fn deletes_topics(&self) -> Option<bool> {
         let has_run_0_11 =
             || self.producer_ids.is_some() || self.topics.values().any(|topic| topic.id.is_some());
         match self.delete_topic_enable {

@@ -12,6 +12,8 @@ use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use zookeeper_client::{Client, Error};
 
+use super::probe::host;
+
 /// Obtains a ticket for one of `servers` (`host1:2181,host2:2181`).
 ///
 /// # Errors
@@ -20,8 +22,7 @@ use zookeeper_client::{Client, Error};
 pub(super) async fn obtain_ticket(credentials: &KerberosCredentials, servers: &str) -> Result<(), String> {
     let mut first_problem = None;
     for server in servers.split(',') {
-        let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
-        match select_default(credentials, host.trim_matches(['[', ']'])).await {
+        match select_default(credentials, host(server)).await {
             Ok(()) => return Ok(()),
             // The other servers would take as long, and the connection timeout would hide the cause.
             Err(error) if error.is_timeout() => return Err(error.to_string()),
@@ -49,7 +50,7 @@ pub(super) async fn on_own_thread(
         .map_err(|error| thread_error(io::Error::other(error)))?
 }
 
-/// Sends the result of `connecting`, unless the receiver gives up first, and waits for the session to end.
+/// Sends the result of `connecting`, unless the receiver is dropped first, and waits for the session to end.
 async fn drive(
     connecting: impl Future<Output = Result<Client, Error>>,
     mut sender: oneshot::Sender<Result<Client, Error>>,

@@ -1,9 +1,10 @@
 //! Captures a live ensemble: opens a session, reads until a pass sees no change, and closes it.
 
+use super::connect::ensemble_error;
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
 use super::passes::Passes;
-use super::session::{Session, ensemble_error};
+use super::session::Session;
 use crate::capture::{Capture, CaptureError, CaptureSummary};
 use crate::znode::ZnodeSink;
 

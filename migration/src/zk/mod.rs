@@ -4,6 +4,8 @@
 
 #[cfg(any(feature = "live", test))]
 mod chunked_read;
+#[cfg(feature = "live")]
+mod connect;
 mod controller;
 #[cfg(feature = "live")]
 mod digest_failure;

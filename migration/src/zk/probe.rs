@@ -20,6 +20,12 @@ pub(crate) fn diagnose(servers: &str, tls: Option<&TlsOptions>) -> String {
     servers.split(',').map(describe).join("; ")
 }
 
+/// Returns the host of `host:port`, without the brackets of an IPv6 address.
+pub(super) fn host(server: &str) -> &str {
+    let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
+    host.trim_matches(['[', ']'])
+}
+
 fn probe(server: &str, tls: Option<&TlsOptions>) -> String {
     let addresses = match server.to_socket_addrs() {
         Ok(addresses) => addresses,
@@ -29,9 +35,7 @@ fn probe(server: &str, tls: Option<&TlsOptions>) -> String {
     for address in addresses {
         match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
             Ok(socket) => {
-                let host = server.rsplit_once(':').map_or(server, |(host, _)| host);
-                let host = host.trim_matches(['[', ']']);
-                let rejection = tls.and_then(|tls| tls::diagnose(tls, socket, host));
+                let rejection = tls.and_then(|tls| tls::diagnose(tls, socket, host(server)));
                 return rejection.unwrap_or_else(|| NO_SESSION.to_owned());
             }
             Err(error) => problem = format!("does not accept connections ({error})"),

@@ -1,4 +1,4 @@
-//! A session with an ensemble and its read requests. No other module opens sessions; this one never writes.
+//! A session with an ensemble and its read requests. This module never writes.
 //!
 //! ```text
 //!  Walk ─batch─▶ Session ─multi-read (3.6 and later) or single reads─▶ server
@@ -16,20 +16,17 @@
 
 use std::time::Duration;
 
-use kraft_bridge_config::ZookeeperCredentials;
-use tokio::task::{JoinSet, spawn_blocking};
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use zookeeper_client::{
-    AddWatchMode, Client, Connector, Error, PersistentWatcher, SaslOptions, SessionState,
-};
+use zookeeper_client::{AddWatchMode, Client, Connector, Error, PersistentWatcher, SessionState};
 
 use super::chunked_read::ChunkedRead;
+use super::connect::{RECONNECT_BACKOFF, connect, connector, ensemble_error, with_connection_timeout};
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
 use super::reads::{Extent, multi_read, single_reads};
 use super::throttle::Throttle;
 use super::walk::{Batch, Limits, ReadResult, Walk, WalkStep};
-use super::{digest_failure, probe, tls};
 use crate::capture::CaptureError;
 use crate::znode::{SinkError, ZnodeSink};
 
@@ -43,20 +40,8 @@ const REQUEST_BYTES: usize = 128 * 1024;
 const BUFFERED_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum time that a session may be disconnected before a new one is opened.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// Initial timeout for opening a session; it doubles after each timeout. A starting server accepts requests
-/// that it never responds to.
-const INITIAL_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// Backoff between attempts to open a session.
-const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
 /// Timeout for closing a session.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-
-pub(super) fn ensemble_error(options: &ConnectOptions, problem: String) -> CaptureError {
-    CaptureError::Ensemble {
-        servers: options.servers.clone(),
-        problem,
-    }
-}
 
 /// The current session and its reads in flight.
 pub(super) struct Session {
@@ -379,126 +364,4 @@ async fn read_paths(
     } else {
         await_response(client, single_reads(client, paths, extent)).await
     }
-}
-
-/// Opens a session, retrying indefinitely.
-///
-/// # Errors
-///
-/// [`CaptureError::Ensemble`] if authentication fails. Other errors are retried.
-async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Client, CaptureError> {
-    let mut attempt_timeout = INITIAL_CONNECT_TIMEOUT;
-    let mut outage = None;
-    #[cfg(feature = "kerberos")]
-    if let Some(ZookeeperCredentials::Kerberos(credentials)) = &options.credentials {
-        let obtained = super::kerberos::obtain_ticket(credentials, &options.servers).await;
-        obtained.map_err(|problem| ensemble_error(options, problem))?;
-    }
-    loop {
-        let connecting = connect_once(options, connector.clone());
-        let connected = timeout(attempt_timeout, connecting).await.unwrap_or_else(|_| {
-            attempt_timeout *= 2;
-            Err(Error::Timeout)
-        });
-        match connected {
-            Ok(client) => {
-                return client
-                    .chroot(options.chroot.as_str())
-                    .map_err(|_| CaptureError::Chroot {
-                        problem: format!("{}: {:?} is not a valid chroot", options.servers, options.chroot),
-                    });
-            }
-            Err(Error::AuthFailed) => {
-                return Err(ensemble_error(options, auth_failure_message(options).await));
-            }
-            Err(Error::BadArguments(problem)) => return Err(ensemble_error(options, (*problem).to_owned())),
-            Err(error) => {
-                tracing::debug!(servers = options.servers, %error, "Failed to open a ZooKeeper session; retrying")
-            }
-        }
-        outage.get_or_insert_with(|| options.outage.begin());
-        sleep(RECONNECT_BACKOFF).await;
-    }
-}
-
-/// Makes one attempt to open a session.
-async fn connect_once(options: &ConnectOptions, connector: Connector) -> Result<Client, Error> {
-    let (servers, uses_tls) = (options.servers.clone(), options.tls.is_some());
-    let connecting = async move {
-        if uses_tls {
-            connector.secure_connect(&servers).await
-        } else {
-            connector.connect(&servers).await
-        }
-    };
-    #[cfg(feature = "kerberos")]
-    if let Some(ZookeeperCredentials::Kerberos(_)) = options.credentials {
-        return super::kerberos::on_own_thread(connecting).await;
-    }
-    connecting.await
-}
-
-async fn auth_failure_message(options: &ConnectOptions) -> String {
-    match &options.credentials {
-        Some(ZookeeperCredentials::Digest(digest)) => digest_failure::diagnose(options, &digest.user).await,
-        Some(ZookeeperCredentials::Kerberos(kerberos)) => format!(
-            "{}: the servers rejected the Kerberos ticket of {}; check the clock skew between the hosts, \
-             {}, and the servers' keytab and log",
-            kerberos.login.origin,
-            kerberos.login.name(),
-            kerberos.service_name_key
-        ),
-        None => format!(
-            "the servers require authentication; {}",
-            digest_failure::CHECK_PASSWORD
-        ),
-    }
-}
-
-fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {
-    let mut connector = Client::connector()
-        .with_session_timeout(options.session_timeout)
-        .with_fail_eagerly();
-    match &options.credentials {
-        Some(ZookeeperCredentials::Digest(digest)) => {
-            connector = connector.with_sasl(SaslOptions::digest_md5(
-                digest.user.clone(),
-                digest.password.0.clone(),
-            ));
-        }
-        #[cfg(feature = "kerberos")]
-        Some(ZookeeperCredentials::Kerberos(kerberos)) => {
-            connector =
-                connector.with_sasl(SaslOptions::gssapi().with_username(kerberos.service_name.clone()));
-        }
-        #[cfg(not(feature = "kerberos"))]
-        Some(ZookeeperCredentials::Kerberos(_)) => {
-            return Err(ensemble_error(
-                options,
-                "this build does not support Kerberos".to_owned(),
-            ));
-        }
-        None => {}
-    }
-    if let Some(tls) = &options.tls {
-        let tls = tls::client_options(tls).map_err(|error| ensemble_error(options, error.to_string()))?;
-        connector = connector.with_tls(tls);
-    }
-    Ok(connector)
-}
-
-/// Applies the connection timeout to `connecting`.
-async fn with_connection_timeout<T>(
-    options: &ConnectOptions,
-    connecting: impl Future<Output = Result<T, CaptureError>>,
-) -> Result<T, CaptureError> {
-    let waited = options.connection_timeout;
-    if let Ok(result) = timeout(waited, connecting).await {
-        return result;
-    }
-    let (servers, tls) = (options.servers.clone(), options.tls.clone());
-    let reasons = spawn_blocking(move || probe::diagnose(&servers, tls.as_ref())).await;
-    let reasons = reasons.unwrap_or_default();
-    let problem = format!("no server could be reached within {waited:?}: {reasons}");
-    Err(ensemble_error(options, problem))
 }

@@ -1,0 +1,147 @@
+//! Opens sessions, with TLS and SASL, and describes failures to do so. No other module opens sessions.
+
+use std::time::Duration;
+
+use kraft_bridge_config::ZookeeperCredentials;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
+use zookeeper_client::{Client, Connector, Error, SaslOptions};
+
+use super::options::ConnectOptions;
+use super::{digest_failure, probe, tls};
+use crate::capture::CaptureError;
+
+/// Initial timeout for opening a session; it doubles after each timeout. A starting server accepts requests
+/// that it never responds to.
+const INITIAL_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+/// Backoff between attempts to open a session.
+pub(super) const RECONNECT_BACKOFF: Duration = Duration::from_millis(100);
+
+pub(super) fn ensemble_error(options: &ConnectOptions, problem: String) -> CaptureError {
+    CaptureError::Ensemble {
+        servers: options.servers.clone(),
+        problem,
+    }
+}
+
+/// Opens a session, retrying indefinitely.
+///
+/// # Errors
+///
+/// [`CaptureError::Ensemble`] if authentication fails. Other errors are retried.
+pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Client, CaptureError> {
+    let mut attempt_timeout = INITIAL_CONNECT_TIMEOUT;
+    let mut outage = None;
+    #[cfg(feature = "kerberos")]
+    if let Some(ZookeeperCredentials::Kerberos(credentials)) = &options.credentials {
+        let obtained = super::kerberos::obtain_ticket(credentials, &options.servers).await;
+        obtained.map_err(|problem| ensemble_error(options, problem))?;
+    }
+    loop {
+        let connecting = connect_once(options, connector.clone());
+        let connected = timeout(attempt_timeout, connecting).await.unwrap_or_else(|_| {
+            attempt_timeout *= 2;
+            Err(Error::Timeout)
+        });
+        match connected {
+            Ok(client) => {
+                return client
+                    .chroot(options.chroot.as_str())
+                    .map_err(|_| CaptureError::Chroot {
+                        problem: format!("{}: {:?} is not a valid chroot", options.servers, options.chroot),
+                    });
+            }
+            Err(Error::AuthFailed) => {
+                return Err(ensemble_error(options, auth_failure_message(options).await));
+            }
+            Err(Error::BadArguments(problem)) => return Err(ensemble_error(options, (*problem).to_owned())),
+            Err(error) => {
+                tracing::debug!(servers = options.servers, %error, "Failed to open a ZooKeeper session; retrying")
+            }
+        }
+        outage.get_or_insert_with(|| options.outage.begin());
+        sleep(RECONNECT_BACKOFF).await;
+    }
+}
+
+/// Makes one attempt to open a session.
+async fn connect_once(options: &ConnectOptions, connector: Connector) -> Result<Client, Error> {
+    let (servers, uses_tls) = (options.servers.clone(), options.tls.is_some());
+    let connecting = async move {
+        if uses_tls {
+            connector.secure_connect(&servers).await
+        } else {
+            connector.connect(&servers).await
+        }
+    };
+    #[cfg(feature = "kerberos")]
+    if let Some(ZookeeperCredentials::Kerberos(_)) = options.credentials {
+        return super::kerberos::on_own_thread(connecting).await;
+    }
+    connecting.await
+}
+
+async fn auth_failure_message(options: &ConnectOptions) -> String {
+    match &options.credentials {
+        Some(ZookeeperCredentials::Digest(digest)) => digest_failure::diagnose(options, &digest.user).await,
+        Some(ZookeeperCredentials::Kerberos(kerberos)) => format!(
+            "{}: the servers rejected the Kerberos ticket of {}; check the clock skew between the hosts, \
+             {}, and the servers' keytab and log",
+            kerberos.login.origin,
+            kerberos.login.name(),
+            kerberos.service_name_key
+        ),
+        None => format!(
+            "the servers require authentication; {}",
+            digest_failure::CHECK_PASSWORD
+        ),
+    }
+}
+
+pub(super) fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {
+    let mut connector = Client::connector()
+        .with_session_timeout(options.session_timeout)
+        .with_fail_eagerly();
+    match &options.credentials {
+        Some(ZookeeperCredentials::Digest(digest)) => {
+            connector = connector.with_sasl(SaslOptions::digest_md5(
+                digest.user.clone(),
+                digest.password.0.clone(),
+            ));
+        }
+        #[cfg(feature = "kerberos")]
+        Some(ZookeeperCredentials::Kerberos(kerberos)) => {
+            connector =
+                connector.with_sasl(SaslOptions::gssapi().with_username(kerberos.service_name.clone()));
+        }
+        #[cfg(not(feature = "kerberos"))]
+        Some(ZookeeperCredentials::Kerberos(_)) => {
+            return Err(ensemble_error(
+                options,
+                "this build does not support Kerberos".to_owned(),
+            ));
+        }
+        None => {}
+    }
+    if let Some(tls) = &options.tls {
+        let tls = tls::client_options(tls).map_err(|error| ensemble_error(options, error.to_string()))?;
+        connector = connector.with_tls(tls);
+    }
+    Ok(connector)
+}
+
+/// Applies the connection timeout to `connecting`.
+pub(super) async fn with_connection_timeout<T>(
+    options: &ConnectOptions,
+    connecting: impl Future<Output = Result<T, CaptureError>>,
+) -> Result<T, CaptureError> {
+    let waited = options.connection_timeout;
+    if let Ok(result) = timeout(waited, connecting).await {
+        return result;
+    }
+    let (servers, tls) = (options.servers.clone(), options.tls.clone());
+    let reasons = spawn_blocking(move || probe::diagnose(&servers, tls.as_ref())).await;
+    let reasons = reasons.unwrap_or_default();
+    let problem = format!("no server could be reached within {waited:?}: {reasons}");
+    Err(ensemble_error(options, problem))
+}
