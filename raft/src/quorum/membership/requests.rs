@@ -23,6 +23,7 @@
 use std::time::Duration;
 
 use kraft_bridge_protocol::control::VoterEndpoint;
+use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{
     AddRaftVoterRequest, AnyRequest, AnyResponse, ApiVersionsRequest, ApiVersionsResponse, CurrentLeader,
     ErrorCode, RemoveRaftVoterRequest, UpdateRaftVoterRequest, UpdateRaftVoterResponse,
@@ -167,7 +168,7 @@ impl Raft {
 
     fn check_supports(&self, versions: &ApiVersionsResponse) -> Result<(i16, i16), VoterChangeError> {
         let features = &versions.supported_features;
-        let kraft_feature = features.iter().find(|feature| feature.name == "kraft.version");
+        let kraft_feature = features.iter().find(|feature| feature.name == KRAFT_VERSION);
         let range = kraft_feature.map(|feature| (feature.min_version, feature.max_version));
         match range {
             Some(range) => self.check_range(range).map(|()| range),
