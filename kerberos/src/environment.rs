@@ -69,7 +69,7 @@ fn execute_again() -> io::Result<Infallible> {
         .exec())
 }
 
-/// Contains the process id, so that a child process does not take its parent's directory for its own.
+/// Contains the process id, so that a child process does not reuse its parent's directory.
 fn directory_prefix() -> String {
     format!("/dev/shm/kraft-bridge-{}-", process::id())
 }

@@ -70,14 +70,14 @@ impl KerberosLogin {
         } else {
             return Err(
                 "Krb5LoginModule would prompt for a password; set useKeyTab=true with keyTab and \
-                        principal, or useTicketCache=true"
+                 principal, or useTicketCache=true"
                     .to_owned(),
             );
         };
         if !cfg!(any(feature = "kerberos", test)) {
             return Err(
                 "this build of kraft-bridge does not support Kerberos; use the release archive with \
-                        \"kerberos\" in its name, or build with `--features kerberos`"
+                 \"kerberos\" in its name, or build with `--features kerberos`"
                     .to_owned(),
             );
         }

@@ -8,7 +8,7 @@ pub(crate) const ERROR_ACKNOWLEDGEMENT: &[u8] = &[1];
 
 /// The client's first message. Extensions are ignored, as by Kafka's built-in validator.
 pub struct ClientResponse<'a> {
-    /// The identity that the client wants to act as, if it names one.
+    /// The identity that the client requests to act as, if any.
     pub authorization_id: Option<String>,
     /// The bearer token.
     pub token: &'a str,

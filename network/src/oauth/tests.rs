@@ -117,16 +117,16 @@ fn claim_names_and_waivers_are_honored() {
 
 #[test]
 fn only_a_published_asymmetric_key_can_sign() {
-    let [provider, stranger] = [(); 2].map(|()| IdentityProvider::start(HOUR).unwrap());
+    let [provider, untrusted] = [(); 2].map(|()| IdentityProvider::start(HOUR).unwrap());
     let mut jwks = provider.jwks().unwrap();
     let skipped = [json!({"kty": "oct", "k": "c2hhcmVk"}), json!({"kty": "future"})];
     jwks["keys"].as_array_mut().unwrap().extend(skipped);
     let error = |token: &str| validate(&jwks, token, &expected()).unwrap_err();
 
-    let foreign = stranger.token("alice", &Value::Null).unwrap();
+    let foreign = untrusted.token("alice", &Value::Null).unwrap();
     assert!(matches!(error(&foreign), InvalidToken::Signature(id) if id == "key-0"));
-    stranger.rotate_key().unwrap();
-    let foreign = stranger.token("alice", &Value::Null).unwrap();
+    untrusted.rotate_key().unwrap();
+    let foreign = untrusted.token("alice", &Value::Null).unwrap();
     assert!(matches!(error(&foreign), InvalidToken::UnknownKey(id) if id == "key-1"));
 
     let shared = EncodingKey::from_secret(b"shared").unwrap();

@@ -49,8 +49,7 @@ pub(crate) fn read(dir: &Path) -> Result<Bootstrap, BootstrapError> {
             file: None,
         });
     };
-    let is_metadata_version = |record: &_| matches!(record, MetadataRecord::FeatureLevel(record) if record.name == METADATA_VERSION && record.feature_level > 0);
-    if !records.iter().any(is_metadata_version) {
+    if !records.iter().any(sets_metadata_version) {
         let problem = format!("{METADATA_VERSION} is not set");
         return Err(BootstrapError::Invalid { path, problem });
     }
@@ -88,6 +87,11 @@ fn read_records(path: &Path) -> Result<Option<Vec<MetadataRecord>>, BootstrapErr
         Ok::<_, BootstrapError>(())
     })?;
     Ok(Some(records))
+}
+
+fn sets_metadata_version(record: &MetadataRecord) -> bool {
+    matches!(record, MetadataRecord::FeatureLevel(record)
+        if record.name == METADATA_VERSION && record.feature_level > 0)
 }
 
 fn latest_metadata_version() -> MetadataRecord {

@@ -21,7 +21,7 @@ trait Exchange: Send {
     /// Processes the server's challenge, which is `None` before the first message.
     fn step(&mut self, challenge: Option<&[u8]>) -> Result<Step, ConnectionError>;
 
-    /// Adds what the client knows about a rejection to the server's error message.
+    /// Adds the client's details and a fix to the server's error message.
     fn explain_rejection(&self, message: String) -> String {
         message
     }

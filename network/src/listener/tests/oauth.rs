@@ -110,13 +110,13 @@ async fn rotated_key_is_accepted_at_the_first_attempt() {
 
 #[tokio::test]
 async fn unknown_keys_cause_a_limited_number_of_refreshes() {
-    let (provider, stranger) = (provider(), provider());
-    stranger.rotate_key().unwrap();
+    let (provider, untrusted) = (provider(), provider());
+    untrusted.rotate_key().unwrap();
     let server = open(listener(&provider, "")).await;
     let started = Instant::now();
     let mut clients = JoinSet::new();
     for _ in 0..20 {
-        clients.spawn(is_accepted(server.address(), token(&stranger)));
+        clients.spawn(is_accepted(server.address(), token(&untrusted)));
         sleep(Duration::from_millis(20)).await;
     }
     assert_eq!(clients.join_all().await, [false; 20]);
@@ -206,10 +206,10 @@ async fn https_endpoints_are_verified_with_the_jaas_trust_store() {
 fn log_has_the_cause_of_a_rejection_but_no_token() {
     run_in_subprocess(":", async {
         let (log, _guard) = CapturedLog::start();
-        let (provider, stranger) = (provider(), provider());
+        let (provider, untrusted) = (provider(), provider());
         let expired = provider.token("alice", &json!({"exp": 1})).unwrap();
-        let forged = token(&stranger);
-        stranger.rotate_key().unwrap();
+        let forged = token(&untrusted);
+        untrusted.rotate_key().unwrap();
         let url = format!("{JWKS_URL}={}", provider.jwks_url());
         for (token, is_available, cause) in [
             (expired, true, "sasl.oauthbearer.clock.skew.seconds".to_owned()),
@@ -219,7 +219,7 @@ fn log_has_the_cause_of_a_rejection_but_no_token() {
                 format!("check that {url} belongs to the token's issuer"),
             ),
             (
-                token(&stranger),
+                token(&untrusted),
                 false,
                 format!("the keys cannot be refreshed: {url}: the endpoint responded"),
             ),
