@@ -15,6 +15,8 @@ pub(super) struct BrokerConfig {
     pub(super) config_type: ConfigType,
     /// True if the config can be changed without a restart.
     pub(super) is_dynamic: bool,
+    /// True if DescribeConfigs lists the config only when it is set.
+    pub(super) is_internal: bool,
     /// The default value, if any.
     pub(super) default: Option<&'static str>,
 }
@@ -73,16 +75,19 @@ pub fn is_sensitive_broker_config(name: &str) -> bool {
     !THROTTLES.contains(&name) && !Release::ALL.map(broker_configs).into_iter().any(is_public)
 }
 
-/// Parses a table of `name TAB type TAB dynamic|static TAB default` lines. The default is optional.
+/// Parses a table of `name TAB type TAB static|dynamic|internal TAB default` lines. The default is optional.
+/// Of Kafka's internal configs, the tables have only the dynamic ones.
 fn read(table: &'static str) -> BrokerConfigs {
     let row = |line: &'static str| {
         let mut fields = line.split('\t');
         let name = fields.next()?;
         let type_name = fields.next()?;
+        let mode = fields.next()?;
         let mut types = ConfigType::ALL.iter();
         let config = BrokerConfig {
             config_type: *types.find(|known| known.name().eq_ignore_ascii_case(type_name))?,
-            is_dynamic: fields.next()? == "dynamic",
+            is_dynamic: mode != "static",
+            is_internal: mode == "internal",
             default: fields.next(),
         };
         Some((name, config))

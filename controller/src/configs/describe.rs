@@ -176,9 +176,13 @@ impl ConfigDescriber<'_> {
             .iter()
             .filter_map(|(_, configs)| *configs)
             .flat_map(BTreeMap::keys);
+        let public = self
+            .definitions()
+            .iter()
+            .filter(|(_, config)| !config.is_internal);
         let names: BTreeSet<&str> = set
             .map(String::as_str)
-            .chain(self.definitions().keys().copied())
+            .chain(public.map(|(name, _)| *name))
             .collect();
         let config = |name: &str| {
             let keys = match strip_listener_prefix(self.definitions(), name) {

@@ -143,6 +143,26 @@ fn broker_synonyms_are_listed_in_order_of_precedence() {
     }
 }
 
+#[test]
+fn internal_config_is_listed_only_when_set() {
+    let name = "group.share.assignor.offload.enable";
+    let level = FeatureLevelRecord::new("metadata.version", NEWEST).into();
+    let records = vec![level, config(ConfigResource::Broker, "", name, "false")];
+    let node = describe(records, &[], BROKER, NODE_ID);
+    let listed = node
+        .configs
+        .iter()
+        .filter(|it| it.name.ends_with(".offload.enable"));
+    let listed: Vec<_> = listed
+        .map(|it| (&*it.name, it.config_type, it.read_only))
+        .collect();
+    assert_eq!(listed, [(name, ConfigType::Boolean, false)]);
+    assert_eq!(
+        summary(&node, name),
+        format!("false: {name}=false DefaultBroker, {name}=true Default")
+    );
+}
+
 /// Brokers ignore cluster-wide values of these configs.
 #[test]
 fn per_broker_configs_are_omitted_from_cluster_defaults() {

@@ -59,7 +59,7 @@ public class Tables {
             }
         }
         // A line without a default has one field less.
-        Brokers.definitions().forEach(line -> row("broker config", (line + "\t").split("\t", -1), "type", "update mode", "default"));
+        Brokers.definitions().forEach(line -> row("broker config", (line.replace("\tinternal", "\tdynamic") + "\t").split("\t", -1), "type", "update mode", "default"));
     }
 
     /** Prints the fields of a generator's line, of which the first is the key. */
