@@ -1,10 +1,12 @@
-//! Tests `serve` and `verify` on the log of a migrated cluster that a newer Kafka release has continued.
+//! Tests commands on the log of a migrated cluster that a newer Kafka release has continued.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
 
 use kraft_bridge_harness::free_port;
-use kraft_bridge_metadata::records::FeatureLevelRecord;
+use kraft_bridge_metadata::records::{
+    FeatureLevelRecord, RegisterControllerRecord, UnregisterControllerRecord,
+};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::control::{ControlRecord, KRaftVersion};
@@ -151,4 +153,24 @@ fn unknown_record_type_is_reported_once() {
     for error in [migrated.verify_error(), migrated.serve_error()] {
         assert_eq!(error.matches("record type is 127").count(), 1, "{error}");
     }
+}
+
+#[test]
+fn log_with_an_unregistered_controller_is_dumped_and_verified() {
+    let migrated = Migrated::new();
+    let records = [
+        RegisterControllerRecord::default().into(),
+        UnregisterControllerRecord::default().into(),
+    ];
+    let encoded = records.map(|record| Release::NEWEST.metadata_version().encode(&record).unwrap());
+    migrated.append(encoded.into_iter().collect(), false);
+
+    let segment = migrated.partition.join(file_names::segment(migrated.end.offset));
+    let dumped = kraft_bridge().arg("dump").arg(segment).assert().success();
+    let dumped = String::from_utf8_lossy(&dumped.get_output().stdout);
+    assert!(dumped.contains("UnregisterController"), "{dumped}");
+
+    let mut verify = kraft_bridge();
+    verify.args(["verify", "--from"]).arg(&migrated.capture);
+    verify.arg("--target").arg(&migrated.config).assert().success();
 }
