@@ -11,7 +11,7 @@ use super::fault_scan;
 use super::member::{Implementation, Member};
 use crate::PROGRAM;
 
-const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
+pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 const DIRECTORIES: [&str; 3] = [
     "3Db5QLSqSZieL3rJBUUegA",
     "Yk3vWq1xTLa0hM6tPz8sCg",

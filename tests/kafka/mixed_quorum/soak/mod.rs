@@ -8,6 +8,7 @@
 
 mod auto_join;
 mod certificates;
+mod cidr_acls;
 mod failover;
 mod lagging_follower;
 mod retired;

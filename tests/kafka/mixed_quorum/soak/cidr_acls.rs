@@ -1,0 +1,118 @@
+//! ACLs with CIDR ranges (KIP-1276) on an Apache Kafka broker under a kraft-bridge controller. The client may
+//! describe every topic, so the broker forwards each change and the controller authorizes it.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
+use kraft_bridge_harness::{Call, Kafka, Properties, Tool, Tools, free_port};
+use kraft_bridge_metadata::release::MetadataVersion;
+
+use crate::PROGRAM;
+use crate::mixed_quorum::quorum::CLUSTER_ID;
+
+/// The topic, permission, host and operations of each ACL. The client connects from 127.0.0.1.
+const ACLS: [(&str, &str, &str, &str); 5] = [
+    ("denied", "deny", "127.0.0.0/8", "Delete --operation AlterConfigs"),
+    ("denied", "allow", "*", "All"),
+    ("elsewhere", "allow", "10.0.0.0/8", "All"),
+    ("elsewhere", "allow", "*", "Describe --operation DescribeConfigs"),
+    ("allowed", "allow", "127.0.0.0/8", "All"),
+];
+
+/// Formats a node at a metadata version without ranges, and returns its configuration file.
+fn format_node(dir: &Path, role: &str, id: i32, listener: &str, controller_port: u16) -> PathBuf {
+    let config = dir.join(format!("{role}.properties"));
+    Properties::new()
+        .with("process.roles", role)
+        .with("node.id", id)
+        .with("listeners", listener)
+        .with("log.dirs", dir.join(role).display())
+        .with("controller.listener.names", "CONTROLLER")
+        .with(
+            "controller.quorum.voters",
+            format!("1@127.0.0.1:{controller_port}"),
+        )
+        .with(
+            "authorizer.class.name",
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        )
+        .with("allow.everyone.if.no.acl.found", true)
+        .write(&config)
+        .unwrap();
+    let mut command = Command::new(PROGRAM);
+    command.args(["format", "--cluster-id", CLUSTER_ID, "--release-version", "4.3"]);
+    let output = command.arg("--config").arg(&config).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    config
+}
+
+/// Starts a controller, and a broker that listens on `address`.
+fn start(dir: &Path, address: &str) -> [Kafka; 2] {
+    let port = free_port().unwrap();
+    let config = format_node(
+        dir,
+        "controller",
+        1,
+        &format!("CONTROLLER://127.0.0.1:{port}"),
+        port,
+    );
+    let mut serve = Command::new(PROGRAM);
+    serve
+        .args(["serve", "--config"])
+        .arg(&config)
+        .env("RUST_LOG", "info");
+    let mut controller = Kafka::spawn_command("the controller", serve, &config).unwrap();
+    controller.wait_until_logged("Became active controller").unwrap();
+    let config = format_node(dir, "broker", 2, &format!("PLAINTEXT://{address}"), port);
+    let mut broker = Kafka::spawn(KAFKA_NEWEST, &config, &[]).unwrap();
+    broker.wait_until_ready().unwrap();
+    [broker, controller]
+}
+
+#[test]
+#[ignore = "soak test"]
+fn controller_enforces_ranges_on_forwarded_requests() {
+    let dir = tempfile::tempdir().unwrap();
+    let address = format!("127.0.0.1:{}", free_port().unwrap());
+    let _nodes = start(dir.path(), &address);
+    let tools = Tools::new(KAFKA_NEWEST).unwrap();
+    let call =
+        |tool, arguments: String| Call::new(tool, &format!("--bootstrap-server {address} {arguments}"));
+    let assert_fails = |call: Call, expected: &str| {
+        let error = format!("{:#}", tools.run(&[call]).unwrap_err());
+        assert!(error.to_lowercase().contains(expected), "{error}");
+    };
+    let acls = ACLS.map(|(topic, permission, host, operations)| {
+        let client = format!("--{permission}-principal User:ANONYMOUS --{permission}-host {host}");
+        call(
+            Tool::Acls,
+            format!("--add --topic {topic} {client} --operation {operations}"),
+        )
+    });
+    assert_fails(acls[0].clone(), "host patterns require metadata version");
+
+    let upgrade = format!(
+        "upgrade --feature metadata.version={}",
+        MetadataVersion::CIDR_ACLS.0
+    );
+    let topics = ["denied", "elsewhere", "allowed"];
+    let topics = topics.map(|topic| call(Tool::Topics, format!("--create --topic {topic}")));
+    tools
+        .run(&[&[call(Tool::Features, upgrade)][..], &acls, &topics].concat())
+        .unwrap();
+
+    let changes = |topic: &str| {
+        [
+            call(
+                Tool::Configs,
+                format!("--alter --topic {topic} --add-config retention.ms=1000"),
+            ),
+            call(Tool::Topics, format!("--delete --topic {topic}")),
+        ]
+    };
+    for change in ["denied", "elsewhere"].into_iter().flat_map(changes) {
+        assert_fails(change, "authorization");
+    }
+    tools.run(&changes("allowed")).unwrap();
+}
