@@ -22,10 +22,12 @@ const USER_CONFIG: &str = "KRAFT_BRIDGE_KRB5_CONFIG";
 pub(crate) const KEYTAB: &str = "keytab";
 
 /// Settings that take precedence over krb5.conf. The ZooKeeper client names no principal, so the library must
-/// not guess one. It also requests delegation, which would send a forwardable ticket to the server.
+/// not guess one. It also requests delegation, which would send a forwardable ticket to the server. Tickets from
+/// a keytab are therefore not forwardable, and one from `kinit` goes only to a server that the KDC trusts with it.
 const OVERRIDES: &str = "\
 [libdefaults]
 forwardable = false
+enforce_ok_as_delegate = true
 [plugins]
 ccselect = {
 disable = k5identity

@@ -46,10 +46,19 @@ impl Initiator {
     ///
     /// [`KerberosError`] if the credentials are invalid, or the KDC is unreachable or rejects the request.
     pub async fn start(credentials: &KerberosCredentials, host: &str) -> Result<Initiator, KerberosError> {
+        Initiator::start_with(credentials, host, CtxFlags::empty()).await
+    }
+
+    /// Like [`Initiator::start`], but also requests `flags`.
+    async fn start_with(
+        credentials: &KerberosCredentials,
+        host: &str,
+        flags: CtxFlags,
+    ) -> Result<Initiator, KerberosError> {
         let login = &credentials.login;
         let result = timeout(
             TICKET_TIMEOUT,
-            start_on_thread(credentials.clone(), host.to_owned()),
+            start_on_thread(credentials.clone(), host.to_owned(), flags),
         )
         .await;
         let result = result.map_err(|_| KerberosError::timeout(login, TICKET_TIMEOUT))?;
@@ -110,12 +119,33 @@ pub fn log_in(login: &KerberosLogin) -> Result<(), KerberosError> {
 ///
 /// Same as [`Initiator::start`].
 pub async fn select_default(credentials: &KerberosCredentials, host: &str) -> Result<(), KerberosError> {
-    let Initiator { principal, login, .. } = Initiator::start(credentials, host).await?;
+    // The ZooKeeper client requests delegation. This context, which is never sent, shows the effect.
+    let delegation = CtxFlags::GSS_C_DELEG_FLAG;
+    let Initiator {
+        context,
+        principal,
+        login,
+        ..
+    } = Initiator::start_with(credentials, host, delegation).await?;
+    let flags = context
+        .flags()
+        .map_err(|error| KerberosError::new(&login, explain(&error, &login)))?;
+    if flags.contains(delegation) {
+        tracing::warn!(
+            %principal,
+            host,
+            "Delegating a forwardable Kerberos ticket to ZooKeeper; to prevent this, run `kinit -F` or use a keytab"
+        );
+    }
     with_store(|store| store.set_default(&principal)).map_err(|problem| KerberosError::new(&login, problem))
 }
 
 /// Runs [`start_blocking`] on a detached thread, because a runtime waits for its blocking tasks at shutdown.
-async fn start_on_thread(credentials: KerberosCredentials, host: String) -> Result<Initiator, String> {
+async fn start_on_thread(
+    credentials: KerberosCredentials,
+    host: String,
+    flags: CtxFlags,
+) -> Result<Initiator, String> {
     static THREADS: Mutex<BTreeMap<String, Arc<Semaphore>>> = Mutex::new(BTreeMap::new());
     let service = format!("{}@{host}", credentials.service_name);
     let new_limit = || Arc::new(Semaphore::new(THREADS_PER_SERVER));
@@ -128,7 +158,7 @@ async fn start_on_thread(credentials: KerberosCredentials, host: String) -> Resu
     let work = move || {
         let _permit = permit;
         // A caller that has timed out reports only the timeout.
-        if let Err(Err(problem)) = sender.send(start_blocking(&credentials, &service)) {
+        if let Err(Err(problem)) = sender.send(start_blocking(&credentials, &service, flags)) {
             tracing::warn!(
                 login = credentials.login.origin,
                 problem,
@@ -142,7 +172,11 @@ async fn start_on_thread(credentials: KerberosCredentials, host: String) -> Resu
 }
 
 /// Obtains a ticket for `service`, which has the form `name@host`.
-fn start_blocking(credentials: &KerberosCredentials, service: &str) -> Result<Initiator, String> {
+fn start_blocking(
+    credentials: &KerberosCredentials,
+    service: &str,
+    flags: CtxFlags,
+) -> Result<Initiator, String> {
     let login = &credentials.login;
     let (principal, ticket) = ticket_granting_ticket(login)?;
     let failed = |error: Error| {
@@ -160,7 +194,8 @@ fn start_blocking(credentials: &KerberosCredentials, service: &str) -> Result<In
         )
     };
     let target = Name::new(service.as_bytes(), Some(GSS_NT_HOSTBASED_SERVICE)).map_err(failed)?;
-    let flags = CtxFlags::GSS_C_MUTUAL_FLAG | CtxFlags::GSS_C_SEQUENCE_FLAG | CtxFlags::GSS_C_INTEG_FLAG;
+    let flags =
+        flags | CtxFlags::GSS_C_MUTUAL_FLAG | CtxFlags::GSS_C_SEQUENCE_FLAG | CtxFlags::GSS_C_INTEG_FLAG;
     let mut context = ClientCtx::new(Some(ticket), target, flags, Some(GSS_MECH_KRB5));
     let token = context.step(None, None).map_err(failed)?;
     Ok(Initiator {

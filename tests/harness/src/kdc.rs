@@ -159,14 +159,24 @@ impl Kdc {
             .arg(&keytab.principal))
     }
 
-    /// Writes a ticket-granting ticket that lasts for at most `lifetime` to the ticket cache `cache`.
+    /// Marks a service's principal as `ok-as-delegate`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the principal does not exist.
+    pub fn trust_for_delegation(&self, keytab: &Keytab) -> anyhow::Result<()> {
+        let arguments = ["modprinc", "+ok_as_delegate", &keytab.principal];
+        run(self.command("kadmin.local").args(arguments))
+    }
+
+    /// Writes a forwardable ticket-granting ticket that lasts for at most `lifetime` to `cache`.
     ///
     /// # Errors
     ///
     /// Fails if the KDC issues no ticket.
     pub fn kinit(&self, keytab: &Keytab, cache: &Path, lifetime: Duration) -> anyhow::Result<()> {
         let mut command = self.command("kinit");
-        command.args(["-l", &format!("{}s", lifetime.as_secs()), "-k", "-t"]);
+        command.args(["-l", &format!("{}s", lifetime.as_secs()), "-f", "-k", "-t"]);
         run(command
             .arg(&keytab.path)
             .arg("-c")
@@ -174,15 +184,15 @@ impl Kdc {
             .arg(&keytab.principal))
     }
 
-    /// Returns the number of ticket-granting tickets that the KDC has issued to a principal.
+    /// Returns the number of ticket-granting tickets that the KDC has issued to a principal, including
+    /// those for delegation.
     ///
     /// # Errors
     ///
     /// Fails if the KDC's log cannot be read.
     pub fn issued_tickets(&self, keytab: &Keytab) -> anyhow::Result<usize> {
         let grant = format!(" {} for krbtgt/", keytab.principal);
-        let is_grant =
-            |line: &&str| line.contains("AS_REQ") && line.contains("ISSUE") && line.contains(&grant);
+        let is_grant = |line: &&str| line.contains("ISSUE") && line.contains(&grant);
         Ok(std::fs::read_to_string(self.log())?
             .lines()
             .filter(is_grant)

@@ -41,6 +41,12 @@ fn capture_authenticates_or_reports_the_cause() {
     succeeds(capture(&realm, "zk"));
     std::fs::remove_file(realm.path("cluster.capture")).unwrap();
 
+    assert_ticket_is_delegated_only_to_a_trusted_server(&realm, &service, &client, || {
+        let output = succeeds(capture(&realm, "zk"));
+        std::fs::remove_file(realm.path("cluster.capture")).unwrap();
+        output
+    });
+
     let unknown = [
         section,
         "not found in Kerberos database",
@@ -54,6 +60,28 @@ fn capture_authenticates_or_reports_the_cause() {
     );
     realm.kdc.stop().unwrap();
     fails(capture(&realm, "zk"), &[section, "Cannot contact any KDC"]);
+}
+
+/// Runs `capture` with a forwardable ticket from `kinit`, then restores the JAAS file.
+fn assert_ticket_is_delegated_only_to_a_trusted_server(
+    realm: &Realm,
+    service: &Keytab,
+    client: &Keytab,
+    capture: impl Fn() -> String,
+) {
+    let warning = "Delegating a forwardable Kerberos ticket";
+    let module = "com.sun.security.auth.module.Krb5LoginModule required useTicketCache=true;";
+    realm.write("jaas.conf", format!("Client {{ {module} }};"));
+    realm.kdc.kinit(client, &realm.user_cache, LONG).unwrap();
+    let issued = || realm.kdc.issued_tickets(client).unwrap();
+    let before = issued();
+    assert!(!capture().contains(warning));
+    assert_eq!(issued(), before);
+
+    realm.kdc.trust_for_delegation(service).unwrap();
+    assert!(capture().contains(warning));
+    assert!(issued() > before);
+    realm.write("jaas.conf", client.jaas_section("Client"));
 }
 
 #[test]
