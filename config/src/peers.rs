@@ -18,6 +18,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::client::{MECHANISM, PROTOCOL, milliseconds};
 use crate::jaas::JAAS;
+use crate::kerberos::static_section;
 use crate::listeners::protocol_name;
 use crate::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslMechanism, listener_prefix};
 
@@ -44,6 +45,17 @@ impl KafkaConfig {
                 .unwrap_or(Duration::from_millis(TIMEOUT_MS)),
             ..config
         })
+    }
+
+    /// Returns the origin of a listener's section in the JVM's JAAS file, and whether it has a login module for
+    /// `mechanism`. A custom module counts for every mechanism. `None` if no such section can be read.
+    pub fn jaas_file_login(&self, listener: &str, mechanism: &str) -> Option<(String, bool)> {
+        let (origin, modules) = static_section(&self.properties, Some(listener)).ok()?;
+        let own = SaslMechanism::from_name(mechanism).map(SaslMechanism::login_module);
+        let built_in = SaslMechanism::ALL.map(SaslMechanism::login_module);
+        let mut classes = modules.iter().map(|module| module.class.as_str());
+        let has_module = classes.any(|class| own == Some(class) || !built_in.contains(&class));
+        Some((origin, has_module))
     }
 
     /// Returns the client settings for a listener of other nodes. `mechanism_key` selects the SASL mechanism.

@@ -123,8 +123,11 @@ fn login(
     decoded.map_err(|problem| ConfigError::Login { origin, problem })
 }
 
-/// Returns the origin and the Kerberos login module of the applicable section of the JAAS file.
-fn static_module(properties: &Properties, listener: Option<&str>) -> Result<(String, LoginModule), String> {
+/// Returns the origin and the login modules of the applicable section of the JAAS file.
+pub(crate) fn static_section(
+    properties: &Properties,
+    listener: Option<&str>,
+) -> Result<(String, Vec<LoginModule>), String> {
     let file = properties.jaas_file().map(PathBuf::from);
     let file = file.or_else(|| system_property(JAAS_FILE).map(PathBuf::from));
     let file = file.ok_or_else(|| format!("KAFKA_OPTS names no JAAS file (-D{JAAS_FILE})"))?;
@@ -134,8 +137,13 @@ fn static_module(properties: &Properties, listener: Option<&str>) -> Result<(Str
         None => vec!["KafkaClient"],
     };
     let section = read_section(&file, &names).map_err(|error| error.to_string())?;
-    let origin = section.origin(&file);
-    let module = section.modules.into_iter().find(KerberosLogin::is_module);
+    Ok((section.origin(&file), section.modules))
+}
+
+/// Returns the origin and the Kerberos login module of the applicable section of the JAAS file.
+fn static_module(properties: &Properties, listener: Option<&str>) -> Result<(String, LoginModule), String> {
+    let (origin, modules) = static_section(properties, listener)?;
+    let module = modules.into_iter().find(KerberosLogin::is_module);
     let module = module.ok_or_else(|| format!("{origin} has no Krb5LoginModule"))?;
     Ok((origin, module))
 }
