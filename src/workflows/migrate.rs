@@ -22,7 +22,9 @@ use super::preflight::report;
 use super::source::Source;
 use super::verify::default_compare_options;
 use crate::accept::{Acceptance, accept, count_blockers};
-use crate::offline::{OutputDir, RecordTally, check_configs, controllers, read_back, verify_written};
+use crate::offline::{
+    OutputDir, RecordTally, check_configs, controllers, oauth_findings, read_back, verify_written,
+};
 use crate::output::progress;
 
 /// The destination of the metadata that [`migrate`] writes.
@@ -139,6 +141,11 @@ pub fn migrate(
     };
     let mut findings = report(&captured, &target).findings;
     findings.extend(check_configs(&configs, &captured.cluster, broker));
+    findings.extend(
+        configs
+            .iter()
+            .flat_map(|config| oauth_findings(config, target.release)),
+    );
     accept(&mut findings, &options.accepted);
     let blockers = count_blockers(&findings);
     let mut output = MigrateOutput {

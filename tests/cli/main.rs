@@ -22,6 +22,7 @@ mod layering;
 mod messages;
 mod migrate;
 mod newest_release;
+mod oauth;
 mod old_cluster;
 mod preflight;
 mod prepare_broker;

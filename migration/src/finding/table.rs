@@ -732,20 +732,20 @@ codes! {
         summary: "a broker has no credentials for the SASL mechanism of the controller listener",
         impact: "the broker does not start",
         fix: "set sasl.mechanism.controller.protocol to the controllers' mechanism; the default is GSSAPI. \
-            Accept this blocker if the JVM's JAAS file has the credentials";
+            If the JVM's JAAS file has the credentials, name it in KAFKA_OPTS as for the broker";
     OauthHandlerRemoved = "oauth-handler-removed", Blocker(ByCode),
         summary: "an OAUTHBEARER callback handler is in the package `oauthbearer.secured`, which Kafka 4.0 \
             removed",
-        impact: "the broker does not start",
-        fix: "remove `.secured` from the class name, or pass --release-version if the broker will run Kafka 3";
+        impact: "the node does not start",
+        fix: "remove `.secured` from the class name, or pass --release-version if the node will run Kafka 3";
     OauthClaimsUnverified = "oauth-claims-unverified", Blocker(ByCode),
         summary: "an OAUTHBEARER listener has a JWKS URL, but no expected issuer or audience",
-        impact: "a broker of Kafka 4.4 or later does not start",
+        impact: "a node of Kafka 4.4 or later does not start",
         fix: "set the key to the value in the tokens, or set sasl.oauthbearer.allow.unverified.issuer or \
             sasl.oauthbearer.allow.unverified.audience to true";
     OauthAllowedUrls = "oauth-allowed-urls", Warning,
         summary: "Kafka 4 accesses only the OAuth URLs that a system property lists",
-        impact: "without the JVM option, the broker does not start",
+        impact: "without the JVM option, the node does not start",
         fix: "add the option to KAFKA_OPTS on each broker and Apache Kafka controller",
         note: "the JVM's options are not in the configuration file, so this warning remains after the fix";
     DynamicThreads = "dynamic-threads", Blocker(ByCode),

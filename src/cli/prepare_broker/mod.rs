@@ -2,7 +2,6 @@
 
 mod controller_sasl;
 mod listeners;
-mod oauth;
 mod phase;
 mod remote_storage;
 mod removed_keys;
@@ -35,7 +34,7 @@ use crate::Source;
 use crate::accept::{Acceptance, accept};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, ownership};
-use crate::offline::{config_finding, weakened_security};
+use crate::offline::{config_finding, oauth_findings, weakened_security};
 use crate::output::Output;
 use crate::workflows::source::CapturedCluster;
 
@@ -174,7 +173,7 @@ impl PrepareBroker {
         } else {
             Release::NEWEST
         };
-        findings.extend(oauth::findings(
+        findings.extend(oauth_findings(
             config,
             self.release_version.unwrap_or(default_release),
         ));

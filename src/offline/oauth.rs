@@ -5,10 +5,10 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::finding::{Code, Finding};
 
-use crate::offline::config_finding;
+use super::config_finding;
 
-/// Returns the findings for a broker that will run `release`.
-pub(super) fn findings(config: &KafkaConfig, release: Release) -> Vec<Finding> {
+/// Returns the findings for a broker or controller that will run `release`.
+pub(crate) fn oauth_findings(config: &KafkaConfig, release: Release) -> Vec<Finding> {
     let mut findings = Vec::new();
     if release < Release::V4_0 {
         return findings;
@@ -60,7 +60,7 @@ mod tests {
              sasl.oauthbearer.token.endpoint.url=https://idp/token\n{keys}"
         );
         let properties = Properties::decode(Path::new("server.properties"), text.as_bytes()).unwrap();
-        findings(&KafkaConfig::decode(properties).unwrap(), release)
+        oauth_findings(&KafkaConfig::decode(properties).unwrap(), release)
     }
 
     fn codes(keys: &str, release: Release) -> Vec<Code> {
