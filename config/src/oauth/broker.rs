@@ -16,7 +16,8 @@ pub struct BrokerOAuth {
     pub removed_handlers: BTreeSet<(String, String)>,
     /// Keys for the expected issuer and audience that are missing. Kafka requires them since 4.4.
     pub missing_keys: BTreeSet<String>,
-    /// The URLs that the built-in handlers access. Since 4.0, a system property must list them.
+    /// The URLs that the built-in handlers access. Since 4.0, a system property must list them. A user name
+    /// and password in a URL are redacted.
     pub urls: BTreeSet<String>,
 }
 
@@ -59,7 +60,7 @@ impl BrokerOAuth {
             self.removed_handlers.insert((key, handler.class()));
         }
         let properties = file.for_listener(listener).for_mechanism(mechanism);
-        let url = |key| properties.non_empty(key).map(str::to_owned);
+        let url = |key| properties.non_empty(key).map(redact_user_info);
         if handler.key == LOGIN.key {
             self.urls.extend(url(TOKEN_URL));
         }
@@ -71,4 +72,12 @@ impl BrokerOAuth {
                 .extend(missing.map(|(key, _)| format!("{}{key}", listener_prefix(listener))));
         }
     }
+}
+
+fn redact_user_info(url: &str) -> String {
+    let redacted = url.split_once("://").and_then(|(scheme, rest)| {
+        let at = rest.split('/').next()?.rfind('@')?;
+        Some(format!("{scheme}://[redacted]{}", &rest[at..]))
+    });
+    redacted.unwrap_or_else(|| url.to_owned())
 }
