@@ -55,6 +55,7 @@ impl ControllerServer {
         let identity = DirectoryIdentity::read(dir, config.node_id)?;
         let lock = DirLock::try_acquire(dir)?.ok_or_else(|| ServeError::InUse { path: dir.clone() })?;
         let bootstrap = startup::bootstrap::read(dir)?;
+        startup::check_tokens(config, migration.is_some()).await?;
         let (raft, driver_exit) =
             raft::start(config, &identity, keeps_leadership, loader::check_feature_levels)?;
         let (image, replayed, loader_exit) = loader::start(config, &raft)?;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use kraft_bridge_config::ConfigError;
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_network::listener::ListenerError;
+use kraft_bridge_network::oauth::EndpointError;
 use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::BatchError;
@@ -79,6 +80,9 @@ pub enum ServeError {
     /// The client settings for the other controllers are invalid.
     #[error(transparent)]
     Peers(#[from] TlsError),
+    /// The controller cannot obtain its OAuth token.
+    #[error(transparent)]
+    Token(#[from] EndpointError),
     /// A listener cannot be opened.
     #[error(transparent)]
     Listener(#[from] ListenerError),

@@ -26,6 +26,6 @@ pub use fetch::EndpointError;
 pub use key_set::KeySet;
 pub use message::ClientResponse;
 pub(crate) use message::{ERROR_ACKNOWLEDGEMENT, encode_client_response};
-pub use token::AccessToken;
 pub(crate) use token::token_cache;
+pub use token::{AccessToken, check_token_endpoint};
 pub(crate) use validator::TokenValidator;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use jsonwebtoken::dangerous::insecure_decode_claims;
-use kraft_bridge_config::oauth::{Claim, TokenRetrieval, UnsecuredToken};
+use kraft_bridge_config::oauth::{Claim, TokenRetrieval, TokenSource, UnsecuredToken};
+use kraft_bridge_config::{ClientConfig, SaslCredentials};
 use kraft_bridge_protocol::{Secret, Timestamp};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -20,6 +21,8 @@ use crate::clock::wall;
 /// Time that connections wait for the first token. Shorter than their callers' timeouts, so that the error
 /// names the token endpoint instead of the server.
 const FIRST_TOKEN_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time that a starting controller waits for a token. Longer than the retries with the default backoff.
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Minimum time between refreshes. A file or a caching endpoint returns the same token until it expires.
 const REFRESH_DELAY_MIN: Duration = Duration::from_millis(250);
 
@@ -98,6 +101,22 @@ pub(crate) fn token_cache(retrieval: &Arc<TokenRetrieval>) -> Result<Cache<Acces
     let cache = Cache::spawn(&retrieval.endpoint, move || load(&settings))?;
     caches.push((key, cache.clone()));
     Ok(cache)
+}
+
+/// Checks that a client can obtain a token, if it needs one from an endpoint.
+///
+/// # Errors
+///
+/// [`EndpointError`] if the endpoint rejects the credentials or stays unreachable.
+pub async fn check_token_endpoint(client: &ClientConfig) -> Result<(), EndpointError> {
+    if let Some(SaslCredentials::OAuth(credentials)) = &client.credentials
+        && let TokenSource::Endpoint(retrieval) = &credentials.source
+    {
+        let settings = TokenRetrieval::clone(retrieval);
+        let cache = Cache::spawn(&retrieval.endpoint, move || load(&settings))?;
+        cache.settled_value(STARTUP_TIMEOUT).await?;
+    }
+    Ok(())
 }
 
 /// Retrieves a token. Returns it with the time until it is to be replaced.

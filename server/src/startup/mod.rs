@@ -7,6 +7,7 @@ mod supported_keys;
 
 pub(crate) use identity::DirectoryIdentity;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_network::oauth::check_token_endpoint;
 
 use crate::ServeError;
 
@@ -38,6 +39,15 @@ pub(crate) fn check_config(config: &KafkaConfig, keeps_leadership: bool) -> Resu
             "super.users contains User:ANONYMOUS, so any client of a listener without authentication \
              has full access"
         );
+    }
+    Ok(())
+}
+
+/// Obtains the controller's OAuth tokens once. A single voter would otherwise not need one for a long time.
+pub(crate) async fn check_tokens(config: &KafkaConfig, is_migrating: bool) -> Result<(), ServeError> {
+    check_token_endpoint(&config.quorum_client()?).await?;
+    if is_migrating {
+        check_token_endpoint(&config.broker_client()?.1).await?;
     }
     Ok(())
 }

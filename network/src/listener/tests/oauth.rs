@@ -156,6 +156,22 @@ async fn listener_does_not_open_without_keys() {
     assert!(error.contains(&message), "{error}");
 }
 
+#[tokio::test]
+async fn startup_check_reports_wrong_secret_and_unreachable_token_endpoint() {
+    let provider = provider();
+    let check = async |keys: &str| {
+        let client = node("SASL_PLAINTEXT", keys).quorum_client().unwrap();
+        crate::oauth::check_token_endpoint(&client).await
+    };
+    let valid = keys(&provider, "sasl.login.retry.backoff.max.ms=10\n");
+    check(&valid).await.unwrap();
+    let rejected = check(&valid.replace(CLIENT_SECRET, "wrong")).await;
+    assert!(rejected.unwrap_err().is_permanent);
+    let unreachable = format!("{valid}sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:1/token");
+    let error = check(&unreachable).await.unwrap_err().to_string();
+    assert!(error.contains("/token: the endpoint is unreachable"), "{error}");
+}
+
 /// Starts a TLS proxy for the provider, and returns its port. Its certificate is for 127.0.0.1.
 async fn https_proxy(provider: SocketAddr) -> u16 {
     let acceptor = reloading_acceptor("PROXY", &config("SSL", &server_stores()).tls.unwrap()).unwrap();
