@@ -1,13 +1,15 @@
 //! Authorizer settings of a KRaft node.
 
 use std::collections::BTreeSet;
+use std::mem::discriminant;
 
 use kraft_bridge_metadata::authorizer::{
     AclIndex, Authorizer, AuthorizerMode, STANDARD_AUTHORIZER as STANDARD,
 };
 
+use crate::controller_listener::{ClientAuth, ListenerConfig};
 use crate::kerberos::KerberosLogin;
-use crate::{ConfigError, KafkaConfig, SaslCredentials};
+use crate::{ClientConfig, ConfigError, KafkaConfig, SaslCredentials};
 
 /// The key that selects the authorizer.
 pub const CLASS: &str = "authorizer.class.name";
@@ -81,19 +83,50 @@ impl KafkaConfig {
         let Some(authorizer) = self.authorizer()?.filter(|_| self.quorum.voters.len() != 1) else {
             return Ok(None);
         };
-        let client = self.quorum_client()?;
-        let principal = match &client.credentials {
-            Some(SaslCredentials::Kerberos(credentials)) => self.kerberos_principal(&credentials.login)?,
-            _ => client.principal().ok(),
-        };
+        let principal = self.client_principal(&self.quorum_client()?)?;
         Ok(principal.filter(|principal| !authorizer.super_users.contains(principal)))
+    }
+
+    /// Returns the principal that brokers have on the controller listener: `User:ANONYMOUS` if it does not
+    /// authenticate, otherwise that of this node's inter-broker SASL credentials, which are usually the
+    /// brokers'. Returns `None` if it cannot be derived.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`KafkaConfig::controller_listeners`] and [`KafkaConfig::broker_client`].
+    pub fn expected_broker_principal(&self) -> Result<Option<String>, ConfigError> {
+        let Some(listener) = self.quorum_listener()? else {
+            return Ok(None);
+        };
+        if listener.sasl.is_none() {
+            let is_anonymous = listener.tls.is_none_or(|tls| tls.client_auth == ClientAuth::None);
+            return Ok(is_anonymous.then(|| "User:ANONYMOUS".to_owned()));
+        }
+        let (_, client) = self.broker_client()?;
+        let kind = |client: &ClientConfig| client.credentials.as_ref().map(discriminant);
+        if kind(&client) != kind(&self.quorum_client()?) {
+            return Ok(None);
+        }
+        self.client_principal(&client)
+    }
+
+    /// Returns the controller listener that other nodes connect to.
+    pub(crate) fn quorum_listener(&self) -> Result<Option<ListenerConfig>, ConfigError> {
+        let mut listeners = self.controller_listeners()?.into_iter();
+        Ok(listeners.find(|listener| listener.name == self.listeners.controller_names[0]))
+    }
+
+    /// Returns the principal of `client` on the controller listener, if it is known.
+    fn client_principal(&self, client: &ClientConfig) -> Result<Option<String>, ConfigError> {
+        match &client.credentials {
+            Some(SaslCredentials::Kerberos(credentials)) => self.kerberos_principal(&credentials.login),
+            _ => Ok(client.principal().ok()),
+        }
     }
 
     /// Returns the principal of `login` on peers with this node's rules, if its realm is their default realm.
     fn kerberos_principal(&self, login: &KerberosLogin) -> Result<Option<String>, ConfigError> {
-        let mut listeners = self.controller_listeners()?.into_iter();
-        let listener = listeners.find(|listener| listener.name == self.listeners.controller_names[0]);
-        Ok(listener.and_then(|listener| {
+        Ok(self.quorum_listener()?.and_then(|listener| {
             let principal = login.principal()?;
             let (_, realm) = principal.split_once('@')?;
             Some(format!(

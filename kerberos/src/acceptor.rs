@@ -98,11 +98,16 @@ fn check_selection(selection: &[u8], principal: &str) -> Result<(), String> {
     }
 }
 
+/// Returns the default realm in krb5.conf, if there is one.
+pub fn default_realm() -> Option<String> {
+    let example = store::with_realm("name").unwrap_or_default();
+    example.strip_prefix("name@").map(str::to_owned)
+}
+
 fn user(principal: &str, listener: &KerberosListener) -> Result<String, String> {
     // As in Kafka, DEFAULT applies to no principal if there is no default realm.
-    let example = store::with_realm("name").unwrap_or_default();
-    let default_realm = example.strip_prefix("name@").unwrap_or_default();
-    listener.rules.user(principal, default_realm).ok_or_else(|| {
+    let default_realm = default_realm().unwrap_or_default();
+    listener.rules.user(principal, &default_realm).ok_or_else(|| {
         format!(
             "no rule in sasl.kerberos.principal.to.local.rules maps {principal:?} to a name without / and @ \
              (default realm: {default_realm:?})"

@@ -23,7 +23,7 @@ mod error;
 mod initiator;
 mod store;
 
-pub use acceptor::{Acceptor, AcceptorStep, check_keytab};
+pub use acceptor::{Acceptor, AcceptorStep, check_keytab, default_realm};
 pub use environment::isolate_process;
 pub use error::KerberosError;
 pub use initiator::{Initiator, log_in, select_default};

@@ -1,10 +1,10 @@
 //! Checks a controller's Kerberos credentials before it starts, as Apache Kafka does.
 
 use kraft_bridge_config::{KafkaConfig, SaslCredentials, ZookeeperCredentials};
-use kraft_bridge_kerberos::{check_keytab, log_in};
+use kraft_bridge_kerberos::{check_keytab, default_realm, log_in};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 
-/// Checks the listeners' keytabs, and obtains a ticket for each principal that the controller connects as.
+/// Checks the listeners' keytabs and rules, and obtains a ticket for each of the controller's principals.
 ///
 /// # Errors
 ///
@@ -16,6 +16,7 @@ pub(super) fn check_credentials(
     for listener in config.controller_listeners()? {
         if let Some(kerberos) = listener.sasl.and_then(|sasl| sasl.kerberos) {
             check_keytab(&kerberos.login)?;
+            config.check_principal_rules(default_realm().as_deref())?;
         }
     }
     let mut clients = vec![config.quorum_client()?];

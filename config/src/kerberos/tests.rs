@@ -194,3 +194,42 @@ fn rules_that_cannot_be_applied_are_rejected() {
         assert!(rule.parse::<PrincipalRules>().is_err(), "{rule}");
     }
 }
+
+#[test]
+fn rules_must_map_the_nodes_own_principal() {
+    for (principal, rules, default_realm, is_valid) in [
+        ("kafka/c1@R", "DEFAULT", None, true),
+        ("kafka/c1@R", "DEFAULT", Some("OTHER"), false),
+        ("kafka/c1@R", "RULE:[2:$1]", Some("OTHER"), true),
+        ("kafka/c1@R", "RULE:[1:$1]", None, false),
+        ("kafka/c1", "RULE:[1:$1]", Some("R"), false),
+        ("kafka/c1", "DEFAULT", Some("R"), true),
+    ] {
+        let module = keytab_module(principal);
+        let extra = format!("listener.name.quorum.gssapi.{JAAS}={module}\n{RULES}={rules}");
+        match node(&extra, None).check_principal_rules(default_realm) {
+            Ok(()) => assert!(is_valid, "{principal} {rules}"),
+            Err(error) => assert!(!is_valid && error.to_string().contains(RULES), "{error}"),
+        }
+    }
+}
+
+#[test]
+fn brokers_principal_is_the_mapped_inter_broker_principal() {
+    let extra = format!(
+        "listener.name.quorum.gssapi.{JAAS}={}\nlistener.name.inside.gssapi.{JAAS}={}\n",
+        keytab_module("controller/c1@R"),
+        keytab_module("kafka/c1@R")
+    );
+    for (protocols, expected) in [
+        ("QUORUM:SASL_PLAINTEXT,INSIDE:SASL_PLAINTEXT", Some("User:kafka")),
+        ("QUORUM:PLAINTEXT,INSIDE:SASL_PLAINTEXT", Some("User:ANONYMOUS")),
+        ("QUORUM:SASL_PLAINTEXT,INSIDE:PLAINTEXT", None),
+    ] {
+        let node = node(
+            &format!("{extra}listener.security.protocol.map={protocols}"),
+            None,
+        );
+        assert_eq!(node.expected_broker_principal().unwrap().as_deref(), expected);
+    }
+}

@@ -110,6 +110,7 @@ impl Format {
         let properties = Properties::load(&self.config)?.with_jaas_file(self.zookeeper_jaas.as_deref());
         let config = KafkaConfig::decode(properties)?;
         config.require_log_dirs()?;
+        config.check_principal_rules(None)?;
         let (cluster_id, release) = self.identify(&config)?;
         self.check_flags(&config, release)?;
         let mut log_dirs = Vec::new();
