@@ -87,6 +87,9 @@ blocker_codes! {
     /// The active controller cannot connect or authenticate to a broker's inter-broker listener.
     BrokerConnectionFailed = "broker-connection-failed",
         Docs("correct the configuration key in the message on all controllers, and restart them");
+    /// The active controller would deny the registration of brokers in migration mode.
+    BrokersNotAuthorized = "brokers-not-authorized",
+        Docs("add the brokers' principal to super.users on all controllers, and restart them");
     /// The controllers and a broker disagree on the inter-broker listener.
     ListenerMismatch = "listener-mismatch",
         Docs("set the listener's name and security protocol on the controllers as on the brokers");

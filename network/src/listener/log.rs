@@ -53,7 +53,20 @@ impl ListenerLog {
     ) {
         let key = (context.principal.clone(), operation, resource_type);
         let mut limiter = self.denials.lock();
-        if let Some(suppressed) = limiter.check(key) {
+        let Some(suppressed) = limiter.check(key) else {
+            return;
+        };
+        if operation == AclOperation::ClusterAction {
+            tracing::warn!(
+                listener = self.listener,
+                principal = context.principal,
+                host = context.host(),
+                operation = operation.name(),
+                suppressed,
+                "Authorization denied; if this is a broker or a controller, add its principal to \
+                 super.users on all controllers"
+            );
+        } else {
             tracing::info!(
                 listener = self.listener,
                 principal = context.principal,

@@ -7,6 +7,7 @@
 //! ```
 
 mod api;
+mod broker_access;
 mod confirmation;
 mod host;
 mod parity_monitor;
@@ -89,6 +90,7 @@ pub(super) fn start(
             ..migration.zookeeper
         },
         sets_acls: migration.sets_acls,
+        broker_principal: config.expected_broker_principal()?,
         image: Arc::clone(&node.image),
         raft: raft.handle.clone(),
         controller,
@@ -116,6 +118,8 @@ struct MigrationTask {
     zookeeper: ConnectOptions,
     /// Whether new znodes are writable only by the controller's ZooKeeper user.
     sets_acls: bool,
+    /// The principal that brokers are expected to connect as, if it is known.
+    broker_principal: Option<String>,
     image: SharedImage,
     raft: RaftHandle,
     controller: ControllerHandle,
@@ -148,12 +152,18 @@ impl MigrationTask {
         while inputs.leader_epoch.has_changed().is_ok() {
             let active_epoch = inputs.active_epoch();
             let mut driver_progress = driver.advance(active_epoch).await;
-            if let Some(blocker) = connections.check(&driver_progress.broker_endpoints).await {
+            let host = driver.host();
+            let principal = host
+                .broker_principal
+                .as_deref()
+                .filter(|_| driver_progress.is_shadowing);
+            let denied = principal.and_then(|principal| broker_access::check(&host.image.read(), principal));
+            let unreachable = connections.check(&driver_progress.broker_endpoints).await;
+            for blocker in denied.into_iter().chain(unreachable) {
                 driver_progress.is_shadowing = false;
                 driver_progress.blockers.insert(0, blocker);
             }
             let poll_interval = driver_progress.poll_interval;
-            let host = driver.host();
             if driver_progress.unsafe_state == Some(UnsafeStateError::OtherCluster)
                 && let Some(epoch) = active_epoch
                 && host.migration_state() == Some(ZkMigrationState::Migration)
