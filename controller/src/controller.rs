@@ -202,6 +202,24 @@ impl Controller {
         Some(Decision { batches, response })
     }
 
+    /// Checks that every unfenced broker has sent a registration or a heartbeat to this controller. The
+    /// registrations in the log show only that the brokers could reach an earlier one.
+    ///
+    /// # Errors
+    ///
+    /// A message that names the other brokers.
+    pub fn check_heartbeats(&self) -> Result<(), String> {
+        let silent = self.sessions.inherited();
+        if silent.is_empty() {
+            return Ok(());
+        }
+        Err(format!(
+            "some brokers have not sent a heartbeat to the new active controller yet ({}); if this \
+             persists, check their logs and the controller's for connection errors",
+            crate::migration::join_ids(&silent)
+        ))
+    }
+
     /// Expires broker sessions and runs periodic tasks that are due.
     pub fn tick(&mut self, now: Now) -> Vec<BatchBuilder> {
         self.with_owned_partitions(|controller| controller.run_due_task(now))

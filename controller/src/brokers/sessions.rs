@@ -11,6 +11,8 @@ use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset};
 pub(crate) struct Session {
     epoch: BrokerEpoch,
     last_contact: Duration,
+    /// True until the broker contacts this controller.
+    is_inherited: bool,
     /// Highest metadata offset that the broker has applied, from its last heartbeat.
     pub(crate) metadata_offset: Offset,
     /// Offset of the last record written when its controlled shutdown began.
@@ -36,7 +38,9 @@ impl Sessions {
             ..Sessions::default()
         };
         for broker in brokers.filter(|broker| !broker.fenced && !mutant!(SkipsInitialSessions)) {
-            sessions.touch(broker.broker_id, broker.broker_epoch, Offset(-1), now);
+            sessions
+                .touch(broker.broker_id, broker.broker_epoch, Offset(-1), now)
+                .is_inherited = true;
         }
         sessions
     }
@@ -52,6 +56,7 @@ impl Sessions {
         let new_session = || Session {
             epoch,
             last_contact: now,
+            is_inherited: false,
             metadata_offset,
             shutdown_offset: None,
         };
@@ -62,6 +67,7 @@ impl Sessions {
         if !mutant!(IgnoresHeartbeats) {
             session.last_contact = now;
         }
+        session.is_inherited = false;
         session.metadata_offset = metadata_offset;
         session
     }
@@ -85,6 +91,12 @@ impl Sessions {
     pub(crate) fn is_live(&self, broker: NodeId, epoch: BrokerEpoch, now: Duration) -> bool {
         let session = self.get(broker, epoch);
         session.is_some_and(|session| now < session.last_contact + self.timeout)
+    }
+
+    /// Returns the brokers that have a session only because they were unfenced on activation.
+    pub(crate) fn inherited(&self) -> Vec<NodeId> {
+        let sessions = self.by_broker.iter().filter(|(_, session)| session.is_inherited);
+        sessions.map(|(broker, _)| *broker).collect()
     }
 
     /// Removes a broker's session.

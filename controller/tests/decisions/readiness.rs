@@ -6,7 +6,9 @@ use kraft_bridge_controller::{ReadinessError, check_readiness};
 use kraft_bridge_metadata::image::ROLLBACK_FEATURE;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::rpc::{AnyRequest, ControllerRegistrationRequest, SupportedFeature};
+use kraft_bridge_protocol::rpc::{
+    AnyRequest, BrokerHeartbeatRequest, ControllerRegistrationRequest, SupportedFeature,
+};
 
 use crate::fixture::{ControllerFixture, LEVEL, nodes};
 use crate::migration::zk_registration;
@@ -88,4 +90,22 @@ fn controller_with_a_broker_id_blocks_the_migration() {
     assert!(fixture.waits_for(&[1, 3000], &[]).contains(&conflict));
     assert!(fixture.waits_for(&[1], &[3000]).contains(&conflict));
     assert!(!fixture.waits_for(&[1], &[1]).contains(&conflict));
+}
+
+#[test]
+fn new_controller_waits_for_its_own_heartbeats() {
+    let fixture = ControllerFixture::new(LEVEL, &[1, 2]);
+    assert_eq!(fixture.controller.check_heartbeats(), Ok(()));
+
+    let mut fixture = fixture.fail_over();
+    for (broker, silent) in [(1, "(1, 2)"), (2, "(2)")] {
+        let error = fixture.controller.check_heartbeats().unwrap_err();
+        assert!(error.contains(silent), "{error}");
+        fixture.send(AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
+            broker_id: NodeId(broker),
+            broker_epoch: fixture.epoch(broker),
+            ..Default::default()
+        }));
+    }
+    assert_eq!(fixture.controller.check_heartbeats(), Ok(()));
 }

@@ -55,10 +55,12 @@ struct QueuedRequest {
     arrived: Duration,
 }
 
-/// A step of an online migration that writes to the log.
+/// A step of an online migration that the active controller executes.
 pub(crate) enum MigrationStep {
     /// A command from the migration driver, valid only in the given leader epoch.
     Command(Epoch, Box<ControllerCommand>),
+    /// Check that all unfenced brokers have contacted this controller. Writes no records.
+    ConfirmHeartbeats,
     /// Finalize the migration.
     Finalize,
     /// Roll back to ZooKeeper.
@@ -70,13 +72,17 @@ impl MigrationStep {
     fn epoch(&self) -> Option<Epoch> {
         match self {
             MigrationStep::Command(epoch, _) => Some(*epoch),
-            MigrationStep::Finalize | MigrationStep::Rollback => None,
+            MigrationStep::ConfirmHeartbeats | MigrationStep::Finalize | MigrationStep::Rollback => None,
         }
     }
 
     fn apply(self, controller: &mut Controller) -> Result<Vec<BatchBuilder>, MigrationStepError> {
         match self {
             MigrationStep::Command(_, command) => command.apply(controller),
+            MigrationStep::ConfirmHeartbeats => controller
+                .check_heartbeats()
+                .map(|()| Vec::new())
+                .map_err(MigrationStepError::rejected),
             MigrationStep::Finalize => controller.finalize().map_err(MigrationStepError::rejected),
             MigrationStep::Rollback => controller.begin_rollback().map_err(MigrationStepError::rejected),
         }

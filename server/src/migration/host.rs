@@ -13,7 +13,7 @@ use kraft_bridge_migration::online::control_requests::{ClaimedImage, ProbeError}
 use kraft_bridge_migration::online::driver::{
     ControllerCommand, DriverConfig, MigrationHost, MigrationStepError,
 };
-use kraft_bridge_migration::zk::{EnsembleClient, ZkWatcher};
+use kraft_bridge_migration::zk::{Ensemble, EnsembleClient, WriteError, ZkWatcher};
 use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, OffsetAndEpoch};
 
@@ -111,6 +111,20 @@ impl MigrationHost for MigrationTask {
 
     fn entropy(&self) -> io::Result<[u8; 32]> {
         random_bytes()
+    }
+
+    async fn check_ownership(&self) -> Result<(), WriteError> {
+        let mut session = self.connect().await?;
+        let result = session.check_ownership().await;
+        session.close().await;
+        result
+    }
+
+    async fn confirm_heartbeats(&self) -> Result<(), MigrationStepError> {
+        self.controller
+            .migrate(MigrationStep::ConfirmHeartbeats)
+            .await
+            .map(drop)
     }
 
     async fn probe_brokers(&self) -> Result<(), ProbeError> {

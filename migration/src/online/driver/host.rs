@@ -14,7 +14,7 @@ use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::Scope;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::online::control_requests::{ClaimedImage, ProbeError};
-use crate::zk::Ensemble;
+use crate::zk::{Ensemble, WriteError};
 
 /// Driver settings, fixed for the lifetime of the process.
 #[derive(Clone, Debug)]
@@ -116,6 +116,25 @@ pub trait MigrationHost {
     ///
     /// Fails if the operating system's random number generator fails.
     fn entropy(&self) -> io::Result<[u8; 32]>;
+
+    /// Runs [`Ensemble::check_ownership`] in a temporary session. A host without znode ACLs passes.
+    ///
+    /// # Errors
+    ///
+    /// See [`Ensemble::check_ownership`].
+    fn check_ownership(&self) -> impl Future<Output = Result<(), WriteError>> {
+        async { Ok(()) }
+    }
+
+    /// Checks that every unfenced broker has contacted this active controller, not only an earlier one. A
+    /// host without connections from brokers passes.
+    ///
+    /// # Errors
+    ///
+    /// [`MigrationStepError`] names the brokers that have not.
+    fn confirm_heartbeats(&self) -> impl Future<Output = Result<(), MigrationStepError>> {
+        async { Ok(()) }
+    }
 
     /// Checks that all ZooKeeper-mode brokers would accept this node as controller, without changing them.
     ///

@@ -69,6 +69,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             self.shadow = ShadowCopies { next, error };
         }
         self.refresh_from_zk(host).await?;
+        self.ownership.run(host, self.refresh.last_started).await?;
         self.shadow
             .error
             .clone()

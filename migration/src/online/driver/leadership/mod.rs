@@ -4,6 +4,7 @@ mod blockers;
 mod chunks;
 mod deletion_guard;
 mod initial_copy;
+mod ownership;
 mod partial_write;
 mod phase;
 mod propagation;
@@ -18,6 +19,7 @@ use initial_copy::ShadowCopies;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
+use ownership::OwnershipCheck;
 use phase::{Claimed, Phase};
 use propagation::committed;
 
@@ -34,6 +36,8 @@ use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 
 /// After a rollback, how often to check whether a deposed leader has claimed leadership again.
 const GUARD_INTERVAL: Duration = Duration::from_secs(10);
+/// Interval between log messages for a step that keeps failing with the same error.
+const LOG_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The driver's state for one epoch in which this node is the active controller.
 pub(super) struct LeadershipState<H: MigrationHost> {
@@ -45,6 +49,7 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     cache: Option<ZkCache<H::Watcher>>,
     phase: Phase<H::Ensemble>,
     shadow: ShadowCopies,
+    ownership: OwnershipCheck,
     /// True if every partition state znode has a version of at least its partition epoch, which a
     /// ZooKeeper-mode controller requires.
     versions_caught_up: bool,
@@ -61,6 +66,8 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     /// The voters, which must all be ready before the migration starts.
     voters: Vec<NodeId>,
     refresh: RefreshSchedule,
+    /// The last error that was logged, and the time until which it is not logged again.
+    logged: Option<(String, Duration)>,
 }
 
 /// The timing of ZooKeeper reads, on the monotonic clock.
@@ -80,6 +87,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             cache: None,
             phase: Phase::Unclaimed,
             shadow: ShadowCopies::default(),
+            ownership: OwnershipCheck::default(),
             versions_caught_up: false,
             pending: BTreeSet::new(),
             deferred: BTreeSet::new(),
@@ -88,6 +96,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             reconciliation: Reconciliation::Pending(Box::default()),
             voters: Vec::new(),
             refresh: RefreshSchedule::default(),
+            logged: None,
         }
     }
 
@@ -150,7 +159,11 @@ impl<H: MigrationHost> LeadershipState<H> {
             tracing::debug!(epoch = %self.epoch, ?step, %error, "ZooKeeper differs from the cache; planning again");
             return (backoff, None);
         }
-        tracing::warn!(event = event::RETRYING, epoch = %self.epoch, ?step, %error, "Migration step failed; retrying");
+        let message = error.to_string();
+        if !matches!(&self.logged, Some((logged, until)) if *logged == message && started < *until) {
+            tracing::warn!(event = event::RETRYING, epoch = %self.epoch, ?step, %error, "Migration step failed; retrying");
+            self.logged = Some((message, started + LOG_INTERVAL));
+        }
         (backoff, Some(Blocker::from(&error)))
     }
 
@@ -245,9 +258,9 @@ impl<H: MigrationHost> LeadershipState<H> {
         if is_first {
             // Brokers without a controller must not wait for the probe of an unresponsive broker.
             self.release_unused_claim(host).await?;
-            if let Err(error) = host.probe_brokers().await {
+            if let Err(error) = check_brokers(host).await {
                 self.refresh_from_zk(host).await?;
-                return Err(error.into());
+                return Err(error);
             }
         }
         let mut session = connect(host).await?;
@@ -340,6 +353,12 @@ impl<H: MigrationHost> LeadershipState<H> {
             host.stop_tracking();
         }
     }
+}
+
+/// Checks that the brokers can reach this controller, and that they would accept its requests.
+async fn check_brokers(host: &impl MigrationHost) -> Result<(), DriverError> {
+    host.confirm_heartbeats().await?;
+    Ok(host.probe_brokers().await?)
 }
 
 /// Opens a write session without a claim.

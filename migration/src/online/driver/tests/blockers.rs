@@ -248,3 +248,36 @@ fn wrong_inter_broker_listener_is_a_blocker_that_names_the_key() {
         );
     }
 }
+
+#[test]
+fn different_znode_acls_are_reported_in_the_shadow_phase_until_fixed() {
+    let cluster = TestCluster::new(NEW_TOPIC, pre_migration(), usize::MAX);
+    cluster.acls_differ.set(true);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    let mut advance = || poll_once(driver.advance(Some(Epoch(5))));
+    advance();
+    for progress in [advance(), advance()] {
+        assert!(!progress.is_shadowing);
+        assert!(join_messages(&progress.blockers).contains("ACLs differ"));
+    }
+    cluster.acls_differ.set(false);
+    cluster.elapsed.set(Duration::from_secs(60));
+    assert!(advance().is_shadowing);
+}
+
+#[test]
+fn only_the_first_claim_waits_for_heartbeats() {
+    let cluster = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
+    cluster.lacks_heartbeats.set(true);
+    cluster.run_leader(5);
+    assert_eq!(cluster.text("/controller"), None);
+
+    cluster.lacks_heartbeats.set(false);
+    cluster.run_leader(5);
+    let claimed = cluster.version("/controller_epoch");
+    assert_ne!(cluster.text("/controller"), None);
+
+    cluster.lacks_heartbeats.set(true);
+    cluster.run_leader(6);
+    assert!(cluster.version("/controller_epoch") > claimed);
+}

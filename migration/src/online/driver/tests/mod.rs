@@ -35,7 +35,9 @@ use crate::diff::Scope;
 use crate::online::control_requests::{ClaimedImage, ProbeError};
 use crate::online::rehearsal::{MemoryReader, MemoryWriter, SharedZooKeeper};
 use crate::testing::{ClusterPair, KraftOrigin, Znodes, ZooKeeper, poll_once};
-use crate::zk::{Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteFailure};
+use crate::zk::{
+    Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteError, WriteFailure,
+};
 use crate::znode::ZnodeSink;
 
 /// State left by a previous leader. The znode version of partition 0 lags its partition epoch.
@@ -83,6 +85,10 @@ struct TestCluster {
     rejected_copies: Cell<usize>,
     /// If true, another node was elected and this one does not know yet.
     is_deposed: Cell<bool>,
+    /// If true, the brokers' znodes have other ACLs than the controller's.
+    acls_differ: Cell<bool>,
+    /// If true, the brokers have not contacted this controller.
+    lacks_heartbeats: Cell<bool>,
     /// The probe error to return, if any.
     probe_error: RefCell<Option<ProbeError>>,
     /// The image being sent to brokers, if any.
@@ -117,6 +123,8 @@ impl TestCluster {
             rejects_copies: Cell::default(),
             rejected_copies: Cell::default(),
             is_deposed: Cell::default(),
+            acls_differ: Cell::default(),
+            lacks_heartbeats: Cell::default(),
             probe_error: RefCell::default(),
             propagated: RefCell::default(),
             config: DriverConfig {
@@ -335,6 +343,21 @@ impl MigrationHost for Node {
 
     fn entropy(&self) -> io::Result<[u8; 32]> {
         Ok([7; 32])
+    }
+
+    async fn check_ownership(&self) -> Result<(), WriteError> {
+        let (path, problem) = ("/brokers/ids/1".to_owned(), "ACLs differ".to_owned());
+        if self.0.acls_differ.get() {
+            return Err(WriteError::Rejected { path, problem });
+        }
+        Ok(())
+    }
+
+    async fn confirm_heartbeats(&self) -> Result<(), MigrationStepError> {
+        if self.0.lacks_heartbeats.get() {
+            return Err(MigrationStepError::rejected("no heartbeat"));
+        }
+        Ok(())
     }
 
     async fn probe_brokers(&self) -> Result<(), ProbeError> {
