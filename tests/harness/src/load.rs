@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 
 use crate::brokers::Brokers;
-use crate::process::Process;
+use crate::process::{Process, tail};
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
 /// Time allowed for the consumer to catch up with the last record.
@@ -105,7 +105,7 @@ impl Load {
     ///
     /// # Errors
     ///
-    /// Fails if a Kafka tool cannot be run or has exited early.
+    /// Fails if a Kafka tool cannot be run or has exited early, or if no record can be read.
     pub fn finish(mut self) -> anyhow::Result<LoadResult> {
         let printed = self.producer.output()?;
         self.producer.stop()?;
@@ -130,6 +130,12 @@ impl Load {
         let consumer = Call::new(Tool::ConsoleConsumer, &arguments);
         let output = self.tools.command(&consumer).output()?;
         let readable = numbers(&String::from_utf8_lossy(&output.stdout));
+        anyhow::ensure!(
+            !readable.is_empty(),
+            "the final read of {} returned no records: {}",
+            self.topic,
+            tail(&String::from_utf8_lossy(&output.stderr))
+        );
         let times: Vec<u64> = acknowledgements.into_keys().collect();
         let pauses = times.windows(2).map(|pair| pair[1] - pair[0]);
         Ok(LoadResult {

@@ -14,7 +14,8 @@ pub(super) fn create(brokers: &Brokers, name: &str) {
     let user = format!("--alter --user {name} --add-config SCRAM-SHA-512=[password={SCRAM_PASSWORD}]");
     let calls = [
         (Tool::Topics, format!("{topic} --config retention.ms=7000000")),
-        (Tool::Acls, format!("{acls} --group {name}")),
+        // The final read of the topic uses a random group.
+        (Tool::Acls, format!("{acls} --group *")),
         (Tool::Configs, user),
     ];
     run(brokers, &calls);
