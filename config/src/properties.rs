@@ -99,7 +99,7 @@ impl Properties {
     }
 
     /// Returns a view of a listener's keys in which `listener.name.<name>.<mechanism>.KEY` overrides the others.
-    pub(crate) fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
+    pub fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
         Properties {
             mechanism_prefix: Some(format!("{}{}", self.prefix, mechanism.key_prefix())),
             ..self.clone()
@@ -243,7 +243,7 @@ impl Properties {
     }
 
     /// Returns the key with its listener prefix, if it is set with one.
-    pub(crate) fn effective_key(&self, key: &str) -> String {
+    pub fn effective_key(&self, key: &str) -> String {
         format!("{}{key}", self.effective_prefix(key))
     }
 

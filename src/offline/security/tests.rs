@@ -80,11 +80,11 @@ fn added_super_users_are_reported() {
         [(Warning, "super-users-added")]
     );
     assert_eq!(
-        with("super.users=User:ANONYMOUS"),
+        with("super.users=User:admin;User:ANONYMOUS"),
         [(Blocker, "anonymous-super-user-added")]
     );
     assert_eq!(
-        with("super.users=User:ANONYMOUS\nlisteners=SASL_SSL://:9092"),
+        with("super.users=User:admin;User:ANONYMOUS\nlisteners=SASL_SSL://:9092"),
         [(Warning, "anonymous-super-user")]
     );
 }
@@ -177,4 +177,65 @@ fn changed_setting_warns_for_the_enforcing_role() {
     let protocols = Some("ssl.enabled.protocols=TLSv1.3");
     assert_eq!(codes(protocols, ""), changed);
     assert_eq!(codes(protocols, CONTROLLER), []);
+}
+
+#[test]
+fn any_change_of_a_principal_mapping_warns() {
+    let file = |lines: &str| format!("listeners=SASL_SSL://:9092\n{lines}");
+    let found = |old: &str, new: &str| codes(Some(&file(old)), &file(new));
+    for key in [
+        "sasl.kerberos.principal.to.local.rules",
+        "ssl.principal.mapping.rules",
+        "sasl.server.callback.handler.class",
+    ] {
+        let global = format!("{key}=a\n");
+        let listener = format!("listener.name.sasl_ssl.{key}");
+        for (old, new) in [
+            ("", global.clone()),
+            ("", format!("{listener}=a")),
+            ("", format!("listener.name.sasl_ssl.gssapi.{key}=a")),
+            (global.as_str(), format!("{global}{listener}=b")),
+            (global.as_str(), format!("{key}=A")),
+        ] {
+            assert_eq!(
+                found(old, &new),
+                [(Warning, "security-settings-changed")],
+                "{old} → {new}"
+            );
+        }
+        assert_eq!(found(&format!("{listener}=a"), &global), [], "{key}");
+        assert_eq!(found("", &format!("listener.name.c.{key}=a")), [], "{key}");
+    }
+    assert_eq!(found("", "ssl.principal.mapping.rules=DEFAULT"), []);
+}
+
+#[test]
+fn changed_or_removed_credentials_warn() {
+    for key in [
+        "sasl.kerberos.service.name",
+        "ssl.key.password",
+        "ssl.keystore.location",
+    ] {
+        let old = format!("{key}=a");
+        for new in [String::new(), format!("{key}=A")] {
+            assert_eq!(
+                codes(Some(&old), &new),
+                [(Warning, "security-settings-changed")],
+                "{key}: {new}"
+            );
+        }
+        assert_eq!(codes(Some(&old), &old), [], "{key}");
+    }
+}
+
+#[test]
+fn removed_super_user_warns() {
+    let old = format!("{OLD_AUTHORIZER}super.users=User:a;User:b");
+    for new in ["", "super.users=User:a"] {
+        assert_eq!(
+            codes(Some(&old), &standard(new)),
+            [(Warning, "security-settings-changed")]
+        );
+    }
+    assert_eq!(codes(Some(&old), &standard("super.users=User:b; User:a")), []);
 }
