@@ -9,9 +9,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
 
-use kraft_bridge_config::kerberos::{CredentialSource, KerberosCredentials, KerberosLogin, Principal};
+use kraft_bridge_config::kerberos::{
+    CredentialSource, KerberosCredentials, KerberosLogin, Principal, TICKET_TIMEOUT,
+};
 use libgssapi::context::{ClientCtx, CtxFlags, SecurityContext};
 use libgssapi::credential::{Cred, CredUsage};
 use libgssapi::error::Error;
@@ -25,8 +26,6 @@ use crate::error::{Cause, explain, message};
 use crate::store::{self, with_store};
 use crate::{KerberosError, NO_SECURITY_LAYER};
 
-/// Time to wait for a ticket. The library itself waits much longer for a KDC that does not respond.
-const TICKET_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of threads that obtain tickets for one service and host. While one waits for the KDC to
 /// replace a ticket that is still valid, the other can use that ticket.
 const THREADS_PER_SERVER: usize = 2;

@@ -112,6 +112,11 @@ impl ConnectionError {
         matches!(self, Self::NoCommonVersion { .. } | Self::Request(_))
     }
 
+    /// Returns whether the client has no usable Kerberos ticket or OAUTHBEARER token.
+    pub fn lacks_credentials(&self) -> bool {
+        matches!(self, Self::Kerberos(_) | Self::Token(_))
+    }
+
     /// Returns whether an established connection was closed by the peer or the network.
     pub(super) fn is_disconnect(&self) -> bool {
         matches!(self, Self::Closed | Self::Io(_))

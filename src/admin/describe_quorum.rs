@@ -10,7 +10,7 @@
 //! A follower only responds that it is not the leader. From Kafka 3.7 on, DescribeCluster lists the other
 //! registered controllers. With older releases, the user must list all of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use itertools::Itertools;
@@ -30,10 +30,10 @@ use kraft_bridge_raft::observer::ObserverError;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::error::connection_loss;
+use super::error::{AclPrincipal, connection_loss};
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
-use super::{QuorumError, log_reader, reported_endpoint};
+use super::{QuorumError, reported_endpoint};
 
 /// Backoff between two rounds of requests. An election takes a few rounds.
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
@@ -75,6 +75,7 @@ pub(crate) fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<
             started: Instant::now(),
             timeout: config.api_timeout.min(SEARCH_TIMEOUT_MAX),
             servers: BTreeMap::new(),
+            without_credentials: BTreeSet::new(),
         };
         search.add(uri.servers.clone());
         search.run(uri, config).await
@@ -86,6 +87,8 @@ struct LeaderSearch {
     started: Instant,
     timeout: Duration,
     servers: BTreeMap<Endpoint, ServerState>,
+    /// The servers whose last query failed for lack of a ticket or a token.
+    without_credentials: BTreeSet<Endpoint>,
 }
 
 impl LeaderSearch {
@@ -103,6 +106,9 @@ impl LeaderSearch {
             }
             let waited = self.started.elapsed();
             if waited >= self.timeout || self.candidates().is_empty() {
+                if !self.without_credentials.is_empty() {
+                    return Err(QuorumError::NoCredentials(self.reasons()));
+                }
                 return Err(QuorumError::Observer(ObserverError::NoLeader {
                     servers: uri.servers.iter().join(","),
                     waited,
@@ -119,7 +125,9 @@ impl LeaderSearch {
             .timeout
             .saturating_sub(self.started.elapsed())
             .max(RETRY_BACKOFF);
-        let limit = self.settings.request_timeout.min(remaining);
+        let limit = self
+            .settings
+            .setup_timeout(self.settings.request_timeout.min(remaining));
         let mut queries = JoinSet::new();
         for server in self.candidates() {
             let settings = self.settings.clone();
@@ -131,12 +139,17 @@ impl LeaderSearch {
         while let Some(joined) = queries.join_next().await {
             // The tasks neither panic nor get cancelled.
             let Ok((server, result)) = joined else { continue };
+            if result.as_ref().is_err_and(ConnectionError::lacks_credentials) {
+                self.without_credentials.insert(server.clone());
+            } else {
+                self.without_credentials.remove(&server);
+            }
             match result {
                 Ok(QueryResult::Leader(status)) => return Ok(Some(status)),
                 Ok(QueryResult::NotAuthorized) => {
                     return Err(QuorumError::NotAuthorized {
                         server,
-                        principal: log_reader::principal(config),
+                        principal: AclPrincipal::new(config),
                         action: "describe the quorum",
                         operation: "Describe",
                     });

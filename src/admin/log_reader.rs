@@ -15,14 +15,16 @@ use tokio::runtime::Runtime;
 use tokio::time::{Instant, sleep};
 
 use super::QuorumError;
-use super::error::connection_loss;
+use super::error::{AclPrincipal, connection_loss};
 use super::uri::QuorumUri;
 
 /// A read-only client of a live quorum that tracks its position in the metadata log.
 pub(crate) struct LiveQuorum {
     runtime: &'static Runtime,
     settings: ConnectionSettings,
-    principal: String,
+    principal: AclPrincipal,
+    /// Whether a request failed for lack of a ticket or a token since the last response.
+    lacks_credentials: bool,
     observer: Observer,
     connection: Option<(Endpoint, ClientConnection)>,
     /// Origin of the monotonic times passed to the observer.
@@ -62,7 +64,8 @@ impl LiveQuorum {
             start: runtime.block_on(async { Instant::now() }),
             runtime,
             settings,
-            principal: principal(config),
+            principal: AclPrincipal::new(config),
+            lacks_credentials: false,
             observer: Observer::new(options),
             connection: None,
         })
@@ -92,16 +95,12 @@ impl LiveQuorum {
                 operation: "ClusterAction",
             }
             .into(),
+            ReadError::Observer(ObserverError::NoLeader { reasons, .. }) if self.lacks_credentials => {
+                QuorumError::NoCredentials(reasons).into()
+            }
             ReadError::Observer(error) => QuorumError::Observer(error).into(),
         })
     }
-}
-
-/// Returns the client's principal, for messages that suggest an ACL.
-pub(super) fn principal(config: &ClientConfig) -> String {
-    config
-        .principal()
-        .unwrap_or_else(|source| format!("User:<{source}>"))
 }
 
 /// The reason a read was aborted.
@@ -155,6 +154,9 @@ impl LiveQuorum {
     ) -> Result<(), ReadError<E>> {
         let now = self.now();
         let on_entry = |position, entry: Entry<'_>| on_entry(position, entry).map_err(ReadError::Callback);
+        self.lacks_credentials = result
+            .as_ref()
+            .is_err_and(|error| self.lacks_credentials || error.lacks_credentials());
         match result {
             Ok(ObserverResponse::Fetch(response)) => self
                 .observer
@@ -183,6 +185,7 @@ impl LiveQuorum {
                 self.connection.insert((endpoint, connection))
             }
             _ => {
+                let limit = self.settings.setup_timeout(limit);
                 let connection = with_timeout(limit, ClientConnection::open(server, &self.settings)).await?;
                 self.connection.insert((server.clone(), connection))
             }

@@ -7,9 +7,10 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrationResponse};
 
 use super::describe_quorum::describe_quorum;
+use super::error::AclPrincipal;
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
-use super::{QuorumError, log_reader, reported_endpoint};
+use super::{QuorumError, reported_endpoint};
 
 /// An error sending a migration request.
 #[derive(Debug, thiserror::Error)]
@@ -78,7 +79,8 @@ pub(crate) fn send_to_leader(
     let mut endpoints = endpoints.filter_map(|endpoint| reported_endpoint(&endpoint.host, endpoint.port));
     let leader = endpoints.next().unwrap_or_else(|| uri.servers[0].clone());
     let settings = ConnectionSettings::new(config).map_err(QuorumError::Tls)?;
-    let result = super::runtime()?.block_on(with_timeout(settings.request_timeout, async {
+    let limit = settings.setup_timeout(settings.request_timeout);
+    let result = super::runtime()?.block_on(with_timeout(limit, async {
         let mut connection = ClientConnection::open(&leader, &settings).await?;
         connection.send(request).await
     }));
@@ -89,12 +91,15 @@ pub(crate) fn send_to_leader(
         Ok(response) if response.error_code == ErrorCode::ClusterAuthorizationFailed => {
             Err(MigrationRequestError::Quorum(QuorumError::NotAuthorized {
                 server: leader,
-                principal: log_reader::principal(config),
+                principal: AclPrincipal::new(config),
                 action: "manage the migration",
                 operation: "Alter",
             }))
         }
         Ok(response) => Ok(response),
+        Err(error) if error.lacks_credentials() => {
+            Err(QuorumError::NoCredentials(format!("{leader} {error}")).into())
+        }
         Err(error) => Err(MigrationRequestError::Leader { leader, error }),
     }
 }

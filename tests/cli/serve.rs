@@ -1,12 +1,12 @@
 //! Tests `serve` with one or two controllers.
 
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use kraft_bridge_harness::{free_port, pause, wait_for};
+use kraft_bridge_harness::{IdentityProvider, free_port, pause, wait_for};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
@@ -91,6 +91,44 @@ fn metrics_and_status_report_the_leader() {
         return;
     }
     panic!("the controller did not become leader within {ELECTION_TIMEOUT:?}");
+}
+
+#[test]
+fn status_names_a_token_endpoint_that_does_not_respond() {
+    let dir = tempfile::tempdir().unwrap();
+    let port = free_port().unwrap();
+    let provider = IdentityProvider::start(Duration::from_secs(600)).unwrap();
+    let lines = provider
+        .listener_properties("CONTROLLER", "controller")
+        .with("controller.quorum.voters", format!("{port}@localhost:{port}"))
+        .with("listener.security.protocol.map", "CONTROLLER:SASL_PLAINTEXT")
+        .with("sasl.mechanism.controller.protocol", "OAUTHBEARER")
+        .text();
+    let config = controller_with(dir.path(), port, &lines);
+    format(&config);
+    let _node = serve(&config, &[]);
+    let connect = || {
+        TcpStream::connect(("localhost", port))
+            .map(drop)
+            .map_err(|error| error.to_string())
+    };
+    wait_for(ELECTION_TIMEOUT, connect).unwrap();
+    let endpoint = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let url = format!("http://{}/token", endpoint.local_addr().unwrap());
+    let client = dir.path().join("client.properties");
+    // The search for the leader ends before the wait for the token.
+    let properties = provider
+        .client_properties("admin")
+        .with("security.protocol", "SASL_PLAINTEXT")
+        .with("sasl.oauthbearer.token.endpoint.url", &url)
+        .with("default.api.timeout.ms", 1000);
+    properties.write(&client).unwrap();
+
+    let mut status = kraft_bridge();
+    status.args(["status", &format!("kafka://localhost:{port}"), "--command-config"]);
+    let error = String::from_utf8(status.arg(client).output().unwrap().stderr).unwrap();
+
+    assert!(error.contains(&url) && !error.contains("leader"), "{error}");
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod login;
 mod rules;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 pub use files::{Keytab, Principal};
 pub use login::{CredentialSource, KerberosLogin};
@@ -25,6 +26,9 @@ use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{
     ConfigError, KafkaConfig, Properties, SaslCredentials, SaslMechanism, listener_prefix, system_property,
 };
+
+/// Time to wait for a ticket. The Kerberos library itself waits much longer for a KDC that does not respond.
+pub const TICKET_TIMEOUT: Duration = Duration::from_secs(10);
 
 const SERVICE_NAME: &str = "sasl.kerberos.service.name";
 const RULES: &str = "sasl.kerberos.principal.to.local.rules";

@@ -12,6 +12,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use kraft_bridge_config::kerberos::TICKET_TIMEOUT;
 use kraft_bridge_config::{ClientConfig, ClientTls, SaslCredentials};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::messages::EncodeError;
@@ -36,6 +37,8 @@ const API_VERSIONS_MIN: i16 = 3;
 /// TCP connect timeout, as in the Java client (`socket.connection.setup.timeout.ms`). A host that was down
 /// only sees the next attempt.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for the steps that precede the wait for a ticket or a token, plus the longer of those waits.
+const CREDENTIALS_TIMEOUT: Duration = Duration::from_secs(2).saturating_add(TICKET_TIMEOUT);
 /// Share of the SASL session lifetime after which to reconnect. A request in flight at expiry gets no
 /// response.
 const SESSION_USAGE_PERCENT: u32 = 85;
@@ -70,6 +73,15 @@ impl ConnectionSettings {
     /// Same as [`ConnectionSettings::new`].
     pub(super) fn reloading(config: &ClientConfig) -> Result<ConnectionSettings, TlsError> {
         ConnectionSettings::with_connector(config, reloading_connector)
+    }
+
+    /// Returns the timeout for an operation that opens a connection: `limit`, extended if necessary so that
+    /// a KDC or token endpoint that does not respond is reported instead of the server.
+    pub fn setup_timeout(&self, limit: Duration) -> Duration {
+        match self.credentials {
+            Some(SaslCredentials::Kerberos(_) | SaslCredentials::OAuth(_)) => limit.max(CREDENTIALS_TIMEOUT),
+            Some(SaslCredentials::Password(_)) | None => limit,
+        }
     }
 
     fn with_connector(
