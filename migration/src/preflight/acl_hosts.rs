@@ -51,8 +51,8 @@ fn remove_command(pattern: &ResourcePattern, acl: &Acl) -> String {
     };
     let permission = acl.permission.name().to_lowercase();
     format!(
-        "kafka-acls.sh --bootstrap-server BROKER:9092 --remove --{permission}-principal {} \
-         --{permission}-host {} --operation {} {resource} --resource-pattern-type {}",
+        "kafka-acls.sh --bootstrap-server BROKER:9092 --command-config ADMIN.properties --remove \
+         --{permission}-principal {} --{permission}-host {} --operation {} {resource} --resource-pattern-type {}",
         shell_quoted(&acl.principal),
         shell_quoted(&acl.host),
         acl.operation.name(),

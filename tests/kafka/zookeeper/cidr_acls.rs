@@ -29,9 +29,9 @@ fn preflight(address: &str) -> (u64, Vec<String>) {
         .unwrap()
         .iter()
         .filter_map(|finding| {
-            let (_, rest) = finding["action"]
-                .as_str()?
-                .split_once("kafka-acls.sh --bootstrap-server BROKER:9092")?;
+            let (_, rest) = finding["action"].as_str()?.split_once(
+                "kafka-acls.sh --bootstrap-server BROKER:9092 --command-config ADMIN.properties",
+            )?;
             Some(rest.split_once('`')?.0.to_owned())
         });
     (report["totals"]["acls"].as_u64().unwrap(), commands.collect())
