@@ -38,7 +38,15 @@ pub enum KeyMaterialError {
         /// The underlying I/O error.
         source: std::io::Error,
     },
-    /// The file is invalid, or its password is wrong.
+    /// The password of the store or of its key is wrong or not set.
+    #[error("{path}: {problem}")]
+    WrongPassword {
+        /// The file.
+        path: PathBuf,
+        /// The problem and its fix.
+        problem: String,
+    },
+    /// The file is invalid or in an unsupported format.
     #[error("{path}: {problem}")]
     Unusable {
         /// The file.
@@ -62,6 +70,17 @@ pub enum KeyMaterialError {
         /// The error, whose message starts with the path of the store.
         error: Box<KeyMaterialError>,
     },
+}
+
+impl KeyMaterialError {
+    /// Returns whether Apache Kafka, which supports more formats and algorithms, would fail too.
+    pub(crate) fn affects_kafka(&self) -> bool {
+        match self {
+            Self::Io { .. } | Self::WrongPassword { .. } => true,
+            Self::Unusable { .. } | Self::Unsupported { .. } => false,
+            Self::Configured { error, .. } => error.affects_kafka(),
+        }
+    }
 }
 
 /// Returns the certificates of a trust store, in PEM.
@@ -292,8 +311,12 @@ impl KeyMaterial {
     /// Returns the error for a password that does not open the `subject`, which is "store" or "key".
     fn wrong_password(&self, subject: &str, password: &StorePassword) -> KeyMaterialError {
         let key = &password.key;
+        let error = |problem| KeyMaterialError::WrongPassword {
+            path: self.path.clone(),
+            problem,
+        };
         let Some(text) = password.text() else {
-            return self.unusable(format!("the {subject} has a password; set {key}"));
+            return error(format!("the {subject} has a password; set {key}"));
         };
         let mut problem = format!("wrong {subject} password; check {key}");
         if subject == "key" && *key == self.password.key {
@@ -306,7 +329,7 @@ impl KeyMaterial {
         if !text.is_ascii() {
             problem += ". Properties files are read as ISO-8859-1, so write other characters as \\uXXXX";
         }
-        self.unusable(problem)
+        error(problem)
     }
 
     /// Adds the configuration file and key that name this store to one of its errors.

@@ -137,8 +137,8 @@ codes! {
     Unreadable = "unreadable", Blocker(PerZnode),
         summary: "a znode cannot be read",
         impact: "its content would not be migrated",
-        fix: "grant kraft-bridge read access to the znode, for example with the brokers' JAAS file in \
-            --zookeeper-jaas",
+        fix: "authenticate as the same principal as the brokers (check the file in --zookeeper-jaas, or the \
+            client certificate), or grant kraft-bridge's principal read access to the znode",
         note: "partition states cannot be skipped, because partitions need their leader epochs",
         is_omission: true;
     Undecodable = "undecodable", Blocker(PerZnode),
@@ -519,7 +519,8 @@ codes! {
             later, whatever the metadata.version",
         fix: "remove the ACL with `kafka-acls.sh --remove`, or accept the blocker if it should take effect",
         note: "this is a blocker for every target release, because nothing checks a later upgrade. If the \
-            brokers are stopped, replace `--bootstrap-server` in the printed command with \
+            listener is not secured, omit `--command-config` from the printed command. If the \
+            brokers are stopped, replace that option and `--bootstrap-server` with \
             `--authorizer-properties zookeeper.connect=HOST:2181/CHROOT`. The controllers of an online \
             migration do not wait for this finding. `verify` reports it as a warning, and [lists the \
             decisions that change](verify.md#acls-with-a-cidr-range)";
@@ -707,6 +708,13 @@ codes! {
         note: "before Kafka 2.0, host names were not verified by default. If the certificates do not name \
             their hosts, set `ssl.endpoint.identification.algorithm` to an empty value on brokers and \
             controllers";
+    TlsStoreUnreadable = "tls-store-unreadable", Warning,
+        summary: "a key store or trust store of the broker cannot be opened",
+        impact: "the broker would not start, unless it sees other files than this command",
+        fix: "correct the location or the password; run this command as the broker's user, in its working \
+            directory",
+        note: "stores in a format that kraft-bridge cannot read, and values from other config providers, are \
+            not checked. Neither is `ssl.key.password` for a PKCS#12 or PEM store";
     OldConfigMissing = "old-config-missing", Warning,
         summary: "the broker's old configuration was not given",
         impact: "a weaker security or retention setting would go unnoticed",

@@ -7,6 +7,7 @@ mod remote_storage;
 mod removed_keys;
 mod restored;
 mod retention;
+mod stores;
 mod text;
 mod threads;
 mod voter;
@@ -223,6 +224,7 @@ fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories
         cluster,
     ));
     findings.extend(controller_sasl::finding(config));
+    findings.extend(stores::findings(config));
     findings.extend(remote_storage::finding(config, cluster));
     findings.extend(match old {
         Some(old) => retention::finding(config, &old.properties, cluster),
