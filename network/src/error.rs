@@ -8,7 +8,7 @@ use kraft_bridge_protocol::rpc::{ErrorCode, ResponseError};
 use tokio_rustls::rustls;
 
 use crate::oauth::EndpointError;
-use crate::tls::explain;
+use crate::tls::{explain, tls_error};
 
 /// An error on the connection to one server. The message continues a sentence that starts with the server's
 /// address.
@@ -161,11 +161,6 @@ impl From<io::Error> for ConnectionError {
             None => ConnectionError::Io(error),
         }
     }
-}
-
-/// Returns the TLS error that caused a read or write to fail, if any.
-pub(crate) fn tls_error(error: &io::Error) -> Option<rustls::Error> {
-    error.get_ref()?.downcast_ref::<rustls::Error>().cloned()
 }
 
 /// Returns whether a read or write failed because the peer closed the connection.

@@ -7,9 +7,9 @@ use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::wire::WireError;
 use tokio_rustls::rustls::{self, CertificateError};
 
-use crate::error::{is_closed_by_peer, tls_error};
+use crate::error::is_closed_by_peer;
 use crate::oauth::EndpointError;
-use crate::tls::{TlsError, describe_tls_error};
+use crate::tls::{TlsError, describe_tls_error, tls_error};
 
 /// An error opening a listener.
 #[derive(Debug, thiserror::Error)]

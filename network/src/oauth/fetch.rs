@@ -13,8 +13,7 @@ use ureq::unversioned::transport::{Connector, TcpConnector};
 use ureq::{Agent, Timeout};
 
 use super::https::HttpsConnector;
-use crate::error::tls_error;
-use crate::tls::{connector, describe_tls_error};
+use crate::tls::{connector, describe_tls_error, tls_error};
 
 /// Maximum size of a response or a file. Tokens and key sets have a few kilobytes.
 const DOCUMENT_BYTES_MAX: u64 = 256 * 1024;

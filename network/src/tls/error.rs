@@ -1,5 +1,6 @@
 //! TLS configuration errors, and operator-facing descriptions of handshake failures.
 
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -53,6 +54,11 @@ pub(super) fn unsupported(problem: &CertificateProblem, host: Option<&str>) -> r
         text += ". Alternatively, import the peer's own certificate into ssl.truststore.location";
     }
     CertificateError::Other(OtherError(Arc::new(UnsupportedCertificate(text)))).into()
+}
+
+/// Returns the TLS error that caused a read or write to fail, if any.
+pub(crate) fn tls_error(error: &io::Error) -> Option<rustls::Error> {
+    error.get_ref()?.downcast_ref::<rustls::Error>().cloned()
 }
 
 /// Formats a TLS error, with the fix if it is due to an unsupported certificate.

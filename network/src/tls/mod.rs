@@ -13,5 +13,5 @@ mod version_1;
 
 pub(crate) use client::{connector, reloading_connector};
 pub use error::TlsError;
-pub(crate) use error::{describe_tls_error, explain};
+pub(crate) use error::{describe_tls_error, explain, tls_error};
 pub(crate) use subject::subject;

@@ -17,8 +17,7 @@ use tokio_rustls::rustls::{ALL_VERSIONS, ServerConfig};
 
 use super::client::TlsIdentity;
 use super::server::reloading_acceptor;
-use super::{connector, describe_tls_error, explain};
-use crate::error::tls_error;
+use super::{connector, describe_tls_error, explain, tls_error};
 
 type Issuer = CertifiedIssuer<'static, KeyPair>;
 
