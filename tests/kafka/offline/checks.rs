@@ -41,8 +41,8 @@ fn is_documented(case: &Case, difference: &str) -> bool {
         // Removed in 4.x.
         "- config topic single: message.timestamp.difference.max.ms=9000000000 sensitive=false",
     ];
-    // Kafka 2.8 reports SCRAM user names in their ZooKeeper encoding.
-    let stored_name = case.from.starts_with("2.8")
+    // Kafka 2.8 and 3.4 report SCRAM user names in their ZooKeeper encoding.
+    let stored_name = (case.from.starts_with("2.8") || case.from.starts_with("3.4"))
         && [
             "- user user-principal 'ops%40example.com': SCRAM-SHA-512 4096 iterations",
             "+ user user-principal 'ops@example.com': SCRAM-SHA-512 4096 iterations",
