@@ -14,23 +14,11 @@ use kraft_bridge_protocol::Secret;
 
 use crate::jaas::{JAAS, parse_login_module};
 use crate::kerberos::{self, KerberosCredentials};
-use crate::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, UNSUPPORTED_STORE_KEYS, key_material};
+use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::oauth::{self, OAuthCredentials};
-use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties, SaslMechanism};
+use crate::properties::{UNRESOLVED_REFERENCE, milliseconds};
+use crate::{ClientTls, ConfigError, Properties, SaslMechanism};
 
-const KEY_STORE: StoreKeys = StoreKeys {
-    location: "ssl.keystore.location",
-    kind: "ssl.keystore.type",
-    password: "ssl.keystore.password",
-    key_password: Some("ssl.key.password"),
-};
-const TRUST_STORE: StoreKeys = StoreKeys {
-    location: "ssl.truststore.location",
-    kind: "ssl.truststore.type",
-    password: "ssl.truststore.password",
-    key_password: None,
-};
 pub(super) const MECHANISM: &str = "sasl.mechanism";
 pub(super) const PROTOCOL: &str = "security.protocol";
 
@@ -64,17 +52,6 @@ pub struct ClientConfig {
     pub tls: Option<ClientTls>,
     /// SASL credentials, or `None` without SASL.
     pub credentials: Option<SaslCredentials>,
-}
-
-/// A client's `ssl.*` settings.
-#[derive(Clone, Debug)]
-pub struct ClientTls {
-    /// Trust store, or `None` for the system's CA certificates.
-    pub trust: Option<KeyMaterial>,
-    /// Key store for mutual TLS.
-    pub identity: Option<KeyMaterial>,
-    /// Whether to verify the host name. False if `ssl.endpoint.identification.algorithm` is empty.
-    pub verify_host_name: bool,
 }
 
 /// A client's SASL mechanism and credentials.
@@ -233,53 +210,6 @@ fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
     match found {
         Some((key, hint)) => Err(properties.invalid_secret(key, hint)),
         None => Ok(()),
-    }
-}
-
-/// Parses a positive duration in milliseconds.
-///
-/// # Errors
-///
-/// [`ConfigError::Invalid`] if the value is not a positive integer.
-pub(super) fn milliseconds(
-    properties: &Properties,
-    key: &'static str,
-) -> Result<Option<Duration>, ConfigError> {
-    let millis = properties.positive(key, "a positive number of milliseconds")?;
-    Ok(millis.map(|millis| Duration::from_millis(millis.into())))
-}
-
-/// Parses `ssl.keystore.*`.
-///
-/// # Errors
-///
-/// Same as [`ClientConfig::load`].
-pub(super) fn key_store(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
-    key_material(properties, KEY_STORE, DefaultStoreType::Jks)
-}
-
-/// Parses `ssl.truststore.*`.
-///
-/// # Errors
-///
-/// Same as [`ClientConfig::load`].
-pub(super) fn trust_store(properties: &Properties) -> Result<Option<KeyMaterial>, ConfigError> {
-    key_material(properties, TRUST_STORE, DefaultStoreType::Jks)
-}
-
-impl ClientTls {
-    /// Parses the `ssl.*` keys. The stores are not read.
-    ///
-    /// # Errors
-    ///
-    /// [`ConfigError`] with the file, the key and the fix.
-    pub fn decode(properties: &Properties) -> Result<ClientTls, ConfigError> {
-        let identification = properties.get("ssl.endpoint.identification.algorithm");
-        Ok(ClientTls {
-            trust: trust_store(properties)?,
-            identity: key_store(properties)?,
-            verify_host_name: identification.is_none_or(|algorithm| !algorithm.is_empty()),
-        })
     }
 }
 

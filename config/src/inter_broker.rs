@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::client::milliseconds;
 use crate::jaas::JAAS;
 use crate::listeners::parse_protocol;
+use crate::properties::milliseconds;
 use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
 const CONTROL_PLANE: &str = "control.plane.listener.name";

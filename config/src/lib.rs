@@ -54,10 +54,11 @@ mod protection;
 mod providers;
 mod quorum;
 mod sasl;
+mod ssl;
 mod zookeeper;
 
 pub use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
-pub use client::{ClientConfig, ClientTls, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS};
+pub use client::{ClientConfig, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS};
 pub use controller_listener::{
     ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };
@@ -72,4 +73,5 @@ pub use properties::{Properties, listener_prefix};
 pub use protection::{ProtectedListener, Protection, legacy_listeners};
 pub(crate) use quorum::QuorumSettings;
 pub use sasl::SaslMechanism;
+pub use ssl::ClientTls;
 pub use zookeeper::{ZookeeperCredentials, zookeeper_credentials};

@@ -16,15 +16,18 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::client::{MECHANISM, PROTOCOL, milliseconds};
+use crate::client::{MECHANISM, PROTOCOL};
 use crate::jaas::JAAS;
-use crate::kerberos::static_section;
+use crate::kerberos::{RULES, static_section};
 use crate::listeners::protocol_name;
-use crate::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslMechanism, listener_prefix};
+use crate::properties::milliseconds;
+use crate::sasl::CONTROLLER_MECHANISM;
+use crate::{
+    ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism, listener_prefix,
+};
 
 const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const TIMEOUT_MS: u64 = 2_000;
-pub(super) const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 
 /// Client keys that are ignored in a node's configuration file.
 const CLIENT_ONLY_KEYS: [&str; 4] = ["client.id", "request.timeout.ms", "default.api.timeout.ms", JAAS];
@@ -56,6 +59,43 @@ impl KafkaConfig {
         let mut classes = modules.iter().map(|module| module.class.as_str());
         let has_module = classes.any(|class| own == Some(class) || !built_in.contains(&class));
         Some((origin, has_module))
+    }
+
+    /// Checks that the controller listener's rules map this node's own Kerberos principal. Without
+    /// `default_realm`, the principal's realm is assumed to be the default.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if they do not, or the Kerberos settings are invalid.
+    pub fn check_principal_rules(&self, default_realm: Option<&str>) -> Result<(), ConfigError> {
+        // Unless the default realm is known, only explicit rules can fail.
+        if default_realm.is_none() && !self.properties.keys().any(|key| key.ends_with(RULES)) {
+            return Ok(());
+        }
+        let Some(SaslCredentials::Kerberos(credentials)) = self.quorum_client()?.credentials else {
+            return Ok(());
+        };
+        let listener = self
+            .quorum_listener()?
+            .and_then(|listener| listener.sasl?.kerberos);
+        let (Some(listener), Some(principal)) = (listener, credentials.login.principal()) else {
+            return Ok(());
+        };
+        let (name, realm) = match (principal.split_once('@'), default_realm) {
+            (Some(parts), _) => parts,
+            (None, Some(realm)) => (principal, realm),
+            (None, None) => return Ok(()),
+        };
+        let (principal, default_realm) = (format!("{name}@{realm}"), default_realm.unwrap_or(realm));
+        if listener.rules.user(&principal, default_realm).is_some() {
+            return Ok(());
+        }
+        let problem = format!(
+            "no rule maps this node's principal {principal} to a name without / and @, so nodes with such \
+             a principal cannot authenticate; use the brokers' rules, or add one for it (DEFAULT applies \
+             only to the realm {default_realm})"
+        );
+        Err(self.properties.invalid(RULES, problem))
     }
 
     /// Returns the client settings for a listener of other nodes. `mechanism_key` selects the SASL mechanism.
@@ -122,7 +162,7 @@ mod tests {
     use kraft_bridge_protocol::Secret;
 
     use super::*;
-    use crate::{Properties, SaslCredentials};
+    use crate::Properties;
 
     fn client_config(protocol: &str, extra: &str) -> Result<ClientConfig, ConfigError> {
         let text = format!(

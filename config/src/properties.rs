@@ -5,6 +5,7 @@ use std::fs;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::time::Duration;
 
 use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
@@ -288,6 +289,19 @@ impl std::fmt::Debug for Properties {
             .field("keys", &self.values.keys().collect::<Vec<_>>())
             .finish()
     }
+}
+
+/// Parses a positive duration in milliseconds.
+///
+/// # Errors
+///
+/// [`ConfigError::Invalid`] if the value is not a positive integer.
+pub(super) fn milliseconds(
+    properties: &Properties,
+    key: &'static str,
+) -> Result<Option<Duration>, ConfigError> {
+    let millis = properties.positive(key, "a positive number of milliseconds")?;
+    Ok(millis.map(|millis| Duration::from_millis(millis.into())))
 }
 
 #[cfg(test)]

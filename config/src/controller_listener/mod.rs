@@ -18,7 +18,6 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::Secret;
-pub(crate) use security::ENABLED_MECHANISMS;
 pub use security::UNSUPPORTED_LISTENER_KEYS;
 use security::{reject_unsupported_keys, sasl, tls};
 use tokio_rustls::rustls::SupportedCipherSuite;

@@ -8,15 +8,15 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
-use crate::client::{key_store, trust_store};
 use crate::jaas::{JAAS, parse_login_module};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
 use crate::properties::UNRESOLVED_REFERENCE;
+use crate::sasl::ENABLED_MECHANISMS;
+use crate::ssl::{key_store, trust_store};
 use crate::{ConfigError, Properties, SaslMechanism, kerberos, oauth};
 
 const CLIENT_AUTH: &str = "ssl.client.auth";
-pub(crate) const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
 /// Prefix of the `PlainLoginModule` options that define a user's password.
 const PLAIN_USER_PREFIX: &str = "user_";
 

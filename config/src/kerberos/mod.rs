@@ -23,15 +23,13 @@ pub use rules::PrincipalRules;
 
 use crate::jaas::{JAAS, LoginModule, parse_login_module, read_section};
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{
-    ConfigError, KafkaConfig, Properties, SaslCredentials, SaslMechanism, listener_prefix, system_property,
-};
+use crate::{ConfigError, Properties, SaslMechanism, listener_prefix, system_property};
 
 /// Time to wait for a ticket. The Kerberos library itself waits much longer for a KDC that does not respond.
 pub const TICKET_TIMEOUT: Duration = Duration::from_secs(10);
 
 const SERVICE_NAME: &str = "sasl.kerberos.service.name";
-const RULES: &str = "sasl.kerberos.principal.to.local.rules";
+pub(crate) const RULES: &str = "sasl.kerberos.principal.to.local.rules";
 const JAAS_FILE: &str = "java.security.auth.login.config";
 
 /// A client's Kerberos identity and the service that it connects to.
@@ -52,45 +50,6 @@ pub struct KerberosListener {
     pub login: KerberosLogin,
     /// `sasl.kerberos.principal.to.local.rules`
     pub rules: PrincipalRules,
-}
-
-impl KafkaConfig {
-    /// Checks that the controller listener's rules map this node's own Kerberos principal. Without
-    /// `default_realm`, the principal's realm is assumed to be the default.
-    ///
-    /// # Errors
-    ///
-    /// [`ConfigError`] if they do not, or the Kerberos settings are invalid.
-    pub fn check_principal_rules(&self, default_realm: Option<&str>) -> Result<(), ConfigError> {
-        // Unless the default realm is known, only explicit rules can fail.
-        if default_realm.is_none() && !self.properties.keys().any(|key| key.ends_with(RULES)) {
-            return Ok(());
-        }
-        let Some(SaslCredentials::Kerberos(credentials)) = self.quorum_client()?.credentials else {
-            return Ok(());
-        };
-        let listener = self
-            .quorum_listener()?
-            .and_then(|listener| listener.sasl?.kerberos);
-        let (Some(listener), Some(principal)) = (listener, credentials.login.principal()) else {
-            return Ok(());
-        };
-        let (name, realm) = match (principal.split_once('@'), default_realm) {
-            (Some(parts), _) => parts,
-            (None, Some(realm)) => (principal, realm),
-            (None, None) => return Ok(()),
-        };
-        let (principal, default_realm) = (format!("{name}@{realm}"), default_realm.unwrap_or(realm));
-        if listener.rules.user(&principal, default_realm).is_some() {
-            return Ok(());
-        }
-        let problem = format!(
-            "no rule maps this node's principal {principal} to a name without / and @, so nodes with such \
-             a principal cannot authenticate; use the brokers' rules, or add one for it (DEFAULT applies \
-             only to the realm {default_realm})"
-        );
-        Err(self.properties.invalid(RULES, problem))
-    }
 }
 
 /// Parses a client's settings. `listener` is the listener whose login module a node uses as a client, or

@@ -9,7 +9,7 @@ use x509_cert::der::{Decode, Encode};
 
 use super::*;
 use crate::Properties;
-use crate::client::{key_store, trust_store};
+use crate::ssl::{key_store, trust_store};
 
 const PASSWORDS: &str = "ssl.keystore.password=store-password\nssl.key.password=key-password\n";
 

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use super::listener::{has_built_in_jwt_validator, missing_expectations};
 use super::{Handler, JWKS_URL, LOGIN, OLD_SUBPACKAGE, PACKAGE, TOKEN_URL, VALIDATOR};
-use crate::controller_listener::ENABLED_MECHANISMS;
 use crate::listeners::uses_tls_and_sasl;
-use crate::peers::CONTROLLER_MECHANISM;
+use crate::sasl::{CONTROLLER_MECHANISM, ENABLED_MECHANISMS};
 use crate::{KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
 /// The OAUTHBEARER settings that can keep Kafka 4 from starting. Keys include their prefixes.

@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::client::milliseconds;
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
+use crate::properties::milliseconds;
 use crate::{ClientTls, ConfigError, Properties};
 
 /// Default connect timeout and read timeout. Kafka's default is to wait indefinitely.

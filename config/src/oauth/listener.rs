@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::endpoint::EndpointKeys;
 use super::{JWKS_URL, OAuthEndpoint, VALIDATOR, is_unset_or, jaas_options};
-use crate::client::milliseconds;
 use crate::jaas::JAAS;
+use crate::properties::milliseconds;
 use crate::{ConfigError, Properties};
 
 const ENDPOINT: EndpointKeys = EndpointKeys {
