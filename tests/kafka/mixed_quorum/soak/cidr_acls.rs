@@ -96,11 +96,17 @@ fn controller_enforces_ranges_on_forwarded_requests() {
         "upgrade --feature metadata.version={}",
         MetadataVersion::CIDR_ACLS.0
     );
+    // Without an ACL on the cluster, the client would have Delete on it, which covers every topic.
+    let operations =
+        ["ClusterAction", "Create", "Alter", "Describe"].map(|name| format!("--operation {name}"));
+    let cluster = format!(
+        "--add --cluster --allow-principal User:ANONYMOUS {}",
+        operations.join(" ")
+    );
+    let cluster = [call(Tool::Features, upgrade), call(Tool::Acls, cluster)];
     let topics = ["denied", "elsewhere", "allowed"];
     let topics = topics.map(|topic| call(Tool::Topics, format!("--create --topic {topic}")));
-    tools
-        .run(&[&[call(Tool::Features, upgrade)][..], &acls, &topics].concat())
-        .unwrap();
+    tools.run(&[&cluster[..], &acls, &topics].concat()).unwrap();
 
     let changes = |topic: &str| {
         [
