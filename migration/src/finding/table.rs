@@ -367,8 +367,8 @@ codes! {
     UnknownConfig = "unknown-config", Warning,
         summary: "the target release does not define a config",
         impact: "counted as not migrated: Kafka ignores such keys, and only a plug-in can use them",
-        note: "dynamic configs are still written to the metadata log. Kafka 4.3 drops those of topics, and \
-            `verify` then reports a difference";
+        note: "dynamic configs are still written to the metadata log. Kafka 4.3 and later drop those of topics, \
+            and `verify` then reports a difference";
     ConfigValueTooLong = "config-value-too-long", Blocker(INVALID_LOG),
         summary: "a config value is too long for a metadata record",
         impact: "Kafka could not read the metadata log",
