@@ -62,22 +62,21 @@ impl KafkaConfig {
     }
 
     /// Checks that the controller listener's rules map this node's own Kerberos principal. Without
-    /// `default_realm`, the principal's realm is assumed to be the default.
+    /// `default_realm`, the principal's realm is assumed to be the default. Passes if the principal is unknown.
     ///
     /// # Errors
     ///
-    /// [`ConfigError`] if they do not, or the Kerberos settings are invalid.
+    /// [`ConfigError`] if they do not.
     pub fn check_principal_rules(&self, default_realm: Option<&str>) -> Result<(), ConfigError> {
-        // Unless the default realm is known, only explicit rules can fail.
-        if default_realm.is_none() && !self.properties.keys().any(|key| key.ends_with(RULES)) {
-            return Ok(());
-        }
-        let Some(SaslCredentials::Kerberos(credentials)) = self.quorum_client()?.credentials else {
+        // An Apache Kafka controller can have credentials that only its JVM can read. `serve` reports these
+        // errors when it starts.
+        let (Ok(client), Ok(listener)) = (self.quorum_client(), self.quorum_listener()) else {
             return Ok(());
         };
-        let listener = self
-            .quorum_listener()?
-            .and_then(|listener| listener.sasl?.kerberos);
+        let Some(SaslCredentials::Kerberos(credentials)) = client.credentials else {
+            return Ok(());
+        };
+        let listener = listener.and_then(|listener| listener.sasl?.kerberos);
         let (Some(listener), Some(principal)) = (listener, credentials.login.principal()) else {
             return Ok(());
         };

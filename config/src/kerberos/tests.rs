@@ -215,6 +215,13 @@ fn rules_must_map_the_nodes_own_principal() {
 }
 
 #[test]
+fn rules_are_not_checked_without_the_jaas_file() {
+    let config = node(&format!("{RULES}=RULE:[1:$1]"), None);
+    assert!(config.quorum_client().is_err());
+    config.check_principal_rules(None).unwrap();
+}
+
+#[test]
 fn brokers_principal_is_the_mapped_inter_broker_principal() {
     let extra = format!(
         "listener.name.quorum.gssapi.{JAAS}={}\nlistener.name.inside.gssapi.{JAAS}={}\n",
