@@ -61,7 +61,7 @@ fn client_authenticates_to_kafka_as_the_configured_principal() {
     succeeds(realm.status(port, &alice.login_module(), "kafka"));
     fails(
         realm.status(port, &bob.login_module(), "kafka"),
-        &["bob@BRIDGE.TEST"],
+        &["User:bob is not authorized"],
     );
     let mut from_section = realm.status(port, "", "kafka");
     from_section.env("KAFKA_OPTS", options.join(" "));
