@@ -1,4 +1,4 @@
-//! What a build does with a Kerberos configuration before it contacts a KDC. See also `tests/kafka/kerberos`.
+//! Checks of a Kerberos configuration that need no KDC. See also `tests/kafka/kerberos`.
 
 use std::fs;
 

@@ -201,7 +201,7 @@ impl Side {
 fn settings(port: u16, data: &std::path::Path, permissions: Permissions) -> Properties {
     let super_user = match permissions {
         Permissions::SuperUser => "User:ANONYMOUS",
-        Permissions::Unauthorized | Permissions::ByAcls => "User:somebody-else",
+        Permissions::Unauthorized | Permissions::ByAcls => "User:other",
     };
     Properties::new()
         .with("process.roles", "controller")

@@ -1,4 +1,4 @@
-//! Where a process keeps its keys and tickets.
+//! The storage of keys and tickets in a kraft-bridge process.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
