@@ -58,6 +58,7 @@ pub mod capture;
 pub mod config;
 pub mod diff;
 pub mod finding;
+pub mod health;
 pub mod legacy;
 #[cfg(feature = "mutants")]
 pub mod mutants;

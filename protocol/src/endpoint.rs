@@ -4,7 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The host and port of a listener, written as `host:port` or `[ipv6]:port`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Deserialize)]
+#[serde(try_from = "String")]
 pub struct Endpoint {
     /// Host name or IP address. IPv6 addresses have no brackets.
     pub host: String,
@@ -19,6 +20,20 @@ impl fmt::Display for Endpoint {
         } else {
             write!(f, "{}:{}", self.host, self.port)
         }
+    }
+}
+
+impl serde::Serialize for Endpoint {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl TryFrom<String> for Endpoint {
+    type Error = ParseEndpointError;
+
+    fn try_from(text: String) -> Result<Endpoint, ParseEndpointError> {
+        text.parse()
     }
 }
 

@@ -1,0 +1,144 @@
+//! The health of brokers and partitions in either mode, and which broker is safe to restart next. Used by
+//! `apply`, `status` and the status page.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use kraft_bridge_protocol::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// The phase of a migration. All output uses these names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Phase {
+    /// ZooKeeper is the source of truth, and no controller has a copy.
+    Zookeeper,
+    /// Online: ZooKeeper is the source of truth, and the controllers keep a copy.
+    Shadow,
+    /// Online: the metadata log is the source of truth, and every change is also written to ZooKeeper.
+    DualWrite,
+    /// Online: the controllers are returning ZooKeeper controller leadership to the brokers.
+    RollingBack,
+    /// Online: ZooKeeper is the source of truth again.
+    RolledBack,
+    /// The metadata log is the only source of truth: after `finalize`, or after an offline migration.
+    Finalized,
+}
+
+/// Where a broker gets its metadata from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum BrokerMode {
+    /// ZooKeeper only.
+    Zookeeper,
+    /// ZooKeeper, and it is also registered with the controllers (KIP-866).
+    Migration,
+    /// The metadata log.
+    Kraft,
+}
+
+/// The brokers and partitions of a cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterHealth {
+    /// The live brokers: those in `/brokers/ids` before the takeover, and afterwards those that are unfenced
+    /// and not in controlled shutdown.
+    pub brokers: BTreeMap<NodeId, LiveBroker>,
+    /// All partitions, except those of topics that are being deleted; `None` if they were not read.
+    #[serde(skip)]
+    pub partitions: Option<Vec<PartitionHealth>>,
+}
+
+/// A live broker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct LiveBroker {
+    /// Host of an advertised listener.
+    pub host: String,
+    /// Its mode.
+    pub mode: BrokerMode,
+    /// The release line that it runs, such as `3.9`, if that can be detected.
+    pub version: Option<String>,
+}
+
+/// The replication state of a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartitionHealth {
+    /// `topic-partition`
+    pub name: String,
+    /// The assigned replicas.
+    pub replicas: Vec<NodeId>,
+    /// The in-sync replicas. They can include brokers that are not live.
+    pub isr: Vec<NodeId>,
+    /// The leader; `None` if the partition is offline.
+    pub leader: Option<NodeId>,
+    /// The effective `min.insync.replicas`.
+    pub min_isr: usize,
+    /// The effective `unclean.leader.election.enable`.
+    pub allows_unclean_election: bool,
+}
+
+/// What stopping one broker would do, as partition names.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RestartRisk {
+    /// Partitions that would fall below `min.insync.replicas` because another replica is out of sync. Waiting
+    /// resolves this.
+    pub lagging: Vec<String>,
+    /// Partitions that fall below `min.insync.replicas` in every restart of this broker, because they have too
+    /// few replicas.
+    pub unavoidable: Vec<String>,
+}
+
+impl ClusterHealth {
+    /// Returns the number of a partition's in-sync replicas that are live.
+    pub fn live_isr(&self, partition: &PartitionHealth) -> usize {
+        partition
+            .isr
+            .iter()
+            .filter(|id| self.brokers.contains_key(id))
+            .count()
+    }
+
+    /// Returns what stopping `broker` would do; `None` if the partitions were not read.
+    pub fn restart_risk(&self, broker: NodeId) -> Option<RestartRisk> {
+        let mut risk = RestartRisk::default();
+        let is_live = self.brokers.contains_key(&broker);
+        for partition in self.partitions.as_ref()? {
+            let live = self.live_isr(partition);
+            if !is_live || !partition.isr.contains(&broker) || live > partition.min_isr.max(1) {
+                continue;
+            }
+            let list = if live < partition.replicas.len() {
+                &mut risk.lagging
+            } else {
+                &mut risk.unavoidable
+            };
+            list.push(partition.name.clone());
+        }
+        Some(risk)
+    }
+}
+
+impl fmt::Display for Phase {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Phase::Zookeeper => "zookeeper",
+            Phase::Shadow => "shadow",
+            Phase::DualWrite => "dual-write",
+            Phase::RollingBack => "rolling-back",
+            Phase::RolledBack => "rolled-back",
+            Phase::Finalized => "finalized",
+        })
+    }
+}
+
+impl fmt::Display for BrokerMode {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            BrokerMode::Zookeeper => "zookeeper",
+            BrokerMode::Migration => "migration",
+            BrokerMode::Kraft => "kraft",
+        })
+    }
+}

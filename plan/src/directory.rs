@@ -1,0 +1,133 @@
+//! The layout of a plan directory. Only its owner can read it, because the files contain secrets.
+//!
+//! ```text
+//! plan.json                      the Manifest
+//! nodes/ID/server.properties     the final configuration, and one file for each other Stage
+//! broker-client.properties       how kraft-bridge connects to the brokers
+//! controller-client.properties   how kraft-bridge connects to the controllers
+//! zookeeper-jaas.conf            how it authenticates to ZooKeeper, if that is required
+//! runbook.md, alerts.yml         for the operator and for Prometheus
+//! state/                         written by `apply`: the journal, the capture, offsets, reports and logs
+//! ```
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use crate::{Manifest, Node, Stage};
+
+/// A plan directory and its manifest.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// Absolute path of the directory.
+    pub path: PathBuf,
+    /// The content of `plan.json`.
+    pub manifest: Manifest,
+}
+
+/// Why a directory cannot be used as a plan.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanError {
+    /// `plan.json` cannot be read.
+    #[error("cannot read {}; pass a directory that `kraft-bridge plan` wrote, as the user who ran it", path.display())]
+    Io {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: io::Error,
+    },
+    /// `plan.json` was edited, or another version of kraft-bridge wrote it.
+    #[error("{} is invalid: {problem}; use the kraft-bridge build that wrote it, or run `kraft-bridge plan` again", path.display())]
+    Invalid {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        problem: String,
+    },
+}
+
+impl Plan {
+    /// Name of the manifest.
+    pub const MANIFEST: &'static str = "plan.json";
+
+    /// Reads the manifest of the plan in `directory`.
+    ///
+    /// # Errors
+    ///
+    /// [`PlanError`].
+    pub fn load(directory: &Path) -> Result<Plan, PlanError> {
+        let file = directory.join(Plan::MANIFEST);
+        let read = || Ok((fs::read(&file)?, directory.canonicalize()?));
+        let (bytes, path) = read().map_err(|source| PlanError::Io {
+            path: file.clone(),
+            source,
+        })?;
+        let invalid = |problem: String| PlanError::Invalid {
+            path: file.clone(),
+            problem,
+        };
+        let manifest: Manifest =
+            serde_json::from_slice(&bytes).map_err(|error| invalid(error.to_string()))?;
+        if manifest.format != Manifest::FORMAT {
+            return Err(invalid(format!("format {} is not supported", manifest.format)));
+        }
+        if manifest.brokers().next().is_none() || manifest.controllers().next().is_none() {
+            return Err(invalid(
+                "it must list at least one broker and one controller".to_owned(),
+            ));
+        }
+        Ok(Plan { path, manifest })
+    }
+
+    /// Returns the path of one of a node's configuration files.
+    pub fn config(&self, node: &Node, stage: Stage) -> PathBuf {
+        self.path
+            .join(format!("nodes/{}", node.id))
+            .join(stage.file_name(node.form))
+    }
+
+    /// Returns the original file of the first broker, which has the settings for ZooKeeper.
+    pub fn old_config(&self) -> PathBuf {
+        let broker = self.manifest.brokers().next().expect("a plan has a broker");
+        self.config(broker, Stage::Original)
+    }
+
+    /// Returns the path of the client properties for the brokers' inter-broker listener.
+    pub fn broker_client(&self) -> PathBuf {
+        self.path.join("broker-client.properties")
+    }
+
+    /// Returns the path of the client properties for the controller listener.
+    pub fn controller_client(&self) -> PathBuf {
+        self.path.join("controller-client.properties")
+    }
+
+    /// Returns the path of the copy of the brokers' JAAS file, which exists only if `plan` was given one.
+    pub fn zookeeper_jaas(&self) -> PathBuf {
+        self.path.join("zookeeper-jaas.conf")
+    }
+
+    /// Returns the path of the directory that `apply` writes.
+    pub fn state(&self) -> PathBuf {
+        self.path.join("state")
+    }
+
+    /// Returns the path of the journal, which has one JSON object per line. It exists once `apply` has run.
+    pub fn journal(&self) -> PathBuf {
+        self.state().join("journal.jsonl")
+    }
+
+    /// Returns the path of the capture that an offline migration takes after the brokers have stopped.
+    pub fn capture(&self) -> PathBuf {
+        self.state().join("cluster.capture")
+    }
+
+    /// Returns the controllers' addresses, as `kafka://host:port,…`.
+    pub fn quorum(&self) -> String {
+        let listeners = self
+            .manifest
+            .nodes
+            .iter()
+            .filter_map(|node| node.controller.as_ref());
+        format!("kafka://{}", itertools::join(listeners, ","))
+    }
+}

@@ -1,0 +1,16 @@
+//! Plans the migration of a whole cluster, and decides the order of its steps.
+//!
+//! ```text
+//! server.properties… ─generate─▶ Plan ─check─▶ findings
+//!                                 │
+//!                  observations ─▶ Sequencer ─▶ actions, journal entries
+//! ```
+//!
+//! The crate opens no connection, starts no process and writes no file. `kraft-bridge apply` does that.
+
+mod directory;
+mod manifest;
+pub mod sequencer;
+
+pub use directory::{Plan, PlanError};
+pub use manifest::{Form, Manifest, Method, Node, Program, Stage};

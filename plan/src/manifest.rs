@@ -1,0 +1,182 @@
+//! `plan.json`: the cluster's nodes and the choices that were passed to `plan`. It contains no secrets.
+
+use std::fmt;
+use std::path::PathBuf;
+
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use serde::{Deserialize, Serialize};
+
+/// What a plan migrates, and how.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Manifest {
+    /// Version of the directory layout: [`Manifest::FORMAT`].
+    pub format: u32,
+    /// The cluster id in ZooKeeper, or the one derived for a cluster older than Kafka 0.10.1.
+    pub cluster_id: String,
+    /// The migration method.
+    pub method: Method,
+    /// The Kafka release that runs at the end.
+    pub release: Release,
+    /// The oldest release line that a broker runs, such as `2.8`, as far as it can be detected.
+    pub source_release: String,
+    /// True if an online migration first restarts the brokers with Kafka 3.9.
+    pub upgrades_brokers: bool,
+    /// True if the cluster ends on kraft-bridge controllers instead of Apache Kafka's.
+    pub keeps_controllers: bool,
+    /// True if the cluster ends with its voters in the metadata log (KIP-853).
+    pub has_dynamic_quorum: bool,
+    /// Blockers that the operator accepted, as for `--accept`.
+    pub accepted: Vec<String>,
+    /// All brokers and controllers, ordered by id.
+    pub nodes: Vec<Node>,
+}
+
+/// A migration method.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Method {
+    /// One full shutdown.
+    Offline,
+    /// Rolling restarts, with dual write.
+    Online,
+}
+
+/// A broker, a controller, or a process that is both.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Node {
+    /// `broker.id`, and later `node.id`.
+    pub id: NodeId,
+    /// The host that the node runs on.
+    pub host: String,
+    /// The form of its configuration files.
+    pub form: Form,
+    /// The advertised inter-broker listener; `None` unless the node is a broker.
+    pub broker: Option<Endpoint>,
+    /// The controller listener; `None` unless the node is a controller.
+    pub controller: Option<Endpoint>,
+    /// Absolute path of the file that was passed as `--broker-config`; `None` unless the node is a broker.
+    pub original: Option<PathBuf>,
+}
+
+/// The syntax of a configuration file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Form {
+    /// A Java properties file.
+    Properties,
+    /// Container environment variables named `KAFKA_*`, as in the Apache and Confluent images.
+    Environment,
+    /// Container environment variables named `KAFKA_CFG_*`, as in the Bitnami image.
+    BitnamiEnvironment,
+}
+
+/// One of the configurations that a node runs with, in the order of their use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stage {
+    /// A broker's unchanged file.
+    Original,
+    /// Online, if [`Manifest::upgrades_brokers`]: a broker on Kafka 3.9 in ZooKeeper mode, with
+    /// `inter.broker.protocol.version` set to the source release.
+    Upgrade,
+    /// Online: a broker in migration mode, or a controller that connects to ZooKeeper.
+    Migration,
+    /// Online: a broker in KRaft mode on Kafka 3.x.
+    Kraft,
+    /// Online, if [`Manifest::upgrades_brokers`]: a broker on Kafka 3.9 in ZooKeeper mode, after it has run in
+    /// migration mode. Its `inter.broker.protocol.version` cannot be lowered again.
+    Rollback,
+    /// The configuration that the node keeps.
+    Final,
+}
+
+/// The software that a node runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Program {
+    /// The Kafka release that the brokers run before the migration.
+    KafkaOld,
+    /// Kafka 3.9, for the online migration of older brokers.
+    KafkaBridge,
+    /// The target release of Kafka.
+    KafkaNew,
+    /// `kraft-bridge serve`.
+    KraftBridge,
+}
+
+impl Manifest {
+    /// The layout version that this build reads and writes.
+    pub const FORMAT: u32 = 1;
+
+    /// Returns the node with this id.
+    pub fn node(&self, id: NodeId) -> Option<&Node> {
+        self.nodes.iter().find(|node| node.id == id)
+    }
+
+    /// Returns the brokers, including combined nodes.
+    pub fn brokers(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| node.broker.is_some())
+    }
+
+    /// Returns the controllers, including combined nodes.
+    pub fn controllers(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().filter(|node| node.controller.is_some())
+    }
+
+    /// Returns the stages for which a node has a file.
+    pub fn stages(&self, node: &Node) -> Vec<Stage> {
+        use Stage::{Final, Kraft, Migration, Original, Rollback, Upgrade};
+        match (self.method, node.broker.is_some()) {
+            (Method::Offline, true) => vec![Original, Final],
+            (Method::Offline, false) => vec![Final],
+            (Method::Online, true) if self.upgrades_brokers => {
+                vec![Original, Upgrade, Migration, Kraft, Rollback, Final]
+            }
+            (Method::Online, true) => vec![Original, Migration, Kraft, Final],
+            (Method::Online, false) => vec![Migration, Final],
+        }
+    }
+}
+
+impl Stage {
+    /// Returns the name of the stage's file, such as `server.properties`.
+    pub fn file_name(self, form: Form) -> String {
+        let stem = match self {
+            Stage::Original => "original",
+            Stage::Upgrade => "upgrade",
+            Stage::Migration => "migration",
+            Stage::Kraft => "kraft",
+            Stage::Rollback => "rollback",
+            Stage::Final => "server",
+        };
+        match form {
+            Form::Properties => format!("{stem}.properties"),
+            Form::Environment | Form::BitnamiEnvironment => format!("{stem}.env"),
+        }
+    }
+}
+
+impl fmt::Display for Method {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Method::Offline => "offline",
+            Method::Online => "online",
+        })
+    }
+}
+
+impl fmt::Display for Program {
+    /// Writes the value of `KRAFT_BRIDGE_PROGRAM`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Program::KafkaOld => "kafka-old",
+            Program::KafkaBridge => "kafka-bridge",
+            Program::KafkaNew => "kafka-new",
+            Program::KraftBridge => "kraft-bridge",
+        })
+    }
+}

@@ -1,0 +1,75 @@
+//! What the sequencer can request. Every task and operation can be repeated after an interruption.
+
+use kraft_bridge_protocol::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::{Program, Stage};
+
+/// A request to the I/O layer. The nodes of one action are handled concurrently.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Action {
+    /// Stop nodes cleanly. A node that is not running stays stopped. Success does not prove that they stopped.
+    Stop(Vec<NodeId>),
+    /// Start nodes that are not running. Success does not prove that they started.
+    Start(Vec<Launch>),
+    /// Run a task on the hosts of these nodes.
+    Run(Task, Vec<NodeId>),
+    /// Run an operation on this host, against ZooKeeper and the controllers.
+    Cluster(Operation),
+}
+
+/// How to start a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Launch {
+    /// The node.
+    pub node: NodeId,
+    /// The software to run.
+    pub program: Program,
+    /// The configuration to run it with.
+    pub stage: Stage,
+}
+
+/// Work on the directories of one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Task {
+    /// Any node, while the old cluster runs: check its directories and key stores. Changes nothing.
+    Check,
+    /// Offline, any stopped node: write a controller's metadata log from the capture, record a broker's offsets
+    /// and prepare its directories.
+    Prepare,
+    /// Offline, a stopped broker: fail unless it is prepared. Changes nothing.
+    CheckPrepared,
+    /// Online, a controller: format its directory.
+    Format,
+    /// Online, a running broker during dual write: check that it can run in KRaft mode. Changes nothing.
+    CheckKraft,
+    /// Any stopped node, in a rollback: revert `Prepare` or `Format`, and set aside what a controller wrote.
+    /// After an online migration, make a broker's directories valid for ZooKeeper mode and for another attempt.
+    Undo,
+}
+
+/// Work on the cluster as a whole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Operation {
+    /// Run `preflight PLAN`, and take the live capture that [`Task::Check`] needs.
+    Preflight,
+    /// Offline: capture ZooKeeper after all brokers have stopped, replacing any earlier capture.
+    Capture,
+    /// Online: check that the controllers are waiting only for the brokers.
+    CheckShadow,
+    /// Compare the metadata in ZooKeeper (offline: in the capture) with the running controllers'.
+    VerifyMetadata,
+    /// Offline: compare the metadata, and check the brokers against the recorded offsets.
+    VerifyData,
+    /// Online: check that the migration can be finalized and that the target release can follow. Changes nothing.
+    CheckFinalize,
+    /// Online: finalize. Succeeds if the migration is already finalized.
+    Finalize,
+    /// Online: return ZooKeeper controller leadership to the brokers. Succeeds if that is already done.
+    Rollback,
+    /// Online: raise `metadata.version` and the other features to the levels of the target release.
+    UpgradeFeatures,
+}

@@ -1,0 +1,66 @@
+//! What the sequencer and `status` know about the live cluster. Anything that could not be read is `None`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_bridge_migration::health::{ClusterHealth, Phase};
+use kraft_bridge_protocol::NodeId;
+use serde::Serialize;
+
+/// How much of the cluster to read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// Everything but the partitions. Takes milliseconds at any cluster size, even if nodes are down.
+    Nodes,
+    /// Everything.
+    Partitions,
+}
+
+/// The state of the cluster at one time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Observation {
+    /// The cluster id in the source of truth.
+    pub cluster_id: Option<String>,
+    /// The phase, according to the controllers, or to ZooKeeper if they do not respond.
+    pub phase: Option<Phase>,
+    /// The plan's nodes whose broker or controller port accepts connections.
+    pub listening: BTreeSet<NodeId>,
+    /// The brokers that have an ephemeral znode in `/brokers/ids`; `None` if ZooKeeper was not read.
+    pub zookeeper_brokers: Option<BTreeSet<NodeId>>,
+    /// The broker named in `/controller`, if a broker is the controller.
+    pub zookeeper_controller: Option<NodeId>,
+    /// The brokers and partitions according to the source of truth in this phase.
+    pub health: Option<ClusterHealth>,
+    /// The voters according to the quorum leader; `None` if no leader responded.
+    pub controllers: Option<BTreeMap<NodeId, ControllerState>>,
+    /// The online migration, if the leader is a kraft-bridge controller.
+    pub migration: Option<MigrationState>,
+    /// Why parts of this observation are missing.
+    pub problems: Vec<String>,
+}
+
+/// A voter of the quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ControllerState {
+    /// True for the active controller.
+    pub is_leader: bool,
+    /// True if it is the leader, or has reached the leader's log end offset within the last seconds.
+    pub is_caught_up: bool,
+    /// True if it runs kraft-bridge, false for Apache Kafka, and `None` if it did not respond.
+    pub is_kraft_bridge: Option<bool>,
+}
+
+/// An online migration according to the active controller.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct MigrationState {
+    /// Number of committed records that are not in ZooKeeper yet; `None` outside of dual write.
+    pub zookeeper_lag: Option<i64>,
+    /// Why ZooKeeper is not known to match the metadata log; `None` if it does, or outside of dual write.
+    pub parity_problem: Option<String>,
+    /// What blocks the next phase: the takeover in the shadow phase, and `finalize` during dual write.
+    pub blockers: Vec<String>,
+    /// What blocks `rollback`.
+    pub rollback_blockers: Vec<String>,
+}
