@@ -1,0 +1,37 @@
+---
+# Override these variables in the inventory. If nodes share a host, use `kraft_bridge_node.id` in the units, the
+# paths and the commands.
+
+# The user that runs Kafka. It owns the files that the role copies.
+kraft_bridge_user: kafka
+
+# The systemd unit of each program. Only the programs that the plan uses are required.
+kraft_bridge_units:
+  kafka-old: kafka
+  kafka-bridge: kafka-bridge
+  kafka-new: kafka-new
+  kraft-bridge: kraft-bridge
+
+# The configuration file that each program reads.
+kraft_bridge_config_paths:
+  kafka-old: /etc/kafka/server.properties
+  kafka-bridge: /etc/kafka/kafka-bridge.properties
+  kafka-new: /etc/kafka/kafka-new.properties
+  kraft-bridge: /etc/kafka/controller.properties
+
+# The file that `kraft-bridge serve` reads as --zookeeper-jaas, if the plan has one.
+kraft_bridge_zookeeper_jaas_path: /etc/kafka/zookeeper-jaas.conf
+
+# Whether each unit must contain the paths above. Set it to false if a wrapper script passes them.
+kraft_bridge_check_unit_paths: true
+
+# Shell commands to use instead of systemd. Set both or neither.
+kraft_bridge_start_command: ""
+kraft_bridge_stop_command: ""
+
+# Where kraft-bridge is installed, and whether the role copies the control host's binary there.
+kraft_bridge_binary: /usr/local/bin/kraft-bridge
+kraft_bridge_install_binary: true
+
+# Saves several SSH round trips per task, and keeps requests, which contain secrets, off the host's disk.
+ansible_pipelining: true
