@@ -25,6 +25,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.TopicPartitionInfo;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
@@ -72,6 +73,10 @@ public class Witness {
             case "partitions" -> partitions();
             // await BROKERS SECONDS leaders|isr [TOPIC-PARTITION …]: waits until all other partitions have a leader or a full ISR
             case "await" -> await(number(arguments, 0), number(arguments, 1), arguments.get(2), arguments.subList(3, arguments.size()));
+            // write TOPIC: writes one record, and prints "allowed" or "denied"
+            case "write" -> write(arguments.get(0));
+            // defaults: creates a topic without any settings, and prints those that it received
+            case "defaults" -> defaults();
             // ping: authenticates and prints the number of brokers
             case "ping" -> ping();
             default -> throw new IllegalArgumentException("unknown command: " + command);
@@ -121,6 +126,29 @@ public class Witness {
     private void backdate(String topic, int millis) throws Exception {
         try (var producer = producer(null)) {
             producer.send(new ProducerRecord<>(topic, 0, System.currentTimeMillis() - millis, bytes("late"), bytes("late"))).get();
+        }
+    }
+
+    private void write(String topic) throws Exception {
+        // An idempotent producer would be denied its producer id instead of the write.
+        properties.put("enable.idempotence", "false");
+        try (var producer = producer(null)) {
+            producer.send(new ProducerRecord<>(topic, bytes("key"), bytes("value"))).get();
+            System.out.println("allowed");
+        } catch (ExecutionException e) {
+            if (!(e.getCause() instanceof TopicAuthorizationException)) {
+                throw e;
+            }
+            System.out.println("denied");
+        }
+    }
+
+    private void defaults() throws Exception {
+        String name = "defaults-" + System.nanoTime();
+        try (Admin admin = Admin.create(properties)) {
+            var created = admin.createTopics(List.of(new NewTopic(name, Optional.empty(), Optional.empty())));
+            System.out.printf("%d partitions, %d replicas, min.insync.replicas=%s%n", created.numPartitions(name).get(),
+                    created.replicationFactor(name).get(), created.config(name).get().get("min.insync.replicas").value());
         }
     }
 

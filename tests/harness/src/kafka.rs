@@ -12,6 +12,9 @@ use crate::tools::source;
 /// Version prefixes of the brokers that do not run on a current JVM.
 const NEED_JAVA_8: [&str; 4] = ["0.8.", "0.9.", "0.10.", "2.1."];
 
+/// Logged by a node that has started, with the class `KafkaServer` in ZooKeeper mode or `KafkaRaftServer`.
+pub(crate) const STARTED: &str = "started (kafka.server.Kafka";
+
 /// A running `kafka.Kafka`; killed when dropped.
 #[derive(Debug)]
 pub struct Kafka {
@@ -63,8 +66,7 @@ impl Kafka {
     ///
     /// Fails if the node exits first, or after two minutes.
     pub fn wait_until_ready(&mut self) -> anyhow::Result<()> {
-        // `started (kafka.server.KafkaServer)` in ZooKeeper mode, `… KafkaRaftServer)` in KRaft mode.
-        self.wait_until_logged("started (kafka.server.Kafka")
+        self.wait_until_logged(STARTED)
     }
 
     /// Returns the node's log output so far.

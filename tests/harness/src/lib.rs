@@ -7,7 +7,7 @@
 //! Kafka's own migration. [`Churn`] changes metadata, [`Load`] produces records, and [`kcat`] does so with a
 //! non-Java client. [`Znodes`] edits ZooKeeper directly, [`Proxy`] cuts connections, and [`describe()`]
 //! collects the output of Kafka's tools. [`Kdc`] is a Kerberos realm, and [`IdentityProvider`] issues
-//! OAuth tokens.
+//! OAuth tokens. [`HookedCluster`] is a secured cluster that `kraft-bridge apply --hook` can migrate.
 
 pub mod brokers;
 pub mod churn;
@@ -16,6 +16,7 @@ pub mod controllers;
 pub mod describe;
 pub mod dual_write;
 pub mod fill;
+pub mod hooked;
 pub mod install;
 mod jvm;
 pub mod kafka;
@@ -47,6 +48,7 @@ pub use clock::{now, pause, timed};
 pub use describe::{Description, describe};
 pub use dual_write::{DualWrite, Migrator};
 pub use fill::fill;
+pub use hooked::{HookedCluster, HookedOptions};
 pub use install::{Product, libs};
 pub use kafka::Kafka;
 pub use kdc::{Kdc, Keytab};

@@ -13,6 +13,9 @@ use crate::tools::{Call, Tool, Tools, WITNESS};
 /// Time allowed for the consumer to catch up with the last record.
 const LAG_MAX: Duration = Duration::from_secs(120);
 
+/// The producer's event for an acknowledged record.
+const ACKNOWLEDGED: &str = "producer_send_success";
+
 /// Kafka's `VerifiableProducer` at 100 records per second with `acks=all`, and a single-member consumer group
 /// that reads them.
 #[derive(Debug)]
@@ -101,6 +104,18 @@ impl Load {
         })
     }
 
+    /// Waits until one more record is acknowledged.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the producer exits, or after two minutes.
+    pub fn wait_for_acknowledgement(&mut self) -> anyhow::Result<()> {
+        let count = |printed: &str| printed.matches(ACKNOWLEDGED).count();
+        let before = count(&self.producer.output()?);
+        self.producer
+            .wait_until(LAG_MAX, |printed| Ok(count(printed) > before))
+    }
+
     /// Stops the producer, lets the consumer catch up, stops it, and reads the whole topic.
     ///
     /// # Errors
@@ -158,9 +173,7 @@ pub(crate) fn numbers(output: &str) -> BTreeSet<u64> {
 /// Parses the acknowledged values, keyed by timestamp in milliseconds.
 fn acknowledgements(output: &str) -> BTreeMap<u64, Vec<u64>> {
     let mut acknowledgements = BTreeMap::<u64, Vec<u64>>::new();
-    let sent = output
-        .lines()
-        .filter(|line| line.contains("producer_send_success"));
+    let sent = output.lines().filter(|line| line.contains(ACKNOWLEDGED));
     for line in sent {
         let parsed = serde_json::from_str(line)
             .ok()

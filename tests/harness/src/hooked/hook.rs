@@ -1,0 +1,174 @@
+//! Installs and calls the script `hooked/hook`, which starts and stops nodes on this host.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+
+use crate::clock::{now, pause};
+use crate::kafka;
+use crate::process::tail;
+use crate::versions::{KAFKA_3_9, KAFKA_NEWEST};
+
+const SCRIPT: &str = include_str!("../../hooked/hook");
+
+/// Timeout for a node to start.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// An installed hook. Its nodes are killed when it is dropped, or when this process dies.
+#[derive(Debug)]
+pub struct Hook {
+    dir: PathBuf,
+    /// Runs `hook kill-all` once its stdin is closed. The nodes are not children of this process.
+    watchdog: Child,
+}
+
+impl Hook {
+    /// Writes the hook and a launcher for each program to `dir`. `kafka-old` is Kafka `old_version`.
+    pub(super) fn install(
+        dir: &Path,
+        old_version: &str,
+        kraft_bridge: &Path,
+        jvm_arguments: &[String],
+    ) -> anyhow::Result<Hook> {
+        fs::create_dir_all(dir.join("run"))?;
+        fs::create_dir_all(dir.join("programs"))?;
+        write_script(&dir.join("hook"), SCRIPT)?;
+        let write_launcher = |name: &str, command: String| {
+            let script = format!("#!/bin/sh\nexec {command}\n");
+            write_script(&dir.join("programs").join(name), &script)
+        };
+        for (name, version) in [
+            ("kafka-old", old_version),
+            ("kafka-bridge", KAFKA_3_9),
+            ("kafka-new", KAFKA_NEWEST),
+        ] {
+            let command = kafka::command(version, Path::new("$1"), jvm_arguments)?;
+            let words = std::iter::once(command.get_program()).chain(command.get_args());
+            let quoted: Vec<String> = words.map(|word| format!("\"{}\"", word.display())).collect();
+            write_launcher(name, quoted.join(" "))?;
+        }
+        let jaas = r#"${KRAFT_BRIDGE_ZOOKEEPER_JAAS:+--zookeeper-jaas "$KRAFT_BRIDGE_ZOOKEEPER_JAAS"}"#;
+        let program = kraft_bridge.display();
+        write_launcher(
+            "kraft-bridge",
+            format!(r#"env RUST_LOG=info "{program}" serve --config "$1" {jaas}"#),
+        )?;
+        let watchdog = Command::new("sh")
+            .args(["-c", r#"cat; exec "$0" kill-all"#])
+            .arg(dir.join("hook"))
+            .stdin(Stdio::piped())
+            // Ctrl-C must not reach it.
+            .process_group(0)
+            .spawn()
+            .context("cannot start sh")?;
+        Ok(Hook {
+            dir: dir.to_owned(),
+            watchdog,
+        })
+    }
+
+    /// Returns the path of the script, for `--hook`.
+    pub fn path(&self) -> PathBuf {
+        self.dir.join("hook")
+    }
+
+    /// Starts a node without waiting for it. `program` is a value of `KRAFT_BRIDGE_PROGRAM`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the script fails.
+    pub fn start(&self, id: i32, program: &str, config: &Path) -> anyhow::Result<()> {
+        let mut command = self.command("start", id);
+        command.env("KRAFT_BRIDGE_PROGRAM", program);
+        run(command.env("KRAFT_BRIDGE_CONFIG", config)).map(drop)
+    }
+
+    /// Stops nodes concurrently and waits until they have exited.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the script fails.
+    pub fn stop(&self, ids: &[i32]) -> anyhow::Result<()> {
+        let mut children = Vec::new();
+        for &id in ids {
+            if let Some(program) = self.program(id)? {
+                let mut command = self.command("stop", id);
+                children.push(command.env("KRAFT_BRIDGE_PROGRAM", program).spawn()?);
+            }
+        }
+        for mut child in children {
+            ensure!(child.wait()?.success(), "cannot stop the nodes {ids:?}");
+        }
+        Ok(())
+    }
+
+    /// Returns the program that a node runs, or `None` if it is stopped.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the script fails.
+    pub fn program(&self, id: i32) -> anyhow::Result<Option<String>> {
+        let output = run(&mut self.command("status", id))?;
+        Ok(output.lines().next().map(str::to_owned))
+    }
+
+    /// Returns each start and stop so far, as `start 1 kafka-new server.properties` or `stop 1 kafka-old`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no node has been started.
+    pub fn history(&self) -> anyhow::Result<Vec<String>> {
+        let text = fs::read_to_string(self.dir.join("run/history"))?;
+        Ok(text.lines().map(str::to_owned).collect())
+    }
+
+    /// Waits until a Kafka node logs that it has started.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the tail of its output if the node exits first, or after three minutes.
+    pub fn wait_until_started(&self, id: i32) -> anyhow::Result<()> {
+        let deadline = now() + START_TIMEOUT;
+        loop {
+            let output = fs::read_to_string(self.dir.join(format!("run/{id}.out"))).unwrap_or_default();
+            if output.contains(kafka::STARTED) {
+                return Ok(());
+            }
+            let is_starting = self.program(id)?.is_some() && now() < deadline;
+            ensure!(is_starting, "node {id} did not start:\n{}", tail(&output));
+            pause(Duration::from_millis(250));
+        }
+    }
+
+    fn command(&self, action: &str, id: i32) -> Command {
+        let mut command = Command::new(self.path());
+        command.args([action, &id.to_string()]);
+        command
+    }
+}
+
+impl Drop for Hook {
+    fn drop(&mut self) {
+        // `wait` closes stdin first. `drop` cannot return an error.
+        drop(self.watchdog.wait());
+    }
+}
+
+fn run(command: &mut Command) -> anyhow::Result<String> {
+    let output = command
+        .output()
+        .with_context(|| format!("cannot run {command:?}"))?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "{command:?} failed: {errors}");
+    Ok(String::from_utf8(output.stdout)?)
+}
+
+fn write_script(path: &Path, text: &str) -> anyhow::Result<()> {
+    fs::write(path, text).with_context(|| format!("{}", path.display()))?;
+    Ok(fs::set_permissions(path, fs::Permissions::from_mode(0o755))?)
+}
