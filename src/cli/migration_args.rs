@@ -18,10 +18,10 @@ use crate::output::{Output, Terminal};
 #[derive(Debug, Args)]
 pub(super) struct MigrationArgs {
     #[command(flatten)]
-    quorum: QuorumArgs,
+    pub(super) quorum: QuorumArgs,
     /// Perform the operation. Without this flag, nothing is changed.
     #[arg(long)]
-    apply: bool,
+    pub(super) apply: bool,
 }
 
 impl MigrationArgs {
@@ -82,6 +82,12 @@ impl ActionOutput {
             status: MigrationStatus::for_rollback(response),
             participle: "rolled back",
         }
+    }
+
+    /// Adds a warning.
+    pub(super) fn with_warning(mut self, warning: &str) -> ActionOutput {
+        self.status.assessment.warnings.push(warning.to_owned());
+        self
     }
 
     /// Prints the output and returns the command's outcome.

@@ -85,7 +85,6 @@ enum Command {
     PrepareBroker(prepare_broker::PrepareBroker),
     RandomUuid(random_uuid::RandomUuid),
     RecordOffsets(record_offsets::RecordOffsets),
-    Rehearse(rehearse::Rehearse),
     Rollback(rollback::Rollback),
     Serve(serve::Serve),
     Status(status::Status),
@@ -120,6 +119,10 @@ impl Outcome {
 
 /// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
+    if let Err(error) = rehearse::reject_quorum(std::env::args_os().skip(1)) {
+        Output::new(std::env::args_os().any(|word| word == "--json")).error(&error);
+        return ExitCode::from(2);
+    }
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     #[cfg(feature = "kerberos")]
     kraft_bridge_kerberos::isolate_process();
@@ -140,7 +143,6 @@ pub fn main() -> ExitCode {
         Command::PrepareBroker(command) => command.run(&mut out),
         Command::RandomUuid(command) => command.run(&mut out),
         Command::RecordOffsets(command) => command.run(&mut out),
-        Command::Rehearse(command) => command.run(&mut out),
         Command::Rollback(command) => command.run(&mut out),
         Command::Serve(command) => command.run(),
         Command::Status(command) => command.run(&mut out),

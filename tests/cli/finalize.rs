@@ -77,6 +77,10 @@ fn finalize_works_without_zookeeper() {
         assert!(rejection.contains(missing), "{rejection}");
     }
 
+    let preview = run(&["rollback"], 1);
+    assert!(preview.contains("the rollback was not rehearsed"), "{preview}");
+    run(&["rollback", "--apply", "--from", "zk://localhost:1"], 2);
+
     let preview = run(&["finalize"], 0);
     let token = preview
         .trim_end()

@@ -290,7 +290,7 @@ mod tests {
 
 <!-- Generated from migration/src/online/blocker.rs by `UPDATE_DOCS=1 cargo test`. -->
 
-`finalize`, `rollback`, `rehearse` and `cleanup` exit with 1 and print each blocker as `error[CODE]`.
+`finalize`, `rollback` and `cleanup` exit with 1 and print each blocker as `error[CODE]`.
 With `--json`, and in `status --json` and a controller's `/status`, `blockers` is a list of objects:
 
 ```json

@@ -43,11 +43,9 @@ pub(super) const GROUPS: &[CommandGroup] = &[
         ]),
     ]},
     CommandGroup { title: "Online migration (brokers keep running; start it with format and serve)", commands: &[
-        ("rehearse", &[
-            ("Check that a rollback would succeed", "kafka://c1:9093,c2:9093 --from server.properties"),
-        ]),
         ("rollback", &[
             ("Check whether rollback is possible", "kafka://c1:9093,c2:9093"),
+            ("Also rehearse it on a copy of ZooKeeper", "kafka://c1:9093,c2:9093 --from server.properties"),
             ("Roll back", "kafka://c1:9093,c2:9093 --apply"),
         ]),
         ("finalize", &[

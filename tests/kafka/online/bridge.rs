@@ -73,9 +73,9 @@ pub(crate) fn finalize(cluster: &DualWrite) {
     );
 }
 
-/// Returns the exit code and JSON output of `rehearse`.
+/// Returns the exit code and JSON output of the dry run of `rollback`, with its rehearsal.
 pub(crate) fn rehearse(cluster: &DualWrite) -> (i32, Value) {
-    run_with_zk(cluster, "rehearse", &[])
+    run_with_zk(cluster, "rollback", &[])
 }
 
 /// Runs a command that reads both ZooKeeper and KRaft. Returns its exit code and JSON output.

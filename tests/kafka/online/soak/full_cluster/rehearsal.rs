@@ -1,4 +1,4 @@
-//! Compares the prediction of `kraft-bridge rehearse` with what `rollback` then does.
+//! Compares the prediction of `rollback --from` with what `rollback --apply` then does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

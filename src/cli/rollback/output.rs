@@ -1,4 +1,4 @@
-//! Output of `rehearse`, as text and JSON.
+//! Output of a rehearsed rollback, as text and JSON.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::rehearsal::ZnodeChanges;
-use kraft_bridge_migration::online::status::{Assessment, MigrationStatus, format_ids};
+use kraft_bridge_migration::online::status::{MigrationStatus, format_ids};
 use kraft_bridge_migration::parity::summary::one_line_summary;
 use kraft_bridge_migration::parity::{ParityReport, Verdict};
 use kraft_bridge_protocol::NodeId;
@@ -27,11 +27,10 @@ pub(super) struct SimulatedRollback {
     pub(super) blockers: Vec<Blocker>,
 }
 
-/// Output of `rehearse`.
+/// Output of a rehearsed rollback.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct RehearseOutput {
-    state: MigrationPhase,
+pub(super) struct RehearsalOutput {
     /// The changes that the controllers would make in ZooKeeper.
     znodes: ZnodeChanges,
     /// Partitions that no running broker can lead afterwards.
@@ -42,9 +41,9 @@ pub(super) struct RehearseOutput {
     differences: Vec<Difference>,
     /// Broker restarts, to be performed one at a time in this order.
     restarts: Vec<Restart>,
-    /// Blockers and steps of the rollback.
+    /// Status of the migration, with the blockers and steps of the rollback.
     #[serde(flatten)]
-    pub(super) assessment: Assessment,
+    pub(super) status: MigrationStatus,
 }
 
 /// A restart of a broker in another mode.
@@ -64,38 +63,26 @@ enum BrokerMode {
     Zookeeper,
 }
 
-impl RehearseOutput {
-    /// Combines the migration status with the simulation result, which is `None` if the phase allows no
-    /// rollback.
-    pub(super) fn new(
-        response: OnlineMigrationResponse,
-        simulation: Option<SimulatedRollback>,
-    ) -> RehearseOutput {
-        let status = MigrationStatus::for_rollback(response.clone());
-        let mut output = RehearseOutput {
-            state: response.phase,
-            znodes: ZnodeChanges::default(),
-            without_leader: Vec::new(),
-            verdict: None,
-            differences: Vec::new(),
-            restarts: Vec::new(),
-            assessment: status.assessment,
-        };
-        if let Some(simulation) = simulation {
-            output
-                .assessment
-                .blockers
-                .extend(simulation_blockers(&simulation));
-            output.restarts = restarts(&response);
-            output.assessment.next_steps = next_steps(response);
-            output.znodes = simulation.znodes;
-            output.without_leader = simulation.without_leader;
-            output.verdict = simulation.parity.as_ref().map(|report| report.verdict);
-            output.differences = simulation
+impl RehearsalOutput {
+    /// Combines the migration status with the simulation result.
+    pub(super) fn new(response: OnlineMigrationResponse, simulation: SimulatedRollback) -> RehearsalOutput {
+        let mut status = MigrationStatus::for_rollback(response.clone());
+        status
+            .assessment
+            .blockers
+            .extend(simulation_blockers(&simulation));
+        let restarts = restarts(&response);
+        status.assessment.next_steps = next_steps(response);
+        RehearsalOutput {
+            znodes: simulation.znodes,
+            without_leader: simulation.without_leader,
+            verdict: simulation.parity.as_ref().map(|report| report.verdict),
+            differences: simulation
                 .parity
-                .map_or_else(Vec::new, |report| report.differences);
+                .map_or_else(Vec::new, |report| report.differences),
+            restarts,
+            status,
         }
-        output
     }
 }
 
@@ -140,7 +127,7 @@ fn all_brokers(response: &OnlineMigrationResponse) -> BTreeSet<NodeId> {
     brokers.copied().collect()
 }
 
-/// Returns all steps of the rollback, which `rollback` prints one phase at a time.
+/// Returns all steps of the rollback, which `rollback` otherwise prints one phase at a time.
 fn next_steps(response: OnlineMigrationResponse) -> Vec<String> {
     let apply = "only if you want to roll back, run `kraft-bridge rollback --apply`";
     let rolled_back = OnlineMigrationResponse {
@@ -152,7 +139,7 @@ fn next_steps(response: OnlineMigrationResponse) -> Vec<String> {
     [apply.to_owned()].into_iter().chain(afterwards).collect()
 }
 
-impl RehearseOutput {
+impl RehearsalOutput {
     fn render(&self, terminal: Terminal) -> String {
         let list = |names: &[String]| or_none((!names.is_empty()).then(|| short_list(names)));
         let restarts = |mode| {
@@ -160,7 +147,6 @@ impl RehearseOutput {
             format_ids(&restarts.map(|restart| restart.broker).collect::<Vec<_>>())
         };
         let fields = [
-            ("migration state", self.state.name().to_owned()),
             ("znodes created", list(&self.znodes.created)),
             ("znodes changed", list(&self.znodes.changed)),
             ("znodes deleted", list(&self.znodes.deleted)),
@@ -174,16 +160,18 @@ impl RehearseOutput {
             ("restart in migration mode", restarts(BrokerMode::Migration)),
             ("then in ZooKeeper mode", restarts(BrokerMode::Zookeeper)),
         ];
-        let success = match self.state {
-            MigrationPhase::RolledBack => "the migration is already rolled back",
-            _ => "a rollback would succeed; nothing was changed",
-        };
-        terminal.fields(fields)
-            + &assessment::render(terminal, &self.assessment, success, "not ready to roll back")
+        let success = "a rollback would succeed; nothing was changed";
+        terminal.fields(assessment::status_fields(&self.status).into_iter().chain(fields))
+            + &assessment::render(
+                terminal,
+                &self.status.assessment,
+                success,
+                "not ready to roll back",
+            )
     }
 }
 
-impl fmt::Display for RehearseOutput {
+impl fmt::Display for RehearsalOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.render(Terminal::stdout()))
     }
@@ -226,18 +214,16 @@ mod tests {
         let cases = [
             (
                 "ready",
-                RehearseOutput::new(response(&[], &[1, 2]), Some(simulation())),
+                RehearsalOutput::new(response(&[], &[1, 2]), simulation()),
             ),
-            (
-                "blocked",
-                RehearseOutput::new(response(&[1], &[2]), Some(leaderless)),
-            ),
+            ("blocked", RehearsalOutput::new(response(&[1], &[2]), leaderless)),
         ];
-        assessment::assert_output("rehearse", &cases, RehearseOutput::render);
+        assessment::assert_output("rollback-rehearsal", &cases, RehearsalOutput::render);
     }
 
-    fn codes(output: &RehearseOutput) -> Vec<BlockerCode> {
+    fn codes(output: &RehearsalOutput) -> Vec<BlockerCode> {
         output
+            .status
             .assessment
             .blockers
             .iter()
@@ -247,7 +233,7 @@ mod tests {
 
     #[test]
     fn kraft_mode_brokers_block_and_restart_twice() {
-        let output = RehearseOutput::new(response(&[1, 3], &[2]), Some(simulation()));
+        let output = RehearsalOutput::new(response(&[1, 3], &[2]), simulation());
         let restarts: Vec<_> = output
             .restarts
             .iter()
@@ -268,24 +254,10 @@ mod tests {
             blockers: vec![Blocker::new(BlockerCode::MassDelete, "test blocker")],
             ..simulation()
         };
-        let output = RehearseOutput::new(response(&[], &[1]), Some(simulation));
+        let output = RehearsalOutput::new(response(&[], &[1]), simulation);
         assert_eq!(
             codes(&output),
             [BlockerCode::MassDelete, BlockerCode::PartitionsWithoutLeader]
         );
-    }
-
-    #[test]
-    fn finalized_migration_has_no_restarts() {
-        let finalized = OnlineMigrationResponse {
-            phase: MigrationPhase::PostMigration,
-            ..response(&[1], &[])
-        };
-        let output = RehearseOutput::new(finalized, None);
-        assert!(
-            output.restarts.is_empty() && output.assessment.next_steps.is_empty(),
-            "{output}"
-        );
-        assert_eq!(codes(&output), [BlockerCode::AlreadyFinalized]);
     }
 }
