@@ -8,9 +8,11 @@
 //!
 //! The crate opens no connection, starts no process and writes no file. `kraft-bridge apply` does that.
 
+mod alerts;
 mod directory;
 mod manifest;
 pub mod sequencer;
 
+pub use alerts::alert_rules;
 pub use directory::{Plan, PlanError};
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage};

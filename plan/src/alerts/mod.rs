@@ -1,0 +1,157 @@
+//! Prometheus alert rules for the cluster of a plan.
+//!
+//! Each `.yml` file is one rule group. A plan gets only the groups whose metrics its nodes export.
+
+use itertools::Itertools;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use crate::{Manifest, Method, Node};
+
+/// The port that the Prometheus JMX exporter is usually given.
+const METRICS_PORT: u16 = 9404;
+
+/// Excludes the phases in which the metadata log does not describe the cluster.
+const UNLESS_ZOOKEEPER: &str = r#"
+          unless on (job, instance) kraft_bridge_migration_phase{phase=~"shadow|rolled-back"} == 1"#;
+
+const KRAFT_BRIDGE_NOTE: &str = "\
+# kraft-bridge controllers export metrics only if kraft.bridge.metrics.address is set in their files, or with
+# `serve --metrics`.
+";
+const JMX_NOTE: &str = "\
+# Apache Kafka exports metrics only with the Prometheus JMX exporter. The rules use its usual names, as with
+# `lowercaseOutputName: true` and the pattern kafka_$1_$2_$3. A rule whose metric is missing does not fire.
+";
+
+/// Returns a Prometheus rule file for the cluster. A comment at the top contains the scrape configuration
+/// that the rules require.
+pub fn alert_rules(manifest: &Manifest) -> String {
+    let is_online = manifest.method == Method::Online;
+    let runs_kraft_bridge = is_online || manifest.keeps_controllers;
+    let ends_on_kafka = !manifest.keeps_controllers;
+    // The id becomes part of YAML and PromQL strings, and ZooKeeper allows any text.
+    let cluster = manifest
+        .cluster_id
+        .replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
+    let header = format!(
+        "# Prometheus alert rules for the Kafka cluster {cluster}. Add this file to `rule_files` when the\n\
+         # controllers have started; until then, KafkaNoActiveController would fire.\n#\n"
+    );
+    let controllers = scrape_job("CONTROLLER_JOB", manifest, manifest.controllers());
+    let brokers = scrape_job("BROKER_JOB", manifest, manifest.brokers());
+    let parts = [
+        (true, header.as_str()),
+        (runs_kraft_bridge, KRAFT_BRIDGE_NOTE),
+        (
+            !runs_kraft_bridge,
+            "# This plan runs no kraft-bridge controller, so all rules use Apache Kafka's metrics.\n",
+        ),
+        (ends_on_kafka, JMX_NOTE),
+        (
+            true,
+            "#\n# The rules select these job names. Adjust the ports.\n#\n# scrape_configs:\n",
+        ),
+        (true, &controllers),
+        (ends_on_kafka, &brokers),
+        (true, "groups:\n"),
+        (true, include_str!("controllers.yml")),
+        (runs_kraft_bridge, include_str!("replicas.yml")),
+        (is_online, include_str!("migration.yml")),
+        (ends_on_kafka, include_str!("kafka.yml")),
+    ];
+    let text: String = parts
+        .iter()
+        .filter(|(applies, _)| *applies)
+        .map(|(_, part)| *part)
+        .collect();
+    text.replace("UNLESS_ZOOKEEPER", if is_online { UNLESS_ZOOKEEPER } else { "" })
+        .replace("CONTROLLER_JOB", &format!("kafka-controllers-{cluster}"))
+        .replace("BROKER_JOB", &format!("kafka-brokers-{cluster}"))
+}
+
+/// Returns an entry of `scrape_configs` as a comment. Nodes that share a host get consecutive ports,
+/// controllers first.
+fn scrape_job<'a>(name: &str, manifest: &Manifest, nodes: impl Iterator<Item = &'a Node>) -> String {
+    let target = |node: &Node| {
+        let all = manifest
+            .controllers()
+            .chain(manifest.brokers())
+            .unique_by(|other| other.id);
+        let mut ports = all
+            .filter(|other| other.host == node.host)
+            .zip(METRICS_PORT..=u16::MAX);
+        let port = ports
+            .find(|(other, _)| other.id == node.id)
+            .map_or(METRICS_PORT, |(_, port)| port);
+        let host = node.host.clone();
+        format!("{:?}", Endpoint { host, port }.to_string())
+    };
+    let targets = nodes.map(target).join(", ");
+    format!("#   - job_name: {name}\n#     static_configs:\n#       - targets: [{targets}]\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_metadata::release::Release;
+    use kraft_bridge_protocol::NodeId;
+
+    use super::*;
+    use crate::Form;
+
+    fn rules(method: Method, keeps_controllers: bool) -> String {
+        let node = |id, host: &str| {
+            let endpoint = Some(Endpoint {
+                host: host.to_owned(),
+                port: 9092,
+            });
+            Node {
+                id: NodeId(id),
+                host: host.to_owned(),
+                form: Form::Properties,
+                broker: endpoint.clone().filter(|_| id < 3000),
+                controller: endpoint.filter(|_| id >= 3000),
+                original: None,
+            }
+        };
+        alert_rules(&Manifest {
+            format: Manifest::FORMAT,
+            cluster_id: "a-\"b".to_owned(),
+            method,
+            release: Release::NEWEST,
+            source_release: "3.9".to_owned(),
+            upgrades_brokers: false,
+            keeps_controllers,
+            has_dynamic_quorum: false,
+            accepted: Vec::new(),
+            nodes: vec![node(1, "a"), node(3000, "a"), node(3001, "b")],
+        })
+    }
+
+    #[test]
+    fn scrape_targets_are_the_nodes_of_the_plan() {
+        let rules = rules(Method::Online, false);
+        for expected in [
+            "job_name: kafka-controllers-a-_b\n",
+            r#"targets: ["a:9404", "b:9404"]"#,
+            r#"targets: ["a:9405"]"#,
+            r#"{job="kafka-brokers-a-_b"}"#,
+        ] {
+            assert!(rules.contains(expected), "{expected} is not in\n{rules}");
+        }
+    }
+
+    #[test]
+    fn rules_use_only_metrics_that_the_plan_exports() {
+        for (method, keeps_controllers, expected) in [
+            (Method::Offline, false, [false, false, true]),
+            (Method::Offline, true, [true, false, false]),
+            (Method::Online, false, [true, true, true]),
+            (Method::Online, true, [true, true, false]),
+        ] {
+            let rules = rules(method, keeps_controllers);
+            let used =
+                ["kraft_bridge_", "zkwritebehindlag", "replicamanager"].map(|name| rules.contains(name));
+            assert_eq!(used, expected, "{rules}");
+        }
+    }
+}
