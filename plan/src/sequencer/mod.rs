@@ -1,7 +1,30 @@
 //! The sequencer: a state machine without I/O that takes a cluster through a plan, or back.
+//!
+//! ```text
+//! Manifest ─▶ steps ─┐
+//! journal ─▶ History ─┼─▶ Situation ─decide─▶ wait, execute an action, finish the step, or fail
+//!        Observation ─┘
+//! ```
+//!
+//! Every decision follows from the journal and from a new observation, so a resumed run takes the same path
+//! as the run that was interrupted. An action is recorded before it is executed, and its success is never taken
+//! as proof that a node has stopped or started.
 
 mod action;
+mod effect;
+mod gates;
+mod history;
+mod journal;
+mod machine;
+mod mismatch;
 mod observation;
+mod outage;
+mod rolling;
+mod situation;
+pub(crate) mod step;
 
 pub use action::{Action, Launch, Operation, Task};
+pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
+pub use journal::{Entry, Position, Rejection, position};
+pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};

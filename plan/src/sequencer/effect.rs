@@ -1,0 +1,108 @@
+//! The inputs and effects of the sequencer.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Action, Entry, Observation, Scope};
+
+/// The direction of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Goal {
+    /// Start or continue the migration.
+    Migrate,
+    /// Return to ZooKeeper mode.
+    RollBack,
+}
+
+/// The settings of a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Options {
+    /// How long to wait at each gate; `None` waits without a limit, for an operator who executes the actions.
+    pub timeout: Option<Duration>,
+}
+
+/// The result of the last effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "one input exists at a time")]
+pub enum Input {
+    /// The first input of a run.
+    Begin,
+    /// The result of [`Effect::Observe`].
+    Observed(Observation),
+    /// The result of [`Effect::Execute`].
+    Executed(Result<(), String>),
+    /// The result of [`Effect::Confirm`].
+    Answered(bool),
+    /// The end of [`Effect::Sleep`].
+    Elapsed,
+}
+
+/// A request to the I/O layer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Effect {
+    /// Append an entry to the journal. It must be durable before the next effect.
+    Record(Entry),
+    /// Show progress.
+    Report(Progress),
+    /// Read the state of the cluster.
+    Observe(Scope),
+    /// Execute an action.
+    Execute(Action),
+    /// Show this question to the operator.
+    Confirm(String),
+    /// Wait.
+    Sleep(Duration),
+    /// End the run.
+    Exit(Ending),
+}
+
+/// The progress of a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case", rename_all_fields = "camelCase")]
+pub enum Progress {
+    /// A step has started.
+    Started {
+        /// Its number, from 1.
+        number: usize,
+        /// The number of steps of this goal.
+        total: usize,
+        /// Its title.
+        title: String,
+    },
+    /// Why the step cannot continue yet, such as `broker 2 is not live`. Reported when the reason changes.
+    Waiting(String),
+    /// A consequence of the next action.
+    Warning(String),
+    /// The step has finished.
+    Finished {
+        /// Its duration in this run, in milliseconds.
+        elapsed_ms: i64,
+    },
+}
+
+/// How a run ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case", rename_all_fields = "camelCase")]
+pub enum Ending {
+    /// The migration is complete.
+    Migrated {
+        /// Offline: milliseconds from the first stop until every partition that had a leader had one again.
+        /// `None` for an online migration, or if no run was watching when the outage ended.
+        downtime_ms: Option<i64>,
+    },
+    /// The rollback is complete.
+    RolledBack,
+    /// The operator did not confirm the point of no return.
+    Paused,
+    /// A gate timed out, an action failed, or the cluster does not match the journal.
+    Failed {
+        /// The title of the step.
+        step: String,
+        /// The cause.
+        problem: String,
+        /// False if the cluster is known to be past the point of no return.
+        can_roll_back: bool,
+    },
+}

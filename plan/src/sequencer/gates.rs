@@ -1,0 +1,230 @@
+//! The conditions that steps wait for. A part of the observation that is missing keeps its gate closed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
+use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, PartitionHealth, Phase};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::{counted, short_list};
+
+use super::situation::Situation;
+use super::{ControllerState, Scope};
+use crate::{Program, Stage};
+
+/// A value, or the reason to wait for it.
+pub(super) type Gate<T = ()> = Result<T, Wait>;
+
+/// Why a gate is closed.
+#[derive(Debug)]
+pub(super) struct Wait {
+    pub(super) reason: String,
+    /// The observation that can show it to be open.
+    pub(super) scope: Scope,
+}
+
+impl Wait {
+    pub(super) fn new(reason: String) -> Wait {
+        let scope = Scope::Nodes;
+        Wait { reason, scope }
+    }
+
+    pub(super) fn for_partitions(self) -> Wait {
+        let scope = Scope::Partitions;
+        Wait { scope, ..self }
+    }
+}
+
+pub(super) fn require(is_open: bool, reason: impl FnOnce() -> String) -> Gate {
+    if is_open { Ok(()) } else { Err(Wait::new(reason())) }
+}
+
+/// Formats `broker 1` or `brokers 1, 2`.
+pub(super) fn named(noun: &str, nodes: &[NodeId]) -> String {
+    let plural = if nodes.len() == 1 { "" } else { "s" };
+    format!("{noun}{plural} {}", short_list(nodes))
+}
+
+/// Formats `2 partitions (a-0, a-1)`.
+pub(super) fn partition_list(names: &[impl AsRef<str>]) -> String {
+    let count = counted(names.len(), "partition", "partitions");
+    format!("{count} ({})", short_list(names.iter().map(AsRef::as_ref)))
+}
+
+/// Opens if `nodes` is empty. The reason is like `brokers 1, 2 are not live`.
+pub(super) fn none_are(noun: &str, nodes: impl IntoIterator<Item = NodeId>, state: &str) -> Gate {
+    let nodes: Vec<NodeId> = nodes.into_iter().collect();
+    let verb = if nodes.len() == 1 { "is" } else { "are" };
+    require(nodes.is_empty(), || {
+        format!("{} {verb} {state}", named(noun, &nodes))
+    })
+}
+
+impl<'a> Situation<'a> {
+    pub(super) fn phase(&self) -> Gate<Phase> {
+        let phase = self.observation.phase;
+        phase.ok_or_else(|| self.missing("neither ZooKeeper nor a controller responds"))
+    }
+
+    pub(super) fn health(&self) -> Gate<&'a ClusterHealth> {
+        let health = self.observation.health.as_ref();
+        health.ok_or_else(|| self.missing("the live brokers are unknown"))
+    }
+
+    pub(super) fn partitions(&self) -> Gate<&'a [PartitionHealth]> {
+        let partitions = self.health()?.partitions.as_deref();
+        partitions.ok_or_else(|| self.missing("the partitions are unknown").for_partitions())
+    }
+
+    pub(super) fn zookeeper_brokers(&self) -> Gate<&'a BTreeSet<NodeId>> {
+        let brokers = self.observation.zookeeper_brokers.as_ref();
+        brokers.ok_or_else(|| self.missing("ZooKeeper does not respond"))
+    }
+
+    pub(super) fn controllers(&self) -> Gate<&'a BTreeMap<NodeId, ControllerState>> {
+        let controllers = self.observation.controllers.as_ref();
+        controllers.ok_or_else(|| self.missing("no active controller responds"))
+    }
+
+    pub(super) fn controller(&self, node: NodeId) -> Option<&'a ControllerState> {
+        self.observation.controllers.as_ref()?.get(&node)
+    }
+
+    pub(super) fn is_listening(&self, node: NodeId) -> bool {
+        self.observation.listening.contains(&node)
+    }
+
+    pub(super) fn are_listening(&self, noun: &str, nodes: &[NodeId]) -> Gate {
+        let closed = nodes.iter().copied().filter(|&node| !self.is_listening(node));
+        none_are(noun, closed, "not accepting connections")
+    }
+
+    pub(super) fn are_closed(&self, noun: &str, nodes: &[NodeId]) -> Gate {
+        let open = nodes.iter().copied().filter(|&node| self.is_listening(node));
+        none_are(noun, open, "still accepting connections")
+    }
+
+    pub(super) fn have_left_zookeeper(&self, brokers: &[NodeId]) -> Gate {
+        let registered = self.zookeeper_brokers()?;
+        let remaining = brokers
+            .iter()
+            .copied()
+            .filter(|broker| registered.contains(broker));
+        none_are("broker", remaining, "still registered in ZooKeeper")
+    }
+
+    pub(super) fn is_in_phase(&self, expected: &[Phase]) -> Gate {
+        let phase = self.phase()?;
+        require(expected.contains(&phase), || {
+            let reason = format!("the phase is {phase}, not {}", expected.iter().join(" or "));
+            match &self.observation.migration {
+                Some(state) if !state.blockers.is_empty() => {
+                    format!("{reason}: {}", state.blockers.join("; "))
+                }
+                _ => self.missing(&reason).reason,
+            }
+        })
+    }
+
+    pub(super) fn has_parity(&self) -> Gate {
+        let Some(migration) = &self.observation.migration else {
+            return Err(self.missing("the result of the parity check is unknown"));
+        };
+        match &migration.parity_problem {
+            Some(problem) => Err(Wait::new(format!("parity is not confirmed: {problem}"))),
+            None => Ok(()),
+        }
+    }
+
+    /// Opens if the brokers are live. It also checks their ports, because a dead broker counts as live until its
+    /// session expires.
+    pub(super) fn are_live(&self, brokers: Vec<NodeId>) -> Gate {
+        self.are_listening("broker", &brokers)?;
+        let live = &self.health()?.brokers;
+        let missing = brokers.into_iter().filter(|broker| !live.contains_key(broker));
+        none_are("broker", missing, "not live")
+    }
+
+    /// Opens if the brokers are live in the mode of `stage`.
+    pub(super) fn are_serving(&self, brokers: &[NodeId], stage: Stage) -> Gate {
+        self.are_live(brokers.to_vec())?;
+        let mode = match stage {
+            Stage::Original | Stage::Upgrade | Stage::Rollback => BrokerMode::Zookeeper,
+            Stage::Migration => BrokerMode::Migration,
+            Stage::Kraft | Stage::Final => BrokerMode::Kraft,
+        };
+        let live = self.health()?.brokers.iter();
+        let others = live.filter(|(id, broker)| brokers.contains(id) && broker.mode != mode);
+        none_are(
+            "broker",
+            others.map(|(id, _)| *id),
+            &format!("live, but not in {mode} mode"),
+        )
+    }
+
+    /// Opens if the brokers are live and in every ISR that they can join, which requires a live leader.
+    pub(super) fn are_in_sync(&self, brokers: &[NodeId]) -> Gate {
+        self.are_live(brokers.to_vec())?;
+        let live = &self.health()?.brokers;
+        let mut lagging = BTreeSet::new();
+        let mut names = Vec::new();
+        for partition in self.partitions()? {
+            let is_missing = |id: &&NodeId| !partition.isr.contains(id) && brokers.contains(id);
+            let mut missing = partition.replicas.iter().filter(is_missing).peekable();
+            if partition.leader.is_some_and(|leader| live.contains_key(&leader)) && missing.peek().is_some() {
+                lagging.extend(missing);
+                names.push(&partition.name);
+            }
+        }
+        let state = format!("not in the ISR of {}", partition_list(&names));
+        none_are("broker", lagging, &state).map_err(Wait::for_partitions)
+    }
+
+    /// Returns the partitions without a live leader.
+    pub(super) fn leaderless(&self) -> Gate<Vec<&'a String>> {
+        let live = &self.health()?.brokers;
+        let partitions = self.partitions()?.iter();
+        let leaderless =
+            partitions.filter(|partition| partition.leader.is_none_or(|id| !live.contains_key(&id)));
+        Ok(leaderless.map(|partition| &partition.name).collect())
+    }
+
+    /// Opens if every partition that had a leader before the outage has one again.
+    pub(super) fn have_leaders(&self) -> Gate {
+        let mut names = self.leaderless()?;
+        if let Some(order) = &self.history.attempt.order {
+            names.retain(|name| order.leaderless.binary_search(name).is_err());
+        }
+        require(names.is_empty(), || {
+            format!("no leader for {}", partition_list(&names))
+        })
+        .map_err(Wait::for_partitions)
+    }
+
+    /// Opens if a controller has caught up, and runs the software that it was last started with.
+    pub(super) fn is_controller_ready(&self, node: NodeId) -> Gate {
+        self.are_listening("controller", &[node])?;
+        self.controllers()?;
+        let state = self.controller(node);
+        require(state.is_some_and(|state| state.is_caught_up), || {
+            format!("controller {node} has not caught up with the metadata log")
+        })?;
+        let Some(is_kraft_bridge) = state.and_then(|state| state.is_kraft_bridge) else {
+            return Err(self.missing(&format!("controller {node} does not respond")));
+        };
+        require(!self.runs_other_software(node), || {
+            let software = if is_kraft_bridge {
+                "kraft-bridge"
+            } else {
+                "Apache Kafka"
+            };
+            format!("controller {node} runs {software}, which is not the program that it was started with")
+        })
+    }
+
+    /// Returns true if a controller is known to run other software than it was last started with.
+    pub(super) fn runs_other_software(&self, node: NodeId) -> bool {
+        let launch = self.history.launches.get(&node);
+        let expected = launch.is_some_and(|launch| launch.program == Program::KraftBridge);
+        self.controller(node).and_then(|state| state.is_kraft_bridge) == Some(!expected)
+    }
+}

@@ -1,0 +1,143 @@
+//! The entries of the journal, and the position that follows from them.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use kraft_bridge_protocol::{NodeId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::history::History;
+use super::step::Step;
+use super::{Action, Goal, Launch};
+use crate::Manifest;
+
+/// One line of the journal.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// When the entry was recorded.
+    pub time: Timestamp,
+    #[serde(flatten)]
+    pub(super) event: Event,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+pub(super) enum Event {
+    /// A run has begun. `plan` is the [`outline`] of its manifest.
+    Began { goal: Goal, plan: String },
+    /// The action is executed next.
+    Executing { action: Action },
+    /// The last action reported success.
+    Succeeded,
+    /// The last action failed. It may still have taken effect.
+    Failed { problem: String },
+    /// The nodes were observed to be ready.
+    Ready { nodes: Vec<NodeId> },
+    /// The order of an offline migration was chosen.
+    Ordered(Order),
+    /// These brokers were observed running during the outage, so the capture is out of date.
+    CaptureInvalidated { brokers: Vec<NodeId> },
+    /// The migration was observed to be finalized, after a request whose outcome was unknown.
+    Finalized,
+    /// The step is complete.
+    Finished { step: Step },
+}
+
+/// The decisions that are made just before the outage of an offline migration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Order {
+    /// The brokers in the order in which they start; they stop in reverse. A batch starts and stops together.
+    pub(super) batches: Vec<Vec<NodeId>>,
+    /// The partitions that had no leader, in ascending order.
+    pub(super) leaderless: Vec<String>,
+}
+
+/// Why a plan cannot be applied or rolled back.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Rejection {
+    /// The journal was edited, or was written for another manifest.
+    #[error(
+        "line {line} of the journal does not fit the plan: {problem}; restore the original plan.json and journal"
+    )]
+    Journal {
+        /// The number of the entry, from 1.
+        line: usize,
+        /// What is wrong.
+        problem: String,
+    },
+    /// The cluster is past the point of no return.
+    #[error(
+        "the migration cannot be rolled back, because KRaft is the only source of truth; continue with `kraft-bridge apply PLAN`"
+    )]
+    PastRollback,
+    /// A rollback has begun.
+    #[error(
+        "a rollback is in progress; complete it with `kraft-bridge rollback PLAN --apply` before another attempt"
+    )]
+    RollbackInProgress,
+    /// A broker ran during the outage of an offline migration.
+    #[error("{0}")]
+    CaptureInvalid(String),
+    /// The plan needs steps that the sequencer does not have.
+    #[error("the plan cannot be applied: {0}")]
+    Unsupported(&'static str),
+}
+
+/// How far a plan has been applied.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Position {
+    /// The number of finished steps.
+    pub finished: usize,
+    /// The number of steps of the goal.
+    pub total: usize,
+    /// The title of the next step; `None` if the goal is reached.
+    pub next: Option<String>,
+    /// The goal of the last run.
+    pub goal: Goal,
+    /// True if only checks and the confirmation remain before the point of no return.
+    pub is_at_confirmation: bool,
+    /// True if the journal shows that a rollback is impossible. False if the outcome of `finalize` is unknown.
+    pub is_past_rollback: bool,
+    /// What each node was last started with. A controller that was never started is missing.
+    pub running: BTreeMap<NodeId, Launch>,
+}
+
+/// Returns how far a plan has been applied.
+///
+/// # Errors
+///
+/// [`Rejection::Journal`].
+pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Rejection> {
+    let history = History::replay(manifest, journal)?;
+    Ok(Position {
+        finished: history.next,
+        total: history.steps.len(),
+        next: history.step().map(|step| step.title(manifest)),
+        goal: history.goal,
+        is_at_confirmation: history.is_at_confirmation(),
+        is_past_rollback: history.attempt.is_past_rollback,
+        running: history.launches,
+    })
+}
+
+/// Describes the parts of a manifest that determine the steps, and therefore the meaning of a journal.
+pub(super) fn outline(manifest: &Manifest) -> String {
+    format!(
+        "{} migration of cluster {} to Kafka {}, brokers {}, controllers {}{}{}",
+        manifest.method,
+        manifest.cluster_id,
+        manifest.release,
+        manifest.brokers().map(|node| node.id).join(" "),
+        manifest.controllers().map(|node| node.id).join(" "),
+        if manifest.upgrades_brokers {
+            ", through Kafka 3.9"
+        } else {
+            ""
+        },
+        if manifest.keeps_controllers {
+            ", keeping the controllers"
+        } else {
+            ""
+        },
+    )
+}

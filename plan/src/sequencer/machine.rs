@@ -1,0 +1,366 @@
+//! Turns decisions into effects: journal entries, progress, polling and timeouts.
+
+use std::mem;
+use std::time::Duration;
+
+use kraft_bridge_protocol::Timestamp;
+use kraft_bridge_protocol::text::span;
+
+use super::gates::Wait;
+use super::history::History;
+use super::journal::{Event, outline};
+use super::mismatch::{Mismatch, stale_capture};
+use super::situation::{Decision, Done, Situation, elapsed};
+use super::step::Step;
+use super::{Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope};
+use crate::{Manifest, Method};
+
+/// The shortest poll interval of an offline migration, where every delay adds to the downtime.
+const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The shortest interval between the attempts of an operation.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const INTERVAL_MAX: Duration = Duration::from_secs(10);
+
+/// The effect whose result is the next input.
+#[derive(Debug)]
+enum Pending {
+    Begin,
+    Observe(Scope),
+    Execute(Action),
+    Confirm,
+    Sleep(Scope),
+    Exit,
+}
+
+/// One run of `apply`, `finalize` or `rollback`.
+#[derive(Debug)]
+pub struct Sequencer {
+    manifest: Manifest,
+    options: Options,
+    /// Includes the beginning of this run, even while that is not recorded.
+    history: History,
+    /// False until the cluster was found to match. A run that is rejected leaves the goal unchanged.
+    has_begun: bool,
+    /// True if the goal was reached before this run.
+    is_complete: bool,
+    /// True if the last action of an earlier run did not report success.
+    was_interrupted: bool,
+    pending: Pending,
+    done: Done,
+    now: Timestamp,
+    /// When the pending effect was returned.
+    pending_since: Timestamp,
+    /// When the run last made progress. The timeout counts from here.
+    progress_at: Timestamp,
+    /// When the current step started; `None` until it is reported.
+    step_since: Option<Timestamp>,
+    /// The last reported reason to wait.
+    reason: Option<String>,
+    effects: Vec<Effect>,
+}
+
+impl Sequencer {
+    /// Creates a run that continues after the entries of `journal`.
+    ///
+    /// # Errors
+    ///
+    /// [`Rejection`], if the journal does not fit the manifest or rules out the goal.
+    pub fn new(
+        manifest: &Manifest,
+        journal: &[Entry],
+        goal: Goal,
+        options: Options,
+    ) -> Result<Sequencer, Rejection> {
+        let mut history = History::replay(manifest, journal)?;
+        check_goal(manifest, &history, goal)?;
+        let is_complete = history.goal == goal && history.step().is_none();
+        let was_interrupted = history.in_doubt.is_some();
+        if !is_complete {
+            history.begin(manifest, goal);
+        }
+        Ok(Sequencer {
+            manifest: manifest.clone(),
+            options,
+            history,
+            has_begun: false,
+            is_complete,
+            was_interrupted,
+            pending: Pending::Begin,
+            done: Done::default(),
+            now: Timestamp(0),
+            pending_since: Timestamp(0),
+            progress_at: Timestamp(0),
+            step_since: None,
+            reason: None,
+            effects: Vec::new(),
+        })
+    }
+
+    /// Returns the titles of the steps that remain.
+    pub fn remaining(&self) -> Vec<String> {
+        let steps = &self.history.steps[self.history.next..];
+        steps.iter().map(|step| step.title(&self.manifest)).collect()
+    }
+
+    /// Handles an input at the wall-clock time `now`, and returns the effects to perform in order. The last
+    /// effect is [`Effect::Exit`], or its result is the next input.
+    pub fn step(&mut self, now: Timestamp, input: Input) -> Vec<Effect> {
+        self.now = now;
+        match (mem::replace(&mut self.pending, Pending::Exit), input) {
+            (Pending::Begin, Input::Begin) if self.is_complete => self.exit(),
+            (Pending::Begin, Input::Begin) => {
+                self.progress_at = now;
+                self.observe(Scope::Nodes);
+            }
+            (Pending::Observe(scope), Input::Observed(observation)) => self.advance(&observation, scope),
+            (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
+            (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
+            (Pending::Confirm, Input::Answered(true)) => self.finish_and_observe(),
+            (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
+            (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
+            (pending, _) => self.fail(format!(
+                "internal error: the input does not belong to {pending:?}"
+            )),
+        }
+        self.pending_since = now;
+        mem::take(&mut self.effects)
+    }
+
+    /// Makes decisions from one observation, until one of them needs an input.
+    fn advance(&mut self, observation: &Observation, scope: Scope) {
+        if let Some(mismatch) = self.situation(observation).mismatch() {
+            return self.reject(mismatch);
+        }
+        if !self.has_begun {
+            let interrupted_at = self.was_interrupted.then_some(self.progress_at);
+            if let Err(wait) = self.situation(observation).can_begin(interrupted_at) {
+                return self.wait(wait, scope);
+            }
+            self.begin();
+        }
+        while let Some(step) = self.history.step() {
+            self.announce(step);
+            match self.situation(observation).decide(step) {
+                Err(wait) => return self.wait(wait, scope),
+                Ok(Decision::Execute(action, warnings)) => return self.execute(action, warnings),
+                Ok(Decision::Confirm(question)) => {
+                    self.pending = Pending::Confirm;
+                    return self.effects.push(Effect::Confirm(question));
+                }
+                Ok(Decision::Fail(problem)) => return self.fail(problem),
+                Ok(Decision::Record(Event::Finalized)) => self.finish(Event::Finalized),
+                Ok(Decision::Record(event)) => {
+                    self.done.has_ordered |= matches!(event, Event::Ordered(_));
+                    self.record(event);
+                    self.note_progress();
+                }
+                Ok(Decision::Finish) => self.finish(Event::Finished { step }),
+            }
+        }
+        self.exit();
+    }
+
+    fn situation<'a>(&'a self, observation: &'a Observation) -> Situation<'a> {
+        Situation {
+            manifest: &self.manifest,
+            options: self.options,
+            history: &self.history,
+            done: &self.done,
+            observation,
+            now: self.now,
+        }
+    }
+
+    /// Records the beginning of this run, which `new` has already applied.
+    fn begin(&mut self) {
+        let (goal, plan) = (self.history.goal, outline(&self.manifest));
+        self.record(Event::Began { goal, plan });
+        self.has_begun = true;
+        self.note_progress();
+    }
+
+    fn reject(&mut self, mismatch: Mismatch) {
+        let problem = match mismatch {
+            Mismatch::StaleCapture(brokers) => {
+                let problem = stale_capture(&brokers, self.history.attempt.is_past_rollback);
+                self.record(Event::CaptureInvalidated { brokers });
+                problem
+            }
+            Mismatch::PastRollback(problem) => {
+                self.history.attempt.is_past_rollback = true;
+                problem
+            }
+            Mismatch::Other(problem) => problem,
+        };
+        self.fail(problem);
+    }
+
+    fn announce(&mut self, step: Step) {
+        if self.step_since.is_none() {
+            self.step_since = Some(self.now);
+            self.report(Progress::Started {
+                number: self.history.next + 1,
+                total: self.history.steps.len(),
+                title: step.title(&self.manifest),
+            });
+        }
+    }
+
+    fn execute(&mut self, action: Action, warnings: Vec<String>) {
+        for warning in warnings {
+            self.report(Progress::Warning(warning));
+        }
+        self.record(Event::Executing {
+            action: action.clone(),
+        });
+        self.pending = Pending::Execute(action.clone());
+        self.effects.push(Effect::Execute(action));
+    }
+
+    fn handle_success(&mut self, action: Action) {
+        self.record(Event::Succeeded);
+        match action {
+            Action::Stop(nodes) => self.done.stopped.extend(nodes),
+            Action::Start(launches) => self
+                .done
+                .started
+                .extend(launches.iter().map(|launch| launch.node)),
+            Action::Run(..) | Action::Cluster(_) => {}
+        }
+        if matches!(self.history.step(), Some(Step::Run(..) | Step::Cluster(_))) {
+            return self.finish_and_observe();
+        }
+        self.note_progress();
+        self.observe(Scope::Nodes);
+    }
+
+    fn handle_failure(&mut self, problem: String) {
+        self.record(Event::Failed {
+            problem: problem.clone(),
+        });
+        if self.history.step().is_some_and(Step::is_retried) {
+            self.sleep(Wait::new(problem), RETRY_INTERVAL);
+        } else {
+            self.fail(problem);
+        }
+    }
+
+    fn finish_and_observe(&mut self) {
+        if let Some(step) = self.history.step() {
+            self.finish(Event::Finished { step });
+        }
+        match self.history.step() {
+            Some(_) => self.observe(Scope::Nodes),
+            None => self.exit(),
+        }
+    }
+
+    fn finish(&mut self, event: Event) {
+        self.record(event);
+        let since = self.step_since.take().unwrap_or(self.now);
+        let elapsed_ms = self.now.0.saturating_sub(since.0);
+        self.report(Progress::Finished { elapsed_ms });
+        self.done = Done::default();
+        self.note_progress();
+    }
+
+    fn note_progress(&mut self) {
+        self.progress_at = self.now;
+        self.reason = None;
+    }
+
+    fn wait(&mut self, wait: Wait, observed: Scope) {
+        if observed == Scope::Nodes && wait.scope == Scope::Partitions {
+            return self.observe(Scope::Partitions);
+        }
+        let interval = match self.manifest.method {
+            Method::Offline => OFFLINE_POLL_INTERVAL,
+            Method::Online => ONLINE_POLL_INTERVAL,
+        };
+        self.sleep(wait, interval);
+    }
+
+    fn sleep(&mut self, Wait { reason, scope }: Wait, interval_min: Duration) {
+        let waited = elapsed(self.progress_at, self.now);
+        if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
+            let waited = span(self.now.0.saturating_sub(self.progress_at.0));
+            return self.fail(format!("timed out after {waited}: {reason}"));
+        }
+        if self.reason.as_ref() != Some(&reason) {
+            self.reason = Some(reason.clone());
+            self.report(Progress::Waiting(reason));
+        }
+        // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
+        let request = elapsed(self.pending_since, self.now);
+        let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
+        self.pending = Pending::Sleep(scope);
+        self.effects.push(Effect::Sleep(interval));
+    }
+
+    fn observe(&mut self, scope: Scope) {
+        self.pending = Pending::Observe(scope);
+        self.effects.push(Effect::Observe(scope));
+    }
+
+    fn record(&mut self, event: Event) {
+        let entry = Entry {
+            time: self.now,
+            event,
+        };
+        self.history.apply(&self.manifest, &entry);
+        self.effects.push(Effect::Record(entry));
+    }
+
+    fn report(&mut self, progress: Progress) {
+        self.effects.push(Effect::Report(progress));
+    }
+
+    fn fail(&mut self, problem: String) {
+        let step = self.history.step().map(|step| step.title(&self.manifest));
+        self.effects.push(Effect::Exit(Ending::Failed {
+            step: step.unwrap_or_else(|| "Check the state of the cluster".to_owned()),
+            problem,
+            can_roll_back: !self.history.attempt.is_past_rollback,
+        }));
+    }
+
+    fn exit(&mut self) {
+        let downtime_ms = self.history.attempt.downtime_ms;
+        self.effects.push(Effect::Exit(match self.history.goal {
+            Goal::Migrate => Ending::Migrated { downtime_ms },
+            Goal::RollBack => Ending::RolledBack,
+        }));
+    }
+}
+
+fn check_goal(manifest: &Manifest, history: &History, goal: Goal) -> Result<(), Rejection> {
+    let attempt = &history.attempt;
+    match (history.goal, goal, &attempt.invalidated_by) {
+        (_, Goal::RollBack, _) if attempt.is_past_rollback => return Err(Rejection::PastRollback),
+        (_, Goal::RollBack, _) => return Ok(()),
+        (Goal::RollBack, _, _) if history.step().is_some() => return Err(Rejection::RollbackInProgress),
+        (Goal::Migrate, _, Some(brokers)) => {
+            return Err(Rejection::CaptureInvalid(stale_capture(
+                brokers,
+                attempt.is_past_rollback,
+            )));
+        }
+        _ => {}
+    }
+    let has_lost_replica = manifest
+        .accepted
+        .iter()
+        .any(|code| code == "replica-in-sync-missing");
+    let has_combined_nodes = manifest.controllers().any(|node| node.broker.is_some());
+    match manifest.method {
+        Method::Offline if has_lost_replica => Err(Rejection::Unsupported(
+            "it accepts replica-in-sync-missing, but a broker that has lost a replica must not start before other \
+             leaders are elected; migrate manually, as docs/troubleshooting-offline.md describes",
+        )),
+        Method::Online if has_combined_nodes => Err(Rejection::Unsupported(
+            "an online migration requires controllers that are not brokers",
+        )),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,159 @@
+//! Detects a cluster that no longer matches the plan or the journal. Every observation is checked.
+
+use itertools::Itertools;
+use kraft_bridge_migration::health::{BrokerMode, Phase};
+use kraft_bridge_protocol::NodeId;
+
+use super::gates::named;
+use super::situation::Situation;
+use super::step::Group;
+use crate::Method;
+
+/// A contradiction between the cluster and the plan or the journal.
+pub(super) enum Mismatch {
+    /// These brokers ran during the outage of an offline migration.
+    StaleCapture(Vec<NodeId>),
+    /// The cluster has passed the point of no return, although the journal does not show it.
+    PastRollback(String),
+    Other(String),
+}
+
+/// Returns the message for [`Mismatch::StaleCapture`].
+pub(super) fn stale_capture(brokers: &[NodeId], is_past_rollback: bool) -> String {
+    let fix = if is_past_rollback {
+        "A start in KRaft mode was also requested, so the replicas may have diverged. Stop all brokers, and see \
+         \"The source is out of date\" in docs/troubleshooting-offline.md"
+    } else {
+        "Run `kraft-bridge rollback PLAN --apply`, and then `kraft-bridge apply PLAN` again"
+    };
+    format!(
+        "{} ran again after the shutdown, so the migrated metadata would be out of date. {fix}",
+        named("broker", brokers)
+    )
+}
+
+impl Situation<'_> {
+    pub(super) fn mismatch(&self) -> Option<Mismatch> {
+        let expected = &self.manifest.cluster_id;
+        if let Some(id) = self.observation.cluster_id.as_ref().filter(|id| *id != expected) {
+            return Some(Mismatch::Other(format!(
+                "the cluster id is {id}, but the plan is for cluster {expected}; check the addresses in the plan"
+            )));
+        }
+        let by_method = match self.manifest.method {
+            Method::Offline => self.offline_mismatch(),
+            Method::Online => self.online_mismatch(),
+        };
+        by_method
+            .or_else(|| self.other_migration())
+            .or_else(|| self.unknown_brokers())
+    }
+
+    fn live_brokers(&self) -> impl Iterator<Item = (NodeId, BrokerMode)> {
+        let brokers = self.observation.health.iter().flat_map(|health| &health.brokers);
+        brokers.map(|(id, broker)| (*id, broker.mode))
+    }
+
+    fn registered_brokers(&self) -> impl Iterator<Item = NodeId> {
+        self.observation.zookeeper_brokers.iter().flatten().copied()
+    }
+
+    fn unknown_brokers(&self) -> Option<Mismatch> {
+        let known = Group::Brokers.ids(self.manifest);
+        let live = self
+            .live_brokers()
+            .map(|(id, _)| id)
+            .chain(self.registered_brokers());
+        let unknown: Vec<NodeId> = live.filter(|id| !known.contains(id)).sorted().dedup().collect();
+        (!unknown.is_empty()).then(|| {
+            Mismatch::Other(format!(
+                "the cluster has a live broker that is not in the plan ({}); stop it to continue or to roll back, \
+                 or create a plan that includes it",
+                named("broker", &unknown)
+            ))
+        })
+    }
+
+    fn other_migration(&self) -> Option<Mismatch> {
+        let phase = self.observation.phase?;
+        let has_started = self.history.has_handled(self.manifest, Group::Controllers)
+            || self.history.attempt.is_past_rollback;
+        (!has_started && !matches!(phase, Phase::Zookeeper | Phase::RolledBack)).then(|| {
+            Mismatch::Other(format!(
+                "the phase is {phase}, but this plan has started no controller; complete or roll back the other \
+                 migration with the commands that started it"
+            ))
+        })
+    }
+
+    fn offline_mismatch(&self) -> Option<Mismatch> {
+        let attempt = &self.history.attempt;
+        let in_kraft_mode = self.live_brokers().filter(|(_, mode)| *mode == BrokerMode::Kraft);
+        let in_kraft_mode: Vec<NodeId> = in_kraft_mode.map(|(id, _)| id).collect();
+        if !attempt.is_past_rollback && !in_kraft_mode.is_empty() {
+            return Some(Mismatch::PastRollback(format!(
+                "this plan has not started {} in KRaft mode; a rollback would lose messages, so start the other \
+                 brokers with their server.properties, and run `kraft-bridge verify PLAN`",
+                named("broker", &in_kraft_mode)
+            )));
+        }
+        if self.is_rollback() {
+            return None;
+        }
+        let mut running: Vec<NodeId> = self.registered_brokers().collect();
+        if running.is_empty() && !attempt.is_past_rollback {
+            running = Group::Brokers.ids(self.manifest);
+            running.retain(|&broker| self.is_listening(broker));
+        }
+        if running.is_empty() {
+            None
+        } else if attempt.is_in_outage {
+            Some(Mismatch::StaleCapture(running))
+        } else {
+            attempt.is_past_rollback.then(|| {
+                Mismatch::Other(format!(
+                    "ZooKeeper still has a live broker after the migration ({}); stop it immediately",
+                    named("broker", &running)
+                ))
+            })
+        }
+    }
+
+    fn online_mismatch(&self) -> Option<Mismatch> {
+        let attempt = &self.history.attempt;
+        let phase = self.observation.phase?;
+        if attempt.is_past_rollback || !self.history.has_handled(self.manifest, Group::Controllers) {
+            return None;
+        }
+        let is_reverted = match phase {
+            Phase::Finalized if !attempt.has_requested_finalize => {
+                return Some(Mismatch::PastRollback(
+                    "the migration was finalized without this plan; complete it as docs/after-migration.md describes, \
+                     with each node's server.properties from the plan"
+                        .to_owned(),
+                ));
+            }
+            Phase::Finalized if self.is_rollback() => {
+                return Some(Mismatch::PastRollback(
+                    "the migration is already finalized; continue with `kraft-bridge apply PLAN`".to_owned(),
+                ));
+            }
+            Phase::DualWrite if !attempt.has_migration_brokers => {
+                return Some(Mismatch::Other(
+                    "the controllers have taken over, but this plan has restarted no broker in migration mode; \
+                     complete or roll back the migration manually"
+                        .to_owned(),
+                ));
+            }
+            Phase::Finalized | Phase::DualWrite => false,
+            Phase::RollingBack | Phase::RolledBack => true,
+            Phase::Zookeeper | Phase::Shadow => attempt.has_reached_dual_write,
+        };
+        (is_reverted && !self.is_rollback()).then(|| {
+            Mismatch::Other(format!(
+                "the phase is {phase}, so the migration was rolled back without this plan; complete the rollback \
+                 with `kraft-bridge rollback PLAN --apply`"
+            ))
+        })
+    }
+}

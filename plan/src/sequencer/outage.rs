@@ -1,0 +1,202 @@
+//! Stops and starts groups of nodes: the brokers of an offline migration, and the controllers.
+
+use itertools::Itertools;
+use kraft_bridge_migration::health::PartitionHealth;
+use kraft_bridge_protocol::NodeId;
+
+use super::Action;
+use super::gates::{Gate, named, partition_list};
+use super::history::Process;
+use super::journal::{Event, Order};
+use super::situation::{Decision, Situation};
+use super::step::{Group, Setup, combined_nodes_needed};
+use crate::Manifest;
+
+impl Situation<'_> {
+    pub(super) fn stop_brokers(&self) -> Gate<Decision> {
+        let brokers = Group::Brokers.ids(self.manifest);
+        // If an earlier run has stopped no broker, its checks may be out of date.
+        let has_begun = self.history.attempt.order.is_some()
+            && (self.done.has_ordered || self.are_listening("broker", &brokers).is_err());
+        if !has_begun && !self.is_rollback() {
+            return self.choose_order(&brokers);
+        }
+        for batch in self.batches().iter().rev() {
+            if let Some(stop) = self.stop_together(batch) {
+                return Ok(Decision::Execute(stop, self.outage_warnings()));
+            }
+            self.are_closed("broker", batch)?;
+            self.have_left_zookeeper(batch)?;
+        }
+        Ok(Decision::Finish)
+    }
+
+    fn choose_order(&self, brokers: &[NodeId]) -> Gate<Decision> {
+        self.are_in_sync(brokers)?;
+        let leaderless = self.leaderless()?.into_iter().cloned().sorted().collect();
+        Ok(match start_order(self.manifest, self.partitions()?) {
+            Ok(batches) => Decision::Record(Event::Ordered(Order { batches, leaderless })),
+            Err(problem) => Decision::Fail(problem),
+        })
+    }
+
+    fn batches(&self) -> &[Vec<NodeId>] {
+        let order = self.history.attempt.order.as_ref();
+        order.map_or(&[], |order| &order.batches)
+    }
+
+    fn outage_warnings(&self) -> Vec<String> {
+        let (Some(order), true) = (&self.history.attempt.order, self.done.stopped.is_empty()) else {
+            return Vec::new();
+        };
+        let mut warnings =
+            vec!["all partitions are unavailable until the brokers have started again".to_owned()];
+        if order.batches.len() > 1 {
+            warnings.push(
+                "unclean leader election is enabled, so the brokers stop one at a time and start in reverse order"
+                    .to_owned(),
+            );
+        }
+        if !order.leaderless.is_empty() {
+            warnings.push(format!(
+                "there is already no leader for {}",
+                partition_list(&order.leaderless)
+            ));
+        }
+        warnings
+    }
+
+    pub(super) fn stop_controllers(&self) -> Gate<Decision> {
+        let mut controllers = Group::Controllers.ids(self.manifest);
+        controllers.retain(|node| self.history.attempt.handled.contains(node));
+        if let Some(stop) = self.stop_together(&controllers) {
+            return Ok(Decision::Execute(stop, Vec::new()));
+        }
+        self.are_closed("controller", &controllers)?;
+        Ok(Decision::Finish)
+    }
+
+    /// Returns the action that stops those of `nodes` that may be running, unless this run has stopped them.
+    fn stop_together(&self, nodes: &[NodeId]) -> Option<Action> {
+        // A closed port does not show that the process has exited. Only a stop that succeeded does.
+        let may_run =
+            |node: NodeId| self.history.process(node) != Process::Stopped || self.is_listening(node);
+        let nodes = select(nodes, |node| may_run(node) && !self.done.stopped.contains(&node));
+        (!nodes.is_empty()).then_some(Action::Stop(nodes))
+    }
+
+    pub(super) fn start_brokers(&self, setup: Setup) -> Gate<Decision> {
+        for batch in self.batches() {
+            if let Some(decision) = self.start_together("broker", batch, setup)? {
+                return Ok(decision);
+            }
+            self.are_serving(batch, setup.stage)?;
+        }
+        let brokers = Group::Brokers.ids(self.manifest);
+        if self.is_rollback() {
+            // A broker that was never observed to stop may be in a controlled shutdown.
+            self.are_in_sync(&brokers)?;
+            self.have_leaders()?;
+        }
+        Ok(self.finish_start(&brokers))
+    }
+
+    pub(super) fn start_controllers(&self, setup: Setup) -> Gate<Decision> {
+        let controllers = Group::Controllers.ids(self.manifest);
+        if let Some(decision) = self.start_together("controller", &controllers, setup)? {
+            return Ok(decision);
+        }
+        if combined_nodes_needed(self.manifest) == 0 {
+            self.controllers()?;
+        }
+        Ok(self.finish_start(&controllers))
+    }
+
+    /// Returns what has to be done until `nodes` accept connections; `None` if they do.
+    fn start_together(&self, noun: &str, nodes: &[NodeId], setup: Setup) -> Gate<Option<Decision>> {
+        let is_stopped = |node: NodeId| self.history.process(node) == Process::Stopped;
+        // A rollback keeps the brokers that are still running.
+        let foreign = select(nodes, |node| {
+            is_stopped(node) && self.is_listening(node) && !self.done.stopped.contains(&node)
+        });
+        if !foreign.is_empty() && !self.is_rollback() {
+            return Ok(Some(Decision::Fail(format!(
+                "a process that this plan has not started is using the port of {}; stop it",
+                named(noun, &foreign)
+            ))));
+        }
+        let overdue = select(nodes, |node| {
+            !is_stopped(node) && !self.is_listening(node) && self.is_overdue(node)
+        });
+        if !overdue.is_empty() {
+            let warning = format!(
+                "no response from {}; stopping it before the next start",
+                named(noun, &overdue)
+            );
+            return Ok(Some(Decision::Execute(Action::Stop(overdue), vec![warning])));
+        }
+        let stopped = select(nodes, |node| {
+            is_stopped(node) && (!self.is_listening(node) || self.done.stopped.contains(&node))
+        });
+        if stopped.is_empty() {
+            return self.are_listening(noun, nodes).map(|()| None);
+        }
+        self.are_closed(noun, &stopped)?;
+        if self.is_rollback() {
+            // A broker exits if the znode of its previous session still exists.
+            self.have_left_zookeeper(&stopped)?;
+        }
+        let launches = stopped.into_iter().map(|node| setup.launch(node)).collect();
+        Ok(Some(Decision::Execute(Action::Start(launches), Vec::new())))
+    }
+
+    fn finish_start(&self, nodes: &[NodeId]) -> Decision {
+        let nodes = select(nodes, |node| self.history.process(node) != Process::Ready);
+        if nodes.is_empty() {
+            Decision::Finish
+        } else {
+            Decision::Record(Event::Ready { nodes })
+        }
+    }
+}
+
+fn select(nodes: &[NodeId], predicate: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+    nodes.iter().copied().filter(|&node| predicate(node)).collect()
+}
+
+/// Returns the batches in which the brokers start, or why no order is safe.
+///
+/// With unclean leader election, the first replica to start becomes the leader, and the others truncate to match
+/// it. It must therefore be the replica that stopped last. The combined nodes that form the first majority become
+/// live in an unknown order, so they must not share such a partition.
+fn start_order(manifest: &Manifest, partitions: &[PartitionHealth]) -> Result<Vec<Vec<NodeId>>, String> {
+    let brokers = Group::Brokers.ids(manifest);
+    let is_at_risk =
+        |partition: &&PartitionHealth| partition.allows_unclean_election && partition.replicas.len() > 1;
+    let at_risk: Vec<&PartitionHealth> = partitions.iter().filter(is_at_risk).collect();
+    if at_risk.is_empty() {
+        return Ok(vec![brokers]);
+    }
+    let is_safe = |batch: &Vec<NodeId>| {
+        let shared =
+            |partition: &PartitionHealth| partition.replicas.iter().filter(|id| batch.contains(id)).count();
+        at_risk.iter().all(|partition| shared(partition) <= 1)
+    };
+    let combined = manifest.controllers().filter(|node| node.broker.is_some());
+    let needed = combined_nodes_needed(manifest);
+    let Some(first) = combined.map(|node| node.id).combinations(needed).find(is_safe) else {
+        let names: Vec<&String> = at_risk.iter().map(|partition| &partition.name).collect();
+        return Err(format!(
+            "unclean leader election is enabled for {}. {needed} combined nodes must start together to form a \
+             quorum, so a replica with an incomplete log could become the leader. Set \
+             unclean.leader.election.enable=false until the migration is complete",
+            partition_list(&names)
+        ));
+    };
+    let others = brokers
+        .into_iter()
+        .filter(|id| !first.contains(id))
+        .map(|id| vec![id]);
+    let batches = [first.clone()].into_iter().chain(others);
+    Ok(batches.filter(|batch| !batch.is_empty()).collect())
+}

@@ -1,0 +1,205 @@
+//! Rolling restarts of the brokers and of the controllers.
+
+use kraft_bridge_migration::health::Phase;
+use kraft_bridge_protocol::NodeId;
+
+use super::gates::{Gate, Wait, none_are, partition_list, require};
+use super::history::Process;
+use super::journal::Event;
+use super::situation::{Decision, Situation};
+use super::step::{Group, Setup};
+use super::{Action, Task};
+use crate::Stage;
+
+/// The next part of a node's restart.
+enum Part {
+    Stop,
+    /// Start it, once it is observed to be down.
+    Start,
+    /// Wait until it is ready.
+    Await,
+}
+
+impl Situation<'_> {
+    pub(super) fn restart_brokers(&self, setup: Setup) -> Gate<Decision> {
+        let is_reverted = matches!(self.phase()?, Phase::RollingBack | Phase::RolledBack);
+        if setup.stage == Stage::Migration && is_reverted {
+            // After a manual rollback, the controllers accept no broker.
+            return Ok(Decision::Finish);
+        }
+        self.can_run(setup.stage)?;
+        let live = &self.health()?.brokers;
+        // A broker that is down for another reason would otherwise keep the gates of a rollback closed.
+        let is_lost =
+            |id: &NodeId| self.is_rollback() && !live.contains_key(id) && !self.done.started.contains(id);
+        let brokers = Group::Brokers.ids(self.manifest).into_iter();
+        let pending = brokers.filter(|id| !self.is_restarted(*id, setup) || is_lost(id));
+        // Restarting the controller last moves the controller role only once.
+        let is_controller = |id| self.observation.zookeeper_controller == Some(id);
+        let Some(broker) = self.next_node(pending, |id| live.contains_key(&id), is_controller) else {
+            return Ok(Decision::Finish);
+        };
+        let is_serving = self.are_serving(&[broker], setup.stage);
+        match self.next_part(broker, setup, is_serving.is_err()) {
+            Part::Stop => self.stop(broker, self.can_stop_broker(broker)?),
+            Part::Start => self.start_broker(broker, setup),
+            Part::Await => {
+                is_serving?;
+                self.are_in_sync(&[broker])?;
+                Ok(Decision::Record(Event::Ready { nodes: vec![broker] }))
+            }
+        }
+    }
+
+    /// Opens if the services that a broker needs in `stage` are available.
+    fn can_run(&self, stage: Stage) -> Gate {
+        let (phases, needs_zookeeper, needs_controllers): (&[Phase], _, _) = match stage {
+            Stage::Original | Stage::Upgrade | Stage::Rollback => {
+                (&[Phase::Zookeeper, Phase::Shadow, Phase::RolledBack], true, false)
+            }
+            Stage::Migration => (&[Phase::Shadow, Phase::DualWrite], true, true),
+            Stage::Kraft => (&[Phase::DualWrite], false, true),
+            Stage::Final => (&[Phase::Finalized], false, true),
+        };
+        if needs_zookeeper {
+            self.zookeeper_brokers()?;
+        }
+        if needs_controllers {
+            self.controllers()?;
+        }
+        self.is_in_phase(phases)
+    }
+
+    /// Opens if stopping a broker takes no partition below `min.insync.replicas` that waiting could save.
+    /// Returns a warning for the other partitions.
+    fn can_stop_broker(&self, broker: NodeId) -> Gate<Option<String>> {
+        let health = self.health()?;
+        if !health.brokers.contains_key(&broker) && (self.is_rollback() || !self.is_listening(broker)) {
+            return Ok(None);
+        }
+        let mut others = Group::Brokers.ids(self.manifest);
+        others.retain(|&other| other != broker);
+        self.are_live(others)?;
+        match self.phase()? {
+            // A difference between ZooKeeper and KRaft can be the reason for a rollback.
+            Phase::DualWrite if !self.is_rollback() => self.has_parity()?,
+            Phase::Zookeeper | Phase::Shadow | Phase::RolledBack => {
+                let has_controller = self.observation.zookeeper_controller.is_some();
+                require(has_controller, || "no broker is the controller".to_owned())?;
+            }
+            _ => {}
+        }
+        self.partitions()?;
+        let risk = health.restart_risk(broker).unwrap_or_default();
+        require(risk.lagging.is_empty(), || {
+            let partitions = partition_list(&risk.lagging);
+            format!("stopping broker {broker} would take {partitions} below min.insync.replicas, because other replicas are out of sync")
+        })
+        .map_err(Wait::for_partitions)?;
+        Ok((!risk.unavoidable.is_empty()).then(|| {
+            let partitions = partition_list(&risk.unavoidable);
+            format!("stopping broker {broker} takes {partitions} below min.insync.replicas until it is back, because there are too few replicas")
+        }))
+    }
+
+    fn start_broker(&self, broker: NodeId, setup: Setup) -> Gate<Decision> {
+        self.are_closed("broker", &[broker])?;
+        // Until its session has expired, the ISRs still list a broker that died.
+        let is_live = self.health()?.brokers.contains_key(&broker);
+        none_are("broker", is_live.then_some(broker), "still registered")?;
+        if setup.stage < Stage::Kraft || setup.stage == Stage::Rollback {
+            // A broker exits if the znode of its previous session still exists.
+            self.have_left_zookeeper(&[broker])?;
+        }
+        let is_reverting = matches!(setup.stage, Stage::Original | Stage::Rollback);
+        let action = if is_reverting && self.history.attempt.written.contains(&broker) {
+            Action::Run(Task::Undo, vec![broker])
+        } else {
+            Action::Start(vec![setup.launch(broker)])
+        };
+        Ok(Decision::Execute(action, Vec::new()))
+    }
+
+    pub(super) fn restart_controllers(&self, setup: Setup) -> Gate<Decision> {
+        let controllers = Group::Controllers.ids(self.manifest).into_iter();
+        let pending = controllers.filter(|id| !self.is_restarted(*id, setup));
+        let is_leader = |id| self.controller(id).is_some_and(|state| state.is_leader);
+        let Some(node) = self.next_node(pending, |_| true, is_leader) else {
+            return Ok(Decision::Finish);
+        };
+        match self.next_part(
+            node,
+            setup,
+            !self.is_listening(node) || self.runs_other_software(node),
+        ) {
+            Part::Stop => self.stop(node, self.can_stop_controller(node)?),
+            Part::Start => {
+                self.are_closed("controller", &[node])?;
+                Ok(Decision::Execute(
+                    Action::Start(vec![setup.launch(node)]),
+                    Vec::new(),
+                ))
+            }
+            Part::Await => {
+                self.is_controller_ready(node)?;
+                Ok(Decision::Record(Event::Ready { nodes: vec![node] }))
+            }
+        }
+    }
+
+    /// Opens if all other controllers have caught up. Returns a warning if they are not a majority.
+    fn can_stop_controller(&self, node: NodeId) -> Gate<Option<String>> {
+        if !self.is_listening(node) && !self.controller(node).is_some_and(|state| state.is_caught_up) {
+            return Ok(None);
+        }
+        let controllers = Group::Controllers.ids(self.manifest);
+        let mut others = controllers.iter().filter(|&&other| other != node);
+        others.try_for_each(|&other| self.is_controller_ready(other))?;
+        Ok((controllers.len() < 3).then(|| {
+            format!("the quorum has no majority until controller {node} is back, so metadata changes wait")
+        }))
+    }
+
+    fn is_restarted(&self, node: NodeId, setup: Setup) -> bool {
+        self.history.has_launch(node, setup) && self.history.process(node) == Process::Ready
+    }
+
+    /// Returns the node to restart: the one that this run is restarting, then one that is down, then one that an
+    /// earlier run was restarting, and finally the others.
+    fn next_node(
+        &self,
+        pending: impl Iterator<Item = NodeId>,
+        is_live: impl Fn(NodeId) -> bool,
+        is_last: impl Fn(NodeId) -> bool,
+    ) -> Option<NodeId> {
+        pending.min_by_key(|&node| {
+            let is_current = self.done.stopped.contains(&node) || self.done.started.contains(&node);
+            let is_untouched = self.history.process(node) == Process::Ready;
+            let is_up = is_live(node) && self.is_listening(node);
+            (!is_current, is_up, is_untouched, is_last(node))
+        })
+    }
+
+    /// Returns the next part of a restart. `is_down` is true if the node is known not to run with `setup`.
+    fn next_part(&self, node: NodeId, setup: Setup, is_down: bool) -> Part {
+        match self.history.process(node) {
+            Process::Starting { .. } if self.history.has_launch(node, setup) => {
+                if is_down && self.is_overdue(node) {
+                    Part::Stop
+                } else {
+                    Part::Await
+                }
+            }
+            Process::Stopped if self.done.stopped.contains(&node) || !self.is_listening(node) => Part::Start,
+            _ => Part::Stop,
+        }
+    }
+
+    fn stop(&self, node: NodeId, warning: Option<String>) -> Gate<Decision> {
+        let is_starting = matches!(self.history.process(node), Process::Starting { .. });
+        let repeat =
+            is_starting.then(|| format!("node {node} has not been ready since its last start; stopping it"));
+        let warnings = repeat.into_iter().chain(warning).collect();
+        Ok(Decision::Execute(Action::Stop(vec![node]), warnings))
+    }
+}

@@ -1,0 +1,168 @@
+//! The decision of what to do next, as a function of the journal and of one observation.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kraft_bridge_migration::health::Phase;
+use kraft_bridge_protocol::{NodeId, Timestamp};
+
+use super::gates::{Gate, Wait, require};
+use super::history::{History, Process};
+use super::journal::Event;
+use super::step::{Condition, Group, Step};
+use super::{Action, Goal, Observation, Options, Task};
+use crate::{Manifest, Method};
+
+/// How long a node that an earlier run started may take to come up, before it is stopped and started again.
+const START_GRACE_PERIOD: Duration = Duration::from_secs(60);
+
+/// How long an action may still take effect after it failed or its run was killed.
+pub(super) const LATE_EFFECT_PERIOD: Duration = Duration::from_secs(10);
+
+/// What to do when no gate is closed.
+#[derive(Debug)]
+pub(super) enum Decision {
+    /// Report the warnings, then execute the action.
+    Execute(Action, Vec<String>),
+    /// Record the event, then decide again.
+    Record(Event),
+    Confirm(String),
+    Finish,
+    Fail(String),
+}
+
+/// What this run has done in the current step. It limits a run to one stop and one start of each node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Done {
+    pub(super) stopped: BTreeSet<NodeId>,
+    pub(super) started: BTreeSet<NodeId>,
+    pub(super) has_ordered: bool,
+}
+
+/// Everything that a decision depends on.
+pub(super) struct Situation<'a> {
+    pub(super) manifest: &'a Manifest,
+    pub(super) options: Options,
+    pub(super) history: &'a History,
+    pub(super) done: &'a Done,
+    pub(super) observation: &'a Observation,
+    pub(super) now: Timestamp,
+}
+
+impl Situation<'_> {
+    /// Returns when a run can begin. `interrupted_at` is the start of the run, if an action is in doubt.
+    pub(super) fn can_begin(&self, interrupted_at: Option<Timestamp>) -> Gate {
+        let has_settled = interrupted_at.is_none_or(|since| self.has_passed(LATE_EFFECT_PERIOD, since));
+        require(has_settled, || {
+            "the last action did not report success, and may still take effect".to_owned()
+        })?;
+        let attempt = &self.history.attempt;
+        if attempt.is_past_rollback {
+            // ZooKeeper may be gone, and the only controller may be the node that has to be started.
+            return Ok(());
+        }
+        // ZooKeeper does not show whether a migration was finalized.
+        if attempt.has_requested_finalize && !self.history.has_begun_to_revert() {
+            self.controllers()?;
+        }
+        self.phase().map(drop)
+    }
+
+    pub(super) fn decide(&self, step: Step) -> Gate<Decision> {
+        let attempt = &self.history.attempt;
+        if !self.is_rollback() && !attempt.is_past_rollback {
+            if attempt.has_requested_finalize && self.observation.phase == Some(Phase::Finalized) {
+                return Ok(Decision::Record(Event::Finalized));
+            }
+            if attempt.is_in_outage {
+                // An empty observation does not show that no broker has invalidated the capture.
+                self.health()?;
+            }
+        }
+        match step {
+            Step::Cluster(operation) => Ok(Decision::Execute(Action::Cluster(operation), Vec::new())),
+            Step::Run(task, group) => Ok(self.run(task, group)),
+            Step::Await(condition) => self.holds(condition).map(|()| Decision::Finish),
+            Step::Confirm => Ok(Decision::Confirm(self.question())),
+            Step::StopBrokers => self.stop_brokers(),
+            Step::StopControllers => self.stop_controllers(),
+            Step::StartBrokers(setup) => self.start_brokers(setup),
+            Step::StartControllers(setup) => self.start_controllers(setup),
+            Step::RestartBrokers(setup) => self.restart_brokers(setup),
+            Step::RestartControllers(setup) => self.restart_controllers(setup),
+        }
+    }
+
+    fn run(&self, task: Task, group: Group) -> Decision {
+        let mut nodes = group.ids(self.manifest);
+        nodes.retain(|node| task != Task::Undo || self.history.attempt.written.contains(node));
+        if nodes.is_empty() {
+            return Decision::Finish;
+        }
+        Decision::Execute(Action::Run(task, nodes), Vec::new())
+    }
+
+    fn holds(&self, condition: Condition) -> Gate {
+        match condition {
+            Condition::Shadow => self.is_in_phase(&[Phase::Shadow]),
+            Condition::DualWrite => {
+                self.is_in_phase(&[Phase::DualWrite])?;
+                self.are_live(Group::Brokers.ids(self.manifest))?;
+                self.has_parity()
+            }
+            Condition::Leaders => self.have_leaders(),
+            Condition::Healthy => {
+                let mut controllers = self.manifest.controllers();
+                controllers.try_for_each(|node| self.is_controller_ready(node.id))?;
+                self.are_in_sync(&Group::Brokers.ids(self.manifest))
+            }
+        }
+    }
+
+    fn question(&self) -> String {
+        let action = match self.manifest.method {
+            Method::Offline => "Start the brokers in KRaft mode",
+            Method::Online => "Finalize the migration",
+        };
+        format!(
+            "{action}? Cluster {} cannot be rolled back afterwards.",
+            self.manifest.cluster_id
+        )
+    }
+
+    pub(super) fn is_rollback(&self) -> bool {
+        self.history.goal == Goal::RollBack
+    }
+
+    /// Returns true if a node that is not up has had enough time since an earlier run started it.
+    pub(super) fn is_overdue(&self, node: NodeId) -> bool {
+        let has_waited = match self.history.process(node) {
+            Process::Starting { has_failed: true, .. } if !self.is_listening(node) => true,
+            Process::Starting { since, .. } => self.has_passed(START_GRACE_PERIOD, since),
+            Process::Ready | Process::Stopping | Process::Stopped => true,
+        };
+        has_waited && !self.done.started.contains(&node)
+    }
+
+    /// Returns true if `period` has passed. A short timeout shortens it, or the gate could never open.
+    fn has_passed(&self, period: Duration, since: Timestamp) -> bool {
+        let period = self
+            .options
+            .timeout
+            .map_or(period, |timeout| period.min(timeout / 2));
+        elapsed(since, self.now) >= period
+    }
+
+    /// Returns the reason to wait for a part of the observation that is missing.
+    pub(super) fn missing(&self, what: &str) -> Wait {
+        Wait::new(match self.observation.problems.as_slice() {
+            [] => what.to_owned(),
+            problems => format!("{what}: {}", problems.join("; ")),
+        })
+    }
+}
+
+/// Returns the time between two readings of the wall clock, or zero if the clock was set back.
+pub(super) fn elapsed(since: Timestamp, now: Timestamp) -> Duration {
+    Duration::from_millis(u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0))
+}
