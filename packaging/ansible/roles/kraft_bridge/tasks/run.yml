@@ -69,7 +69,7 @@
         CHECK_PATHS: "{{ kraft_bridge_check_unit_paths | bool }}"
       register: kraft_bridge_check
       changed_when: false
-      failed_when: false
+      failed_when: kraft_bridge_check.stderr is undefined
       loop: "{{ kraft_bridge_launches }}"
       loop_control: *each_node
 
