@@ -1,11 +1,20 @@
 //! The health of brokers and partitions in either mode, and which broker is safe to restart next. Used by
 //! `apply`, `status` and the status page.
 
+mod restart;
+mod sources;
+#[cfg(test)]
+mod tests;
+pub mod version;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::rpc::MigrationPhase;
+pub use restart::{ReplicaCounts, Unhealthy};
 use serde::{Deserialize, Serialize};
+pub use sources::StaticConfig;
 
 /// The phase of a migration. All output uses these names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,7 +34,7 @@ pub enum Phase {
     Finalized,
 }
 
-/// Where a broker gets its metadata from.
+/// Where a broker gets its metadata from, in the order of a migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BrokerMode {
@@ -88,6 +97,30 @@ pub struct RestartRisk {
     /// Partitions that fall below `min.insync.replicas` in every restart of this broker, because they have too
     /// few replicas.
     pub unavoidable: Vec<String>,
+}
+
+impl Phase {
+    /// All phases.
+    pub const ALL: [Phase; 6] = [
+        Phase::Zookeeper,
+        Phase::Shadow,
+        Phase::DualWrite,
+        Phase::RollingBack,
+        Phase::RolledBack,
+        Phase::Finalized,
+    ];
+
+    /// Returns the phase of an online migration; `None` if the log records no migration.
+    pub fn from_migration(phase: MigrationPhase) -> Option<Phase> {
+        match phase {
+            MigrationPhase::None => None,
+            MigrationPhase::PreMigration => Some(Phase::Shadow),
+            MigrationPhase::Migration => Some(Phase::DualWrite),
+            MigrationPhase::PostMigration => Some(Phase::Finalized),
+            MigrationPhase::RollingBack => Some(Phase::RollingBack),
+            MigrationPhase::RolledBack => Some(Phase::RolledBack),
+        }
+    }
 }
 
 impl ClusterHealth {

@@ -8,6 +8,7 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use super::Preflight;
 use super::findings::Findings;
 use crate::finding::{Code, Finding, Severity};
+use crate::legacy::configs::UNCLEAN_ELECTION;
 use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
@@ -26,9 +27,8 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
 
 /// After an offline migration no partition has a leader, so the first broker to start could be elected.
 fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
-    const KEY: &str = "unclean.leader.election.enable";
     let is_enabled = |configs: &ConfigMap| {
-        let value = configs.get(KEY);
+        let value = configs.get(UNCLEAN_ELECTION);
         value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     };
     let configs = &preflight.cluster.topic_configs;
@@ -47,7 +47,7 @@ fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
     } else {
         return;
     };
-    let problem = format!("{KEY} is true for {affected}");
+    let problem = format!("{UNCLEAN_ELECTION} is true for {affected}");
     findings.add(Code::UncleanLeaderElection, path, problem);
 }
 

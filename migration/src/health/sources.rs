@@ -1,0 +1,183 @@
+//! Builds [`ClusterHealth`] from ZooKeeper's metadata or from a metadata image.
+
+use std::collections::BTreeMap;
+
+use kraft_bridge_config::{ConfigError, Properties};
+use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage};
+use kraft_bridge_metadata::records::ConfigResource;
+use kraft_bridge_protocol::NodeId;
+
+use super::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, version};
+use crate::legacy::configs::{MIN_INSYNC_REPLICAS, UNCLEAN_ELECTION};
+use crate::legacy::{ConfigMap, LegacyCluster};
+
+/// The values from the brokers' configuration files, which apply unless a dynamic config overrides them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StaticConfig {
+    /// `min.insync.replicas`
+    pub min_isr: usize,
+    /// `unclean.leader.election.enable`
+    pub allows_unclean_election: bool,
+}
+
+impl Default for StaticConfig {
+    /// Returns the defaults of Kafka 0.11 and later.
+    fn default() -> StaticConfig {
+        StaticConfig {
+            min_isr: 1,
+            allows_unclean_election: false,
+        }
+    }
+}
+
+impl StaticConfig {
+    /// Returns the most cautious values of the brokers' files. `release` is their oldest release line, such as
+    /// `0.10.2`: before 0.11, unclean leader election was enabled by default (KIP-106).
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if a value is invalid.
+    pub fn decode(files: &[Properties], release: &str) -> Result<StaticConfig, ConfigError> {
+        let is_before_0_11 = release.starts_with("0.") && !release.starts_with("0.11");
+        let mut config = StaticConfig::default();
+        for file in files {
+            let min_isr = file.parsed(MIN_INSYNC_REPLICAS, "a positive number")?;
+            config.min_isr = config.min_isr.max(min_isr.unwrap_or_default());
+            config.allows_unclean_election |= match file.string(UNCLEAN_ELECTION)? {
+                Some(_) => file.flag(UNCLEAN_ELECTION)?,
+                None => is_before_0_11,
+            };
+        }
+        Ok(config)
+    }
+
+    /// Applies dynamic configs. Kafka validates them, so a malformed value was never in effect.
+    fn overridden_by(self, configs: Option<&ConfigMap>) -> StaticConfig {
+        let value = |key: &str| Some(configs?.get(key)?.trim().to_ascii_lowercase());
+        let min_isr = value(MIN_INSYNC_REPLICAS).and_then(|text| text.parse().ok());
+        let unclean = value(UNCLEAN_ELECTION).and_then(|text| text.parse().ok());
+        StaticConfig {
+            min_isr: min_isr.unwrap_or(self.min_isr),
+            allows_unclean_election: unclean.unwrap_or(self.allows_unclean_election),
+        }
+    }
+}
+
+/// The values that topics inherit from the brokers.
+struct BrokerDefaults {
+    cluster: StaticConfig,
+    brokers: BTreeMap<NodeId, StaticConfig>,
+}
+
+impl BrokerDefaults {
+    /// `dynamic` has the configs by broker, and `None` for the cluster-wide default.
+    fn new(config: StaticConfig, dynamic: &BTreeMap<Option<NodeId>, &ConfigMap>) -> BrokerDefaults {
+        let cluster = config.overridden_by(dynamic.get(&None).copied());
+        let brokers = dynamic
+            .iter()
+            .filter_map(|(id, configs)| Some(((*id)?, cluster.overridden_by(Some(*configs)))));
+        BrokerDefaults {
+            cluster,
+            brokers: brokers.collect(),
+        }
+    }
+
+    /// Returns a partition's effective values. Any replica can become the leader, and any broker the
+    /// controller, so the most cautious value counts.
+    fn effective(&self, topic: Option<&ConfigMap>, replicas: &[NodeId]) -> StaticConfig {
+        let min_isr = |id| self.brokers.get(id).unwrap_or(&self.cluster).min_isr;
+        let mut all = self.brokers.values().chain([&self.cluster]);
+        let inherited = StaticConfig {
+            min_isr: replicas.iter().map(min_isr).max().unwrap_or(self.cluster.min_isr),
+            allows_unclean_election: all.any(|config| config.allows_unclean_election),
+        };
+        inherited.overridden_by(topic)
+    }
+}
+
+impl ClusterHealth {
+    /// Returns the health according to ZooKeeper. It does not show which brokers are in migration mode, so all
+    /// have [`BrokerMode::Zookeeper`].
+    pub fn from_zookeeper(cluster: &LegacyCluster, config: StaticConfig) -> ClusterHealth {
+        let brokers = cluster.running_brokers().into_iter().map(|id| {
+            let broker = &cluster.brokers[&id];
+            let host = broker.endpoints.values().next().map(|endpoint| &endpoint.host);
+            let live = LiveBroker {
+                host: host.cloned().unwrap_or_default(),
+                mode: BrokerMode::Zookeeper,
+                version: version::from_znode(broker).map(str::to_owned),
+            };
+            (id, live)
+        });
+        let dynamic = cluster.broker_configs.iter().map(|(id, configs)| (*id, configs));
+        let defaults = BrokerDefaults::new(config, &dynamic.collect());
+        let mut partitions = Vec::new();
+        for (name, topic) in cluster.live_topics() {
+            let assigned = topic.partitions.iter();
+            for (index, partition) in assigned.filter(|(_, partition)| !partition.replicas.is_empty()) {
+                let effective = defaults.effective(cluster.topic_configs.get(name), &partition.replicas);
+                partitions.push(PartitionHealth {
+                    name: format!("{name}-{index}"),
+                    replicas: partition.replicas.to_vec(),
+                    isr: partition.in_sync().collect(),
+                    leader: partition.state.as_ref().and_then(|state| state.leader),
+                    min_isr: effective.min_isr,
+                    allows_unclean_election: effective.allows_unclean_election,
+                });
+            }
+        }
+        ClusterHealth {
+            brokers: brokers.collect(),
+            partitions: Some(partitions),
+        }
+    }
+
+    /// Returns the health according to the metadata log.
+    pub fn from_image(image: &MetadataImage, config: StaticConfig) -> ClusterHealth {
+        let dynamic = image.configs.by_type(ConfigResource::Broker);
+        let dynamic = dynamic.filter_map(|(name, configs)| match name {
+            "" => Some((None, configs)),
+            id => Some((Some(id.parse().ok()?), configs)),
+        });
+        let defaults = BrokerDefaults::new(config, &dynamic.collect());
+        let partitions = image.topics.partitions().map(|(topic, index, partition)| {
+            let configs = image.configs.get(ConfigResource::Topic, &topic.name);
+            let effective = defaults.effective(configs, &partition.replicas);
+            PartitionHealth {
+                name: format!("{}-{index}", topic.name),
+                replicas: partition.replicas.to_vec(),
+                isr: partition.isr.to_vec(),
+                leader: partition.leader,
+                min_isr: effective.min_isr,
+                allows_unclean_election: effective.allows_unclean_election,
+            }
+        });
+        ClusterHealth {
+            partitions: Some(partitions.collect()),
+            ..ClusterHealth::brokers_from_image(image)
+        }
+    }
+
+    /// Returns the live brokers according to the metadata log, without the partitions.
+    pub fn brokers_from_image(image: &MetadataImage) -> ClusterHealth {
+        let brokers = image.brokers.iter();
+        let live = brokers.filter(|(_, broker)| !broker.fenced && !broker.in_controlled_shutdown);
+        ClusterHealth {
+            brokers: live.map(|(id, broker)| (*id, live_broker(broker))).collect(),
+            partitions: None,
+        }
+    }
+}
+
+fn live_broker(broker: &BrokerRegistration) -> LiveBroker {
+    let host = broker.end_points.first().map(|listener| &listener.host);
+    LiveBroker {
+        host: host.cloned().unwrap_or_default(),
+        mode: if broker.is_migrating_zk_broker {
+            BrokerMode::Migration
+        } else {
+            BrokerMode::Kraft
+        },
+        version: version::from_registration(broker).map(str::to_owned),
+    }
+}
