@@ -41,6 +41,7 @@ mod broker_dir;
 pub mod cli;
 mod clock;
 mod data_check;
+mod observe;
 mod offline;
 mod output;
 mod report;

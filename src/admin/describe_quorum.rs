@@ -40,10 +40,11 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 /// Upper bound on the search. An election finishes sooner if a majority is available.
 const SEARCH_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// Maximum number of servers to query, configured or discovered.
-const SERVERS_MAX: usize = 64;
+pub(crate) const SERVERS_MAX: usize = 64;
 
 /// Result of querying one server.
-enum QueryResult {
+pub(crate) enum QueryResult {
+    /// The server is the leader.
     Leader(QuorumStatus),
     /// The server is not the leader. Holds the reason and the controllers that it listed.
     NotLeader(String, Vec<Endpoint>),
@@ -204,9 +205,19 @@ impl LeaderSearch {
 }
 
 async fn query(server: &Endpoint, settings: &ConnectionSettings) -> Result<QueryResult, ConnectionError> {
-    let mut connection = ClientConnection::open(server, settings).await?;
+    query_connection(&mut ClientConnection::open(server, settings).await?).await
+}
+
+/// Requests the quorum status from one controller.
+///
+/// # Errors
+///
+/// [`ConnectionError`] if the controller does not respond.
+pub(crate) async fn query_connection(
+    connection: &mut ClientConnection,
+) -> Result<QueryResult, ConnectionError> {
     let response = connection.send(&describe_quorum_request()).await?;
-    let cluster = describe_controllers(&mut connection).await;
+    let cluster = describe_controllers(connection).await;
     let mut result = interpret(&response, cluster.as_ref());
     if let QueryResult::Leader(status) = &mut result {
         let mut features = connection.api_versions().finalized_features.iter();

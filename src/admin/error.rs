@@ -55,7 +55,8 @@ pub(crate) enum AclPrincipal {
 }
 
 impl AclPrincipal {
-    pub(super) fn new(config: &ClientConfig) -> AclPrincipal {
+    /// Returns the principal that a client with this configuration authenticates as.
+    pub(crate) fn new(config: &ClientConfig) -> AclPrincipal {
         if let Some(SaslCredentials::Kerberos(credentials)) = &config.credentials
             && let Some(principal) = credentials.login.principal()
         {

@@ -12,8 +12,8 @@ mod uri;
 
 pub(crate) use brokers::BrokerClient;
 pub(crate) use config_values::{ConfigValues, config_values};
-pub(crate) use describe_quorum::describe_quorum;
-pub(crate) use error::QuorumError;
+pub(crate) use describe_quorum::{QueryResult, SERVERS_MAX, describe_quorum, query_connection};
+pub(crate) use error::{AclPrincipal, QuorumError};
 pub(crate) use log_reader::{LiveQuorum, ReadOutcome};
 pub(crate) use migration::{MigrationRequestError, send_migration_request, send_to_leader};
 pub(crate) use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};

@@ -37,8 +37,9 @@ enum LogSource {
 
 /// The part of a metadata log that has been read.
 #[derive(Debug)]
-pub(super) struct ReplayedLog {
-    pub(super) replay: Replay,
+pub(crate) struct ReplayedLog {
+    /// The replayed records.
+    pub(crate) replay: Replay,
     /// Display name of the source.
     pub(super) name: String,
     /// Cluster id, if it is known.
@@ -50,7 +51,8 @@ pub(super) struct ReplayedLog {
 }
 
 impl ReplayedLog {
-    pub(super) fn new(name: String) -> ReplayedLog {
+    /// Creates an empty log. `name` appears in errors.
+    pub(crate) fn new(name: String) -> ReplayedLog {
         ReplayedLog {
             replay: Replay::default(),
             name,
@@ -61,7 +63,11 @@ impl ReplayedLog {
     }
 
     /// Replays the next entry of the log.
-    pub(super) fn push(&mut self, location: RecordLocation, entry: Entry<'_>) -> Result<(), KraftReadError> {
+    ///
+    /// # Errors
+    ///
+    /// [`KraftReadError`] if the entry cannot be decoded or replayed.
+    pub(crate) fn push(&mut self, location: RecordLocation, entry: Entry<'_>) -> Result<(), KraftReadError> {
         self.end = OffsetAndEpoch {
             epoch: location.epoch,
             offset: Offset(location.offset.0 + 1),

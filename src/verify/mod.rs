@@ -9,4 +9,5 @@
 mod kraft;
 mod target;
 
-pub(crate) use kraft::KraftMetadata;
+pub(crate) use kraft::{KraftMetadata, ReplayedLog};
+pub(crate) use target::KraftReadError;

@@ -32,6 +32,11 @@ pub struct Origin {
 }
 
 impl Origin {
+    /// Returns the paths of the znodes that the evidence consists of.
+    pub fn paths() -> impl Iterator<Item = &'static str> {
+        NEWER_ZNODES.into_iter().chain([CONTROLLER_EPOCH])
+    }
+
     /// Records that a znode exists. `stat` is `None` if the znode is unreadable.
     pub(super) fn insert(&mut self, path: &str, stat: Option<&Stat>) {
         if path == CONTROLLER_EPOCH {

@@ -11,6 +11,8 @@ mod controller;
 mod digest_failure;
 #[cfg(any(feature = "live", test))]
 mod estimate;
+#[cfg(feature = "live")]
+mod health_reader;
 #[cfg(feature = "kerberos")]
 mod kerberos;
 #[cfg(feature = "live")]
@@ -46,6 +48,8 @@ pub use controller::{
     ControllerSession, Ensemble, FailureCause, LeadershipClaim, MultiOp, MultiOutcome, QuorumLeader,
     ReadFailure, VersionedData, WriteError, WriteFailure, ZnodeConflict,
 };
+#[cfg(feature = "live")]
+pub use health_reader::HealthReader;
 #[cfg(feature = "live")]
 pub use live::LiveEnsemble;
 pub use options::{ConnectOptions, JUTE_MAXBUFFER, TlsOptions};

@@ -121,32 +121,69 @@ impl ClientConnection {
         server: &Endpoint,
         settings: &ConnectionSettings,
     ) -> Result<ClientConnection, ConnectionError> {
-        let limit = settings.request_timeout.min(CONNECT_TIMEOUT);
-        let connector = settings.tls.as_ref().map(|tls| tls.borrow().clone());
-        let mut connection = ClientConnection {
-            stream: open_stream(server, connector.as_ref(), limit).await?,
-            host: server.host.clone(),
-            client_id: settings.client_id.clone(),
-            correlation_id: 0,
-            api_versions: ApiVersionsResponse::default(),
-            reauth_deadline: None,
-        };
+        let mut connection = ClientConnection::connect(server, settings).await?;
         connection.negotiate_versions().await?;
         if let Some(credentials) = &settings.credentials {
             let lifetime = authenticate(&mut connection, credentials).await?;
             connection.reauth_deadline =
                 lifetime.map(|time| Instant::now() + time * SESSION_USAGE_PERCENT / 100);
         }
-        let is_controller = versions(&connection.api_versions, key::<FetchSnapshotRequest>()).is_some();
-        if settings.requires_controller && !is_controller {
+        if settings.requires_controller && !connection.supports::<FetchSnapshotRequest>() {
             return Err(ConnectionError::NotAController);
         }
         Ok(connection)
     }
 
+    /// Requests the APIs of a broker from Kafka 0.10.0 on, without SASL authentication. Older brokers log an
+    /// error and close the connection.
+    ///
+    /// # Errors
+    ///
+    /// [`ConnectionError`] if the broker does not respond.
+    pub async fn probe_api_versions(
+        server: &Endpoint,
+        settings: &ConnectionSettings,
+    ) -> Result<ApiVersionsResponse, ConnectionError> {
+        // A SASL listener accepts only one successful ApiVersions request per connection.
+        let send = async |version| {
+            let mut connection = ClientConnection::connect(server, settings).await?;
+            let response = connection.send_api_versions(version).await?;
+            match response.error_code {
+                ErrorCode::None => Ok(response),
+                error => Err(ConnectionError::Versions(error)),
+            }
+        };
+        let response = send(0).await?;
+        match versions(&response, key::<ApiVersionsRequest>()) {
+            Some((_, highest)) if highest >= API_VERSIONS_MIN => send(API_VERSIONS_MIN).await,
+            _ => Ok(response),
+        }
+    }
+
+    async fn connect(
+        server: &Endpoint,
+        settings: &ConnectionSettings,
+    ) -> Result<ClientConnection, ConnectionError> {
+        let limit = settings.request_timeout.min(CONNECT_TIMEOUT);
+        let connector = settings.tls.as_ref().map(|tls| tls.borrow().clone());
+        Ok(ClientConnection {
+            stream: open_stream(server, connector.as_ref(), limit).await?,
+            host: server.host.clone(),
+            client_id: settings.client_id.clone(),
+            correlation_id: 0,
+            api_versions: ApiVersionsResponse::default(),
+            reauth_deadline: None,
+        })
+    }
+
     /// Returns the APIs and features that the server reported when the connection was opened.
     pub fn api_versions(&self) -> &ApiVersionsResponse {
         &self.api_versions
+    }
+
+    /// Returns whether the server supports any version of an API.
+    pub fn supports<R: Request>(&self) -> bool {
+        versions(&self.api_versions, key::<R>()).is_some()
     }
 
     /// Returns whether the SASL session is about to expire. After expiry, the server disconnects on the next
