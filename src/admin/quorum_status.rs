@@ -10,11 +10,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use kraft_bridge_metadata::release::MetadataVersion;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     DescribeClusterResponse, DescribeQuorumPartitionResponse, QuorumNode, QuorumReplica,
 };
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
 use serde::Serialize;
+
+use super::reported_endpoint;
 
 /// Milliseconds without a fetch after which an observer counts as stopped. The leader lists it for five
 /// minutes.
@@ -166,6 +169,12 @@ impl QuorumStatus {
 }
 
 impl ReplicaStatus {
+    /// Returns the addresses of the replica's listeners.
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = Endpoint> {
+        let listeners = self.endpoints.iter();
+        listeners.filter_map(|listener| reported_endpoint(&listener.host, listener.port))
+    }
+
     fn new(
         replica: &QuorumReplica,
         leader: &QuorumReplica,

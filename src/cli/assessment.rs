@@ -3,7 +3,7 @@
 use kraft_bridge_migration::online::status::{Assessment, MigrationStatus, format_ids};
 use kraft_bridge_protocol::text::{counted, span};
 
-use crate::output::{Diagnostic, Terminal};
+use crate::output::{Diagnostic, Terminal, or_none};
 
 /// Renders the blockers and warnings, then the result with the next steps. The result is `success`, or
 /// `failure` with the number of blockers.
@@ -36,7 +36,7 @@ pub(super) fn status_fields(status: &MigrationStatus) -> Vec<(&'static str, Stri
         (Some(seconds), Some(_)) => format!("{} ago, no longer valid", span(1000 * seconds)),
     };
     let mut fields = vec![
-        ("migration state", status.state.name().to_owned()),
+        ("phase", or_none(status.phase)),
         ("committed offset", status.committed_offset.to_string()),
         ("ZooKeeper offset", zookeeper),
         ("last parity check", parity),

@@ -16,7 +16,7 @@ pub(super) struct QuorumArgs {
     pub(super) quorum: QuorumUri,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
-    command_config: Option<PathBuf>,
+    pub(super) command_config: Option<PathBuf>,
 }
 
 impl QuorumArgs {

@@ -35,6 +35,7 @@ use self::brokers::BrokerProbes;
 use self::interpret::Metadata;
 use self::log::MetadataLog;
 use self::port::Port;
+pub(crate) use self::quorum::NO_LEADER;
 use self::quorum::{Leader, Quorum};
 use self::zookeeper::Zookeeper;
 use crate::admin::QuorumUri;
@@ -123,11 +124,16 @@ impl Observer {
         self.is_finalized |= seen.phase == Some(Phase::Finalized);
         if self.is_finalized {
             seen.phase = Some(Phase::Finalized);
-        } else if let Some(planned) = &mut self.planned {
+        }
+        // ZooKeeper may be gone after finalizing, but an open session still shows a broker that was started in
+        // ZooKeeper mode by mistake.
+        if let Some(planned) = &mut self.planned
+            && (!self.is_finalized || planned.zookeeper.is_open())
+        {
             let read = planned.read_zookeeper(scope, wait, &mut seen, &mut metadata);
             self.runtime.block_on(read);
         }
-        if let (None, Some(cluster)) = (&leader, &metadata.zookeeper) {
+        if let (None, None, Some(cluster)) = (&leader, seen.phase, &metadata.zookeeper) {
             match interpret::phase_in_zookeeper(cluster, is_broker_listening) {
                 Ok(phase) => seen.phase = Some(phase),
                 Err(reason) => seen.problems.push(format!("the phase is unknown: {reason}")),
@@ -258,8 +264,8 @@ impl Planned {
         seen: &mut Observation,
         metadata: &mut Metadata,
     ) {
-        let is_dual_write = seen.phase == Some(Phase::DualWrite);
-        let first = if is_dual_write { Scope::Nodes } else { scope };
+        let is_in_log = matches!(seen.phase, Some(Phase::DualWrite | Phase::Finalized));
+        let first = if is_in_log { Scope::Nodes } else { scope };
         let mut cluster = self.zookeeper.read(first, wait, &mut seen.problems).await;
         // After a manual rollback, ZooKeeper is the source of truth although the log is in dual write.
         if first != scope

@@ -16,9 +16,10 @@ use tokio::task::JoinSet;
 use super::attempt::{Attempt, Failure};
 use crate::admin::{
     AclPrincipal, QueryResult, QuorumError, QuorumStatus, ReplicaStatus, SERVERS_MAX, query_connection,
-    reported_endpoint,
 };
 
+/// The start of the problem that is reported if no controller responds as the leader.
+pub(crate) const NO_LEADER: &str = "no quorum leader responded";
 /// Timeout for the requests of one observation on an open connection.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// Milliseconds for which a voter counts as caught up. An idle follower fetches twice per second.
@@ -90,11 +91,11 @@ impl Quorum {
             let known = self.links.len();
             let (leaders, reasons): (Vec<_>, Vec<_>) =
                 self.query_all(wait).await.into_iter().partition_result();
-            if self.links.len() == known {
+            if !leaders.is_empty() || self.links.len() == known {
                 let leader = leaders
                     .into_iter()
                     .max_by_key(|leader| leader.status.leader_epoch);
-                return leader.ok_or_else(|| format!("no quorum leader responded: {}", reasons.join("; ")));
+                return leader.ok_or_else(|| format!("{NO_LEADER}: {}", reasons.join("; ")));
             }
         }
     }
@@ -107,7 +108,7 @@ impl Quorum {
             let age = times.map(|(now, then)| now.0.saturating_sub(then.0));
             let planned = self.planned.get(&voter.node_id).cloned();
             let own = is_leader.then(|| leader.endpoint.clone());
-            let mut addresses = own.into_iter().chain(planned).chain(endpoints(voter));
+            let mut addresses = own.into_iter().chain(planned).chain(voter.addresses());
             let connection = addresses.find_map(|address| self.links.get(&address)?.connection.as_ref());
             ControllerState {
                 is_leader,
@@ -143,7 +144,7 @@ impl Quorum {
     fn interpret(&mut self, endpoint: Endpoint, responses: Responses) -> Result<Leader, String> {
         match responses.quorum {
             QueryResult::Leader(status) => {
-                self.discover(status.voters.iter().flat_map(endpoints));
+                self.discover(status.voters.iter().flat_map(ReplicaStatus::addresses));
                 Ok(Leader {
                     connection: self.links[&endpoint].opened,
                     endpoint,
@@ -197,11 +198,6 @@ impl Quorum {
             }
         }
     }
-}
-
-fn endpoints(voter: &ReplicaStatus) -> impl Iterator<Item = Endpoint> {
-    let listeners = voter.endpoints.iter();
-    listeners.filter_map(|listener| reported_endpoint(&listener.host, listener.port))
 }
 
 impl Link {

@@ -77,6 +77,11 @@ impl Zookeeper {
             .map_err(|reason| reason.unwrap_or_else(pending))
     }
 
+    /// Returns whether the last read succeeded.
+    pub(super) fn is_open(&self) -> bool {
+        self.reader.is_some()
+    }
+
     /// Closes the session, if there is one.
     pub(super) async fn close(&mut self) {
         if let Some(reader) = self.reader.take() {

@@ -92,7 +92,7 @@ fn finalize_works_without_zookeeper() {
     assert!(rejected.contains("\nerror[invalid-confirmation]: "), "{rejected}");
     let finalized = run(&["finalize", "--apply", "--confirm", token], 0);
     assert!(
-        finalized.starts_with("migration state            PostMigration\n"),
+        finalized.starts_with("phase                      finalized\n"),
         "{finalized}"
     );
     assert!(

@@ -85,7 +85,7 @@ codes! {
             ZooKeeper data directory still lists stopped brokers, that server had fallen behind or was \
             stopped before their sessions expired. Do not accept the blocker: start ZooKeeper for a minute, \
             or read another server's directory. In an online migration, wait until `kraft-bridge status` \
-            shows the state Migration before you restart a broker in KRaft mode",
+            shows the phase dual-write before you restart a broker in KRaft mode",
         is_offline_only: true;
     ControllerElected = "controller-elected", Warning,
         summary: "a broker is still registered as the controller",
@@ -126,7 +126,7 @@ codes! {
         summary: "an online migration has already started",
         impact: "ZooKeeper may be out of date",
         fix: "if the migration is finalized, nothing is left to migrate; otherwise finalize it or roll it \
-            back. To see its state, run `kraft-bridge status`, or read the ZkMigrationState metric of \
+            back. To see its phase, run `kraft-bridge status`, or read the ZkMigrationState metric of \
             Apache Kafka controllers",
         note: "during dual write, brokers prepare their own log directories, so `prepare-broker --apply` is \
             not needed and would prevent a rollback";
@@ -778,7 +778,7 @@ codes! {
         Blocker(Never("a broker in KRaft mode would get no metadata")),
         summary: "the online migration has not reached dual write",
         impact: "a broker in KRaft mode would get no metadata, and exit after a minute",
-        fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the state Migration";
+        fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the phase dual-write";
 
     "Broker log directories":
 

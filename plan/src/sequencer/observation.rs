@@ -21,7 +21,7 @@ pub enum Scope {
 pub struct Observation {
     /// The cluster id in the source of truth.
     pub cluster_id: Option<String>,
-    /// The phase, according to the controllers, or to ZooKeeper if they do not respond.
+    /// The phase, according to the controllers, or to ZooKeeper if they do not respond and have not taken over.
     pub phase: Option<Phase>,
     /// The plan's nodes whose broker or controller port accepts connections.
     pub listening: BTreeSet<NodeId>,

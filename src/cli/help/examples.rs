@@ -86,6 +86,8 @@ pub(super) const GROUPS: &[CommandGroup] = &[
     ]},
     CommandGroup { title: "Inspect", commands: &[
         ("status", &[
+            ("Follow the migration of a plan", "plan --watch"),
+            ("Wait until broker 2 can be restarted", "plan --wait safe-to-restart=2 --timeout 30m"),
             ("Show the quorum and the migration", "kafka://c1:9093,c2:9093"),
             ("Connect with TLS or SASL, and print JSON",
              "kafka://c1:9093 --command-config admin.properties --json"),

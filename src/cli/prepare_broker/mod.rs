@@ -319,7 +319,7 @@ fn running_brokers_finding(cluster: &LegacyCluster) -> Option<Finding> {
     let finding = Code::BrokersRunning.at("/brokers/ids", problem).with_advice(
         "a broker started in KRaft mode now would treat all its replicas as strays",
         "stop all brokers and read the source again; for an online migration, wait until `kraft-bridge \
-         status` shows the state Migration",
+         status` shows the phase dual-write",
     );
     (!is_copied && !brokers.is_empty()).then_some(finding)
 }

@@ -139,7 +139,7 @@ fn outcome(verdict: Verdict, not_compared: &[Notice]) -> anyhow::Result<Outcome>
 }
 
 /// Parses a duration such as `30s`, `5m` or `1h30m`.
-fn duration(text: &str) -> Result<Duration, String> {
+pub(super) fn duration(text: &str) -> Result<Duration, String> {
     let parsed: Result<jiff::SignedDuration, _> = text.parse();
     parsed
         .ok()

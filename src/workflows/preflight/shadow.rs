@@ -46,9 +46,7 @@ impl ShadowStatus {
         let response = send_to_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
         if let Some(reason) = wrong_phase(response.phase) {
             bail!(
-                "preflight --target does not apply to {quorum} (state {}): {reason}; run `kraft-bridge \
-                 status {quorum}`",
-                response.phase.name()
+                "preflight --target does not apply to {quorum}: {reason}; run `kraft-bridge status {quorum}`"
             );
         }
         let level = log.wanted().replay.image().features.metadata_version();

@@ -6,6 +6,7 @@
 mod bridge;
 mod monitoring;
 mod soak;
+mod status;
 
 use std::process::Command;
 use std::time::Duration;
@@ -15,6 +16,7 @@ use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, wait_for};
 use monitoring::{MONITORED, assert_dual_write_status, assert_events_logged, serve_with_http};
 use serde_json::{Value, json};
+use status::{assert_plan_status, write_plan};
 
 use crate::fresh_dir;
 use crate::verify::by_tools;
@@ -35,7 +37,9 @@ fn live_cluster_is_migrated_broker_by_broker() {
     let [first, others @ ..] = &*cluster.legacy.brokers.members.clone() else {
         panic!("the cluster has brokers")
     };
+    let plan = write_plan(&cluster);
     cluster.enable_migration(first).unwrap();
+    assert_plan_status(&plan, "shadow", ["migration", "zookeeper", "zookeeper"]);
     assert_eq!(prepare_broker_blockers(&cluster, first), ["brokers-running"]);
     assert_early_kraft_broker_keeps_replicas(&mut cluster, first);
     for broker in others {
@@ -46,6 +50,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     assert_verify_equal(&cluster, DUAL_WRITE);
     wait_for_broker_acks(&cluster);
     assert_dual_write_status(&cluster, &[1, 2, 3], &[]);
+    assert_plan_status(&plan, "dual-write", ["migration"; 3]);
     assert_events_logged(
         &cluster,
         &["waiting", "zk_leadership_claimed", "dual_write", "parity_equal"],
@@ -113,6 +118,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     let zk_topics = cluster.legacy.znodes().children("/brokers/topics").unwrap();
     assert!(!zk_topics.contains(&"afterwards".to_owned()));
     assert_cleanup_deletes_znodes(&cluster);
+    assert_plan_status(&plan, "finalized", ["kraft"; 3]);
     let misconfigured = cluster.legacy.brokers.members[0].clone();
     let error = cluster.move_broker_back(&misconfigured).unwrap_err();
     assert!(format!("{error:#}").contains("Invalid cluster.id"), "{error:#}");

@@ -55,6 +55,8 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
         let page: Value = serde_json::from_str(&get(&leader.config_file, "/status")).unwrap();
         let metrics = get(&leader.config_file, "/metrics");
         let is_shown = is_expected(&status["migration"])
+            && status["phase"] == "dual-write"
+            && status["brokers"].as_array().map(Vec::len) == Some(3)
             && is_expected(&page["finalize"])
             && status["migration"]["canRollBack"] == kraft_mode.is_empty()
             && page["canRollBack"] == kraft_mode.is_empty()

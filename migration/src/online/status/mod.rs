@@ -11,12 +11,15 @@ pub use rollback::RollbackStatus;
 use serde::Serialize;
 
 use super::blocker::{Blocker, BlockerCode};
+use crate::health::Phase;
 
 /// Status of an online migration.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct MigrationStatus {
-    /// Migration phase in the metadata log.
+    /// The phase; `None` if the log records no migration.
+    pub phase: Option<Phase>,
+    /// The phase under the name of Kafka's `ZkMigrationState`.
     pub state: MigrationPhase,
     /// End offset of the committed log, exclusive.
     pub committed_offset: Offset,
@@ -125,6 +128,7 @@ impl MigrationStatus {
         let (live, assigned) = (&response.live_zookeeper_brokers, &response.assigned_brokers);
         let offline = assigned.iter().filter(|id| !live.contains(id));
         MigrationStatus {
+            phase: Phase::from_migration(response.phase),
             state: response.phase,
             committed_offset: response.committed_offset,
             zookeeper_offset,

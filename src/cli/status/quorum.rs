@@ -1,77 +1,75 @@
-//! `kraft-bridge status`
+//! The output of `status QUORUM`.
 
 use std::fmt;
 
-use clap::Args;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::health::Phase;
 use kraft_bridge_migration::online::blocker::BlockerCode;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
+use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse};
 use kraft_bridge_protocol::text::{counted, span};
 use serde::Serialize;
 
-use super::quorum::QuorumArgs;
-use super::retired_controllers::RetiredController;
-use super::{Outcome, assessment};
+use super::brokers::BrokersStatus;
+use super::or_dash;
 use crate::admin;
-use crate::admin::{MigrationRequestError, QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
+use crate::admin::{
+    MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
+};
+use crate::cli::quorum::QuorumArgs;
+use crate::cli::retired_controllers::RetiredController;
+use crate::cli::{Outcome, assessment};
+use crate::observe::Observer;
 use crate::output::{Column, Diagnostic, Output, Terminal};
 
-/// Show the quorum's leader, voters, lag and migration state.
-///
-/// Prints the same data as `kafka-metadata-quorum describe` with --status and --replication. From Kafka 3.7
-/// on, any one controller is enough; list all of them if the leader may be down.
-///
-/// Warns about each controller that has left the quorum and is still registered, which blocks later upgrades,
-/// and prints the commands that unregister it.
-///
-/// During an online migration by kraft-bridge controllers, it also prints the migration state, the brokers in
-/// each mode, ZooKeeper's lag in records, the last parity check and whether rollback is possible, or the
-/// reason why this status is unavailable. This part requires Alter permission on the cluster.
-///
-/// Exit status: 0 if the leader responded, regardless of follower lag, 2 if no leader was found.
-#[derive(Debug, Args)]
-pub(crate) struct Status {
-    #[command(flatten)]
-    quorum: QuorumArgs,
+/// Prints the status once.
+pub(super) fn run(args: &QuorumArgs, out: &mut Output) -> anyhow::Result<Outcome> {
+    let config = args.config()?;
+    let quorum = admin::describe_quorum(&args.quorum, &config)?;
+    let (migration, migration_problem) = match migration(&args.quorum, &quorum, &config) {
+        Ok(migration) => (migration, None),
+        Err(error) => (None, Some(error.to_string())),
+    };
+    // Only the leader is contacted, so that a follower that hangs causes no delay.
+    let mut servers: Vec<_> = quorum
+        .leader()
+        .into_iter()
+        .flat_map(ReplicaStatus::addresses)
+        .take(1)
+        .collect();
+    if servers.is_empty() {
+        servers.clone_from(&args.quorum.servers);
+    }
+    let mut seen = Observer::for_quorum(&QuorumUri { servers }, config)?.observe(Scope::Partitions);
+    let brokers = BrokersStatus::new(&seen, None);
+    out.print(&StatusOutput {
+        retired_controllers: RetiredController::find(&quorum, &args.kafka_tool_options()),
+        quorum,
+        phase: seen.phase,
+        brokers_problem: seen.problems.pop().filter(|_| brokers.is_none()),
+        brokers,
+        migration,
+        migration_problem,
+    })?;
+    Ok(Outcome::Done)
 }
 
-impl Status {
-    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let config = self.quorum.config()?;
-        let quorum = admin::describe_quorum(&self.quorum.quorum, &config)?;
-        let (migration, migration_problem) = match self.migration(&quorum, &config) {
-            Ok(migration) => (migration, None),
-            Err(error) => (None, Some(error.to_string())),
-        };
-        out.print(&StatusOutput {
-            retired_controllers: RetiredController::find(&quorum, &self.quorum.kafka_tool_options()),
-            quorum,
-            migration,
-            migration_problem,
-        })?;
-        Ok(Outcome::Done)
-    }
-
-    /// Returns the migration status; `None` if there is no migration, access is denied, or the leader is an
-    /// Apache Kafka controller.
-    fn migration(
-        &self,
-        quorum: &QuorumStatus,
-        config: &ClientConfig,
-    ) -> Result<Option<MigrationSummary>, MigrationRequestError> {
-        let request = OnlineMigrationRequest::default();
-        match admin::send_to_leader(quorum, &self.quorum.quorum, config, &request) {
-            Ok(response) => {
-                Ok((response.phase != MigrationPhase::None).then(|| MigrationSummary::new(response)))
-            }
-            Err(error) if error.is_unavailable() => {
-                tracing::info!(%error, "Migration status is not available");
-                Ok(None)
-            }
-            Err(error) => Err(error),
+/// Returns the migration status; `None` if there is no migration, access is denied, or the leader is an Apache
+/// Kafka controller.
+fn migration(
+    uri: &QuorumUri,
+    quorum: &QuorumStatus,
+    config: &ClientConfig,
+) -> Result<Option<MigrationSummary>, MigrationRequestError> {
+    match admin::send_to_leader(quorum, uri, config, &OnlineMigrationRequest::default()) {
+        Ok(response) => Ok((response.phase != MigrationPhase::None).then(|| MigrationSummary::new(response))),
+        Err(error) if error.is_unavailable() => {
+            tracing::info!(%error, "Migration status is not available");
+            Ok(None)
         }
+        Err(error) => Err(error),
     }
 }
 
@@ -79,6 +77,12 @@ impl Status {
 struct StatusOutput {
     #[serde(flatten)]
     quorum: QuorumStatus,
+    phase: Option<Phase>,
+    #[serde(flatten)]
+    brokers: Option<BrokersStatus>,
+    /// The reason why the brokers are missing.
+    #[serde(rename = "brokersProblem", skip_serializing_if = "Option::is_none")]
+    brokers_problem: Option<String>,
     #[serde(rename = "retiredControllers")]
     retired_controllers: Vec<RetiredController>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -108,6 +112,8 @@ impl MigrationSummary {
     fn render(&self, terminal: Terminal) -> String {
         let possible = if self.rollback.can_roll_back { "yes" } else { "no" };
         let mut fields = assessment::status_fields(&self.status);
+        // The first section has the phase.
+        fields.retain(|(label, _)| *label != "phase");
         fields.push((
             "rollback possible",
             format!("{possible}: {}", self.rollback.reason),
@@ -146,6 +152,7 @@ impl StatusOutput {
         let now = status.leader_time();
         let head = [
             ("cluster", or_dash(status.cluster_id.as_ref())),
+            ("phase", or_dash(self.phase)),
             (
                 "leader",
                 format!("{} (epoch {})", status.leader_id, status.leader_epoch),
@@ -167,6 +174,10 @@ impl StatusOutput {
             ),
             terminal.table(ADDRESSES, replicas().map(address_row)),
         ];
+        sections.extend(self.brokers.iter().map(|brokers| brokers.render(terminal)));
+        let problem = self.brokers_problem.iter();
+        sections
+            .extend(problem.map(|problem| terminal.fields([("brokers", format!("not checked: {problem}"))])));
         let retired = self.retired_controllers.iter();
         sections.extend(retired.map(|retired| retired.warning().render(terminal)));
         sections.extend(self.migration.iter().map(|migration| migration.render(terminal)));
@@ -221,10 +232,6 @@ fn address_row(replica: &ReplicaStatus) -> [String; 3] {
     ]
 }
 
-fn or_dash(value: Option<impl fmt::Display>) -> String {
-    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
-}
-
 fn instant(timestamp: Timestamp) -> Option<jiff::Timestamp> {
     jiff::Timestamp::from_millisecond(timestamp.0).ok()
 }
@@ -276,6 +283,11 @@ mod tests {
     fn output(migration: Option<MigrationSummary>) -> StatusOutput {
         StatusOutput {
             quorum: status(),
+            phase: migration
+                .as_ref()
+                .map_or(Some(Phase::Finalized), |migration| migration.status.phase),
+            brokers: None,
+            brokers_problem: None,
             retired_controllers: Vec::new(),
             migration,
             migration_problem: None,
@@ -347,6 +359,7 @@ mod tests {
         let json = serde_json::to_value(migrating()).unwrap();
         assert_eq!(json["migration"]["parityAgeSeconds"], 40);
         assert_eq!(json["migration"]["state"], "Migration");
+        assert_eq!(json["migration"]["phase"], "dual-write");
         assert_eq!(json["migration"]["brokersInKraftMode"][0], 1);
         assert_eq!(json["migration"]["zookeeperLag"], 3);
         assert_eq!(json["migration"]["canRollBack"], false);

@@ -1,0 +1,220 @@
+//! `kraft-bridge status`
+
+mod brokers;
+mod cluster;
+mod condition;
+mod quorum;
+
+use std::fmt;
+use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::ensure;
+use clap::Args;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::{Observation, Scope};
+use serde::Serialize;
+
+use self::cluster::ClusterStatus;
+use self::condition::{Condition, WaitResult};
+use super::Outcome;
+use super::quorum::QuorumArgs;
+use super::verify::duration;
+use crate::admin::SCHEME;
+use crate::observe::Observer;
+use crate::output::Output;
+
+/// Minimum time between two observations of `--wait`.
+const WAIT_INTERVAL: Duration = Duration::from_millis(500);
+/// Minimum time between two observations of `--watch`.
+const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+/// ANSI sequence that moves the cursor home and clears the screen.
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
+
+/// Show the phase, the brokers and the controllers.
+///
+/// Prints the cluster id, the phase, each broker's host, version, mode and in-sync replicas, and the broker
+/// that is safe to restart next. With a plan, it also prints the progress of `apply` and the next command.
+///
+/// With a kafka:// address, it also prints the same data as `kafka-metadata-quorum describe`, and warns about
+/// each controller that has left the quorum and is still registered. From Kafka 3.7 on, any one controller is
+/// enough; list all of them if the leader may be down. The brokers are then shown only while the metadata log
+/// is the source of truth, which requires ClusterAction permission on the cluster.
+///
+/// During an online migration by kraft-bridge controllers, it also prints ZooKeeper's lag in records, the
+/// parity check and whether rollback is possible. This part requires Alter permission on the cluster.
+///
+/// Exit status: 0 if the status was read, whatever it shows, and 2 if not. With --wait: 0 when the condition
+/// holds, 1 on timeout.
+#[derive(Debug, Args)]
+pub(crate) struct Status {
+    /// A plan directory, or the controller listeners of some or all controllers, as kafka://host:9093,host2:9093.
+    #[arg(value_name = "PLAN|QUORUM")]
+    target: String,
+    /// Kafka client properties file, for a QUORUM that requires TLS or SASL.
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+    /// Print the status every two seconds. On a terminal, each one replaces the previous one.
+    #[arg(long, conflicts_with = "wait")]
+    watch: bool,
+    /// Wait until a condition holds, even while nothing responds.
+    ///
+    /// A phase: zookeeper, shadow, dual-write, rolling-back, rolled-back or finalized.
+    ///
+    /// quorum: the controllers have a leader, and a majority of them is caught up.
+    ///
+    /// in-sync: all brokers are live, and all replicas are in sync.
+    ///
+    /// broker=ID: this broker is live, and its replicas are in sync.
+    ///
+    /// safe-to-restart=ID: all other brokers are live, and their replicas are in sync.
+    ///
+    /// parity: during dual write, ZooKeeper is being written and the latest parity check has passed.
+    #[arg(long, value_name = "CONDITION")]
+    wait: Option<Condition>,
+    /// Maximum time to wait.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m", requires = "wait")]
+    timeout: Duration,
+}
+
+impl Status {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let path = Path::new(&self.target);
+        let mut subject = if self.target.starts_with(SCHEME) || (self.target.contains(':') && !path.is_dir())
+        {
+            let args = QuorumArgs {
+                quorum: self.target.parse()?,
+                command_config: self.command_config,
+            };
+            if !self.watch && self.wait.is_none() {
+                return quorum::run(&args, out);
+            }
+            Subject {
+                observer: Observer::for_quorum(&args.quorum, args.config()?)?,
+                plan: None,
+            }
+        } else {
+            let plan = Plan::load(path)?;
+            ensure!(
+                self.command_config.is_none(),
+                "--command-config cannot be used with a plan; edit {} instead",
+                plan.controller_client().display()
+            );
+            Subject {
+                observer: Observer::new(&plan)?,
+                plan: Some(plan),
+            }
+        };
+        match self.wait {
+            Some(condition) => subject.wait(condition, self.timeout, out),
+            None if self.watch => subject.watch(out),
+            None => subject.print(out),
+        }
+    }
+}
+
+/// The cluster that the command reports on.
+struct Subject {
+    observer: Observer,
+    plan: Option<Plan>,
+}
+
+#[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
+impl Subject {
+    fn observe(&mut self, scope: Scope) -> Observation {
+        let mut seen = self.observer.observe(scope);
+        if let (Some(plan), Some(health)) = (&self.plan, &mut seen.health) {
+            // A broker that crashed stays registered until its session expires.
+            let has_stopped = |id| plan.manifest.node(id).is_some() && !seen.listening.contains(&id);
+            health.brokers.retain(|id, _| !has_stopped(*id));
+        }
+        if let (Some(plan), Some(found)) = (&self.plan, &seen.cluster_id)
+            && *found != plan.manifest.cluster_id
+        {
+            let expected = &plan.manifest.cluster_id;
+            return Observation {
+                problems: vec![format!(
+                    "found cluster {found}, but the plan is for cluster {expected}"
+                )],
+                ..Observation::default()
+            };
+        }
+        seen
+    }
+
+    fn status(&mut self) -> anyhow::Result<ClusterStatus> {
+        let seen = self.observe(Scope::Partitions);
+        ClusterStatus::new(seen, self.plan.as_ref())
+    }
+
+    fn print(&mut self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let status = self.status()?;
+        out.print(&status)?;
+        ensure!(
+            status.phase.is_some(),
+            "the phase is unknown; the output lists the reasons"
+        );
+        Ok(Outcome::Done)
+    }
+
+    /// Prints the status until stdout is closed.
+    fn watch(&mut self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let mut lines = out.lines();
+        while !lines.is_closed() {
+            let started = Instant::now();
+            lines.line(&Frame {
+                status: self.status()?,
+                time: format!("{:.0}", jiff::Timestamp::now()),
+            })?;
+            lines.flush()?;
+            sleep(pause(started, WATCH_INTERVAL));
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn wait(&mut self, condition: Condition, timeout: Duration, out: &mut Output) -> anyhow::Result<Outcome> {
+        let start = Instant::now();
+        loop {
+            let started = Instant::now();
+            let seen = self.observe(condition.scope());
+            let result = WaitResult::new(condition, &seen, self.plan.as_ref().map(|plan| &plan.manifest));
+            let remaining = timeout.saturating_sub(start.elapsed());
+            if result.holds || remaining.is_zero() {
+                out.print(&result)?;
+                return Ok(Outcome::from_success(result.holds));
+            }
+            tracing::info!(%condition, reason = result.reason, "Waiting for the condition");
+            sleep(pause(started, WAIT_INTERVAL).min(remaining));
+        }
+    }
+}
+
+/// Returns the time to sleep after an observation, so that a large cluster is read at most half of the time.
+fn pause(started: Instant, interval: Duration) -> Duration {
+    interval.max(started.elapsed())
+}
+
+/// One status of `--watch`.
+#[derive(Serialize)]
+struct Frame {
+    time: String,
+    #[serde(flatten)]
+    status: ClusterStatus,
+}
+
+impl fmt::Display for Frame {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let clear = if io::stdout().is_terminal() {
+            CLEAR_SCREEN
+        } else {
+            ""
+        };
+        write!(f, "{clear}{}\n{}", self.time, self.status)
+    }
+}
+
+fn or_dash(value: Option<impl fmt::Display>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
+}
