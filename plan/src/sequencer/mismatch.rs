@@ -1,7 +1,7 @@
 //! Detects a cluster that no longer matches the plan or the journal. Every observation is checked.
 
 use itertools::Itertools;
-use kraft_bridge_migration::health::{BrokerMode, Phase};
+use kraft_bridge_migration::health::Phase;
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::named;
@@ -49,11 +49,6 @@ impl Situation<'_> {
             .or_else(|| self.unknown_brokers())
     }
 
-    fn live_brokers(&self) -> impl Iterator<Item = (NodeId, BrokerMode)> {
-        let brokers = self.observation.health.iter().flat_map(|health| &health.brokers);
-        brokers.map(|(id, broker)| (*id, broker.mode))
-    }
-
     fn registered_brokers(&self) -> impl Iterator<Item = NodeId> {
         self.observation.zookeeper_brokers.iter().flatten().copied()
     }
@@ -61,9 +56,11 @@ impl Situation<'_> {
     fn unknown_brokers(&self) -> Option<Mismatch> {
         let known = Group::Brokers.ids(self.manifest);
         let live = self
-            .live_brokers()
-            .map(|(id, _)| id)
-            .chain(self.registered_brokers());
+            .observation
+            .health
+            .iter()
+            .flat_map(|health| health.brokers.keys());
+        let live = live.copied().chain(self.registered_brokers());
         let unknown: Vec<NodeId> = live.filter(|id| !known.contains(id)).sorted().dedup().collect();
         (!unknown.is_empty()).then(|| {
             Mismatch::Other(format!(
@@ -88,14 +85,12 @@ impl Situation<'_> {
 
     fn offline_mismatch(&self) -> Option<Mismatch> {
         let attempt = &self.history.attempt;
-        let in_kraft_mode = self.live_brokers().filter(|(_, mode)| *mode == BrokerMode::Kraft);
-        let in_kraft_mode: Vec<NodeId> = in_kraft_mode.map(|(id, _)| id).collect();
-        if !attempt.is_past_rollback && !in_kraft_mode.is_empty() {
-            return Some(Mismatch::PastRollback(format!(
-                "this plan has not started {} in KRaft mode; a rollback would lose messages, so start the other \
-                 brokers with their server.properties, and run `kraft-bridge verify PLAN`",
-                named("broker", &in_kraft_mode)
-            )));
+        if !attempt.is_past_rollback && self.observation.phase == Some(Phase::Finalized) {
+            return Some(Mismatch::PastRollback(
+                "a broker was started in KRaft mode without this plan, so a rollback would lose messages; start \
+                 the other brokers with their server.properties, and run `kraft-bridge verify PLAN`"
+                    .to_owned(),
+            ));
         }
         if self.is_rollback() {
             return None;
@@ -145,13 +140,17 @@ impl Situation<'_> {
                         .to_owned(),
                 ));
             }
-            Phase::Finalized | Phase::DualWrite => false,
+            Phase::Finalized => false,
+            // The controllers do not change their phase if `/controller` is deleted by hand.
+            Phase::DualWrite => {
+                attempt.has_reached_dual_write && self.observation.zookeeper_controller.is_some()
+            }
             Phase::RollingBack | Phase::RolledBack => true,
             Phase::Zookeeper | Phase::Shadow => attempt.has_reached_dual_write,
         };
         (is_reverted && !self.is_rollback()).then(|| {
             Mismatch::Other(format!(
-                "the phase is {phase}, so the migration was rolled back without this plan; complete the rollback \
+                "the migration was rolled back without this plan (the phase is {phase}); complete the rollback \
                  with `kraft-bridge rollback PLAN --apply`"
             ))
         })
