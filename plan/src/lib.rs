@@ -11,8 +11,10 @@
 mod alerts;
 mod directory;
 mod manifest;
+mod runbook;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
 pub use directory::{Plan, PlanError};
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage};
+pub use runbook::runbook;

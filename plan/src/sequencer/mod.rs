@@ -22,6 +22,8 @@ mod outage;
 mod rolling;
 mod situation;
 pub(crate) mod step;
+#[cfg(test)]
+pub(crate) mod testing;
 
 pub use action::{Action, Launch, Operation, Task};
 pub use effect::{Effect, Ending, Goal, Input, Options, Progress};

@@ -217,6 +217,18 @@ fn included(steps: impl IntoIterator<Item = (bool, Step)>) -> Vec<Step> {
         .collect()
 }
 
+impl Program {
+    /// Returns the name of the software, such as `Kafka 4.4`.
+    pub(crate) fn software(self, manifest: &Manifest) -> String {
+        match self {
+            Program::KafkaOld => "the old Kafka release".to_owned(),
+            Program::KafkaBridge => "Kafka 3.9".to_owned(),
+            Program::KafkaNew => format!("Kafka {}", manifest.release),
+            Program::KraftBridge => "kraft-bridge".to_owned(),
+        }
+    }
+}
+
 impl Step {
     /// Returns true if the step changes nothing. A resumed run repeats the checks since the last change,
     /// because their results may be weeks old.
@@ -242,12 +254,7 @@ impl Step {
 
     pub(crate) fn title(self, manifest: &Manifest) -> String {
         let release = manifest.release;
-        let software = |setup: Setup| match setup.program {
-            Program::KafkaOld => "the old Kafka release".to_owned(),
-            Program::KafkaBridge => "Kafka 3.9".to_owned(),
-            Program::KafkaNew => format!("Kafka {release}"),
-            Program::KraftBridge => "kraft-bridge".to_owned(),
-        };
+        let software = |setup: Setup| setup.program.software(manifest);
         match self {
             Step::Cluster(operation) => match operation {
                 Operation::Preflight => "Check the plan against the cluster",

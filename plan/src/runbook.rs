@@ -1,0 +1,299 @@
+//! `runbook.md`: the steps that `apply` takes for one cluster, from the sequencer's own lists.
+
+use itertools::Itertools;
+use kraft_bridge_protocol::text::shell_quoted;
+
+use crate::sequencer::step::{
+    Changes, Condition, Group, Setup, Step, combined_nodes_needed, migration_steps, rollback_steps,
+};
+use crate::sequencer::{Operation, Task};
+use crate::{Manifest, Method, Node, Plan, Program, Stage};
+
+const ROLLING_RESTARTS: &str = "\
+## Gates of a rolling restart
+
+1. Before a broker stops, all other brokers are live, and no partition would fall below `min.insync.replicas` because
+   another replica is out of sync. Partitions with too few replicas are named in a warning. During dual write, the last
+   parity check has passed, except in a rollback.
+2. Before it starts, its port is closed and it is no longer registered.
+3. Before the next broker stops, it is live in the expected mode and back in its ISRs.
+";
+
+/// Returns the runbook of a plan, as Markdown.
+pub fn runbook(plan: &Plan) -> String {
+    let manifest = &plan.manifest;
+    let path = shell_quoted(&plan.path.to_string_lossy());
+    let mut sections = vec![
+        introduction(manifest, &path),
+        format!(
+            "## Steps\n\n{}",
+            list(manifest, &migration_steps(manifest, false))
+        ),
+        rollback(manifest, &path),
+    ];
+    if manifest.method == Method::Online {
+        sections.push(ROLLING_RESTARTS.to_owned());
+    }
+    sections.push(nodes(manifest));
+    sections.join("\n")
+}
+
+fn introduction(manifest: &Manifest, path: &str) -> String {
+    let Manifest {
+        cluster_id,
+        method,
+        release,
+        source_release,
+        ..
+    } = manifest;
+    format!(
+        "# Migrate cluster {cluster_id} to KRaft
+
+This is an {method} migration from Kafka {source_release} to {release}. `apply` performs the steps below, and waits at each gate.
+Add `--hook SCRIPT` or `--ansible INVENTORY`; without them, it prints each action on a node for you to perform.
+
+```sh
+kraft-bridge preflight {path}
+kraft-bridge apply {path}
+```
+
+If `apply` fails or is interrupted:
+
+1. Read its last message, which names the step and the cause. `kraft-bridge status {path}` shows every node.
+2. Fix the cause. Run `preflight` after you edit a file in the plan.
+3. Run `apply` again to continue, or [roll back](#roll-back).
+"
+    )
+}
+
+fn rollback(manifest: &Manifest, path: &str) -> String {
+    let everything = Changes {
+        has_stopped_brokers: true,
+        has_migration_brokers: true,
+        has_kraft_brokers: true,
+        has_controllers: Group::Controllers.nodes(manifest).next().is_some(),
+        has_written: true,
+        has_raised_protocol: manifest.upgrades_brokers,
+    };
+    let note = if manifest.upgrades_brokers {
+        "\nUntil a broker has started in migration mode, the brokers return to `kafka-old` and their original files instead.\n"
+    } else {
+        ""
+    };
+    format!(
+        "## Roll back
+
+A rollback is possible until the point of no return. It skips the steps that have nothing to revert. Omit `--apply` to
+preview it, and run it again if it is interrupted.
+
+```sh
+kraft-bridge rollback {path} --apply
+```
+
+{}{note}",
+        list(manifest, &rollback_steps(manifest, everything))
+    )
+}
+
+fn list(manifest: &Manifest, steps: &[Step]) -> String {
+    let is_rollback = !steps.contains(&Step::Confirm);
+    let line = |(number, step): (usize, &Step)| {
+        let details = details(manifest, *step, is_rollback);
+        format!("{number}. **{}.** {details}\n", step.title(manifest))
+    };
+    (1..).zip(steps).map(line).collect()
+}
+
+fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
+    let brokers = ids(Group::Brokers.nodes(manifest));
+    let controllers = ids(Group::Controllers.nodes(manifest));
+    let with = |group: Group, Setup { program, stage }: Setup| {
+        let files = group.nodes(manifest).map(|node| stage.file_name(node.form));
+        let files = files.sorted().dedup().map(|name| format!("`nodes/ID/{name}`"));
+        format!("with `{program}` and {}", files.format(" or "))
+    };
+    match step {
+        Step::Cluster(operation) => describe_operation(operation).to_owned(),
+        Step::Run(task, group) => format!("On {}. {}", ids(group.nodes(manifest)), describe_task(task)),
+        Step::Await(condition) => describe_condition(condition).to_owned(),
+        Step::Confirm => match manifest.method {
+            Method::Offline => {
+                "**A rollback is impossible once a broker starts.** The outage continues until you \
+                                answer; `--yes` answers in advance."
+            }
+            Method::Online => {
+                "**A rollback is impossible after the next step.** The cluster can stay in this state \
+                               until you trust it: answer `no`, and run `apply` again later."
+            }
+        }
+        .to_owned(),
+        Step::StopBrokers if is_rollback => "Only those that are running.".to_owned(),
+        Step::StopBrokers => format!(
+            "**The outage begins.** Once all replicas are in sync, stop {brokers} together, or one at a time if a \
+             partition allows unclean leader election. Wait until the ports are closed and `/brokers/ids` is empty. \
+             A broker that starts before its step invalidates the capture, so disable automatic restarts."
+        ),
+        Step::StopControllers => format!("Stop {controllers}."),
+        Step::StartBrokers(setup) => format!(
+            "Start {brokers} {}: together, or in the reverse order of their stops. Wait until they are live.",
+            with(Group::Brokers, setup)
+        ),
+        Step::StartControllers(setup) => {
+            let gate = match combined_nodes_needed(manifest) {
+                0 => "Wait for a leader.",
+                _ => "The quorum forms when the combined nodes start.",
+            };
+            format!("Start {controllers} {}. {gate}", with(Group::Controllers, setup))
+        }
+        Step::RestartBrokers(setup) => {
+            let note = match setup.stage {
+                Stage::Upgrade => " The broker in `/controller` is last.",
+                Stage::Migration if !is_rollback => " The broker in `/controller` is last.",
+                Stage::Original | Stage::Rollback => {
+                    " Each broker's directories are reverted while it is stopped. The broker in `/controller` is \
+                     last. Do not pause: the other brokers cannot forward changes to ACLs, quotas and tokens."
+                }
+                Stage::Migration | Stage::Kraft | Stage::Final => "",
+            };
+            let with = with(Group::Brokers, setup);
+            format!("Restart {brokers} [one at a time](#gates-of-a-rolling-restart), {with}.{note}")
+        }
+        Step::RestartControllers(setup) => format!(
+            "Restart {controllers} one at a time, {}. Followers are first, and each stop waits until the others have \
+             caught up.",
+            with(Group::Controllers, setup)
+        ),
+    }
+}
+
+fn describe_operation(operation: Operation) -> &'static str {
+    match operation {
+        Operation::Preflight => "Any blocker ends the run, and nothing has changed.",
+        Operation::Capture => "The capture, `state/cluster.capture`, contains all credentials.",
+        Operation::CheckShadow => "They must be waiting only for the brokers.",
+        Operation::VerifyMetadata => "ZooKeeper and KRaft must be equal.",
+        Operation::VerifyData => "No committed record or group offset may be missing.",
+        Operation::CheckFinalize => "All brokers must be in KRaft mode, and ZooKeeper must be in sync.",
+        Operation::Finalize => "The controllers stop writing to ZooKeeper.",
+        Operation::Rollback => "Metadata changes wait for some seconds. Do not delete `/controller` by hand.",
+        Operation::UpgradeFeatures => "Older brokers cannot join afterwards.",
+    }
+}
+
+fn describe_task(task: Task) -> &'static str {
+    match task {
+        Task::Check | Task::CheckKraft => "This changes nothing.",
+        Task::Prepare => "The written log is read back and verified, and each broker's offsets are recorded.",
+        Task::CheckPrepared => "An unprepared broker would start with empty replicas.",
+        Task::Format => "Their log directories must be empty.",
+        Task::Undo => "What the controllers wrote is set aside.",
+    }
+}
+
+fn describe_condition(condition: Condition) -> &'static str {
+    match condition {
+        Condition::Shadow => "The controllers copy the metadata, and write nothing to ZooKeeper.",
+        Condition::DualWrite => "The controllers take over, all brokers are live, and a parity check passes.",
+        Condition::Leaders => "**The outage ends** when every partition that had a leader has one again.",
+        Condition::Healthy => "Each controller must run the planned program.",
+    }
+}
+
+fn nodes(manifest: &Manifest) -> String {
+    let steps = migration_steps(manifest, false);
+    let setups = steps.iter().filter_map(|step| match step {
+        Step::StartBrokers(setup)
+        | Step::StartControllers(setup)
+        | Step::RestartBrokers(setup)
+        | Step::RestartControllers(setup) => Some(setup.program),
+        _ => None,
+    });
+    let programs = setups.chain([Program::KafkaOld]).sorted().dedup();
+    let mut programs = programs.map(|program| format!("`{program}` is {}", software(manifest, program)));
+    let row = |node: &Node| {
+        let listeners = [("broker", &node.broker), ("controller", &node.controller)];
+        let listeners = listeners.into_iter();
+        let mut roles =
+            listeners.filter_map(|(role, endpoint)| Some(format!("{role} at {}", endpoint.as_ref()?)));
+        format!("| {} | {} | {} |\n", node.id, node.host, roles.join(", "))
+    };
+    format!(
+        "## Nodes\n\n{}. Paths are relative to the plan.\n\n| id | host | role |\n|---|---|---|\n{}",
+        programs.join("; "),
+        manifest.nodes.iter().map(row).join("")
+    )
+}
+
+fn software(manifest: &Manifest, program: Program) -> String {
+    match program {
+        Program::KraftBridge => "`kraft-bridge serve`".to_owned(),
+        kafka => kafka.software(manifest),
+    }
+}
+
+/// Formats `node 1` or `nodes 1–100, 3000`.
+fn ids<'a>(nodes: impl Iterator<Item = &'a Node>) -> String {
+    let ids: Vec<i32> = nodes.map(|node| node.id.0).collect();
+    let ranges = ids.chunk_by(|low, high| low.checked_add(1) == Some(*high));
+    let mut ranges = ranges.map(|range| match range {
+        [first, _, .., last] => format!("{first}–{last}"),
+        short => short.iter().join(", "),
+    });
+    let noun = if ids.len() == 1 { "node" } else { "nodes" };
+    format!("{noun} {}", ranges.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Form;
+    use crate::sequencer::testing::manifest;
+    use crate::sequencer::{Goal, Options, Sequencer};
+
+    fn text(manifest: &Manifest) -> String {
+        runbook(&Plan {
+            path: "/srv/my plan".into(),
+            manifest: manifest.clone(),
+        })
+    }
+
+    #[test]
+    fn steps_are_numbered_as_in_apply() {
+        for method in [Method::Offline, Method::Online] {
+            let manifest = manifest(method, 3, &[3000, 3001, 3002]);
+            let sequencer = Sequencer::new(&manifest, &[], Goal::Migrate, Options::default()).unwrap();
+            let text = text(&manifest);
+            for (number, title) in (1..).zip(sequencer.remaining()) {
+                assert!(text.contains(&format!("\n{number}. **{title}.**")), "{title}");
+            }
+            assert!(text.contains("kraft-bridge rollback '/srv/my plan' --apply"));
+        }
+    }
+
+    #[test]
+    fn only_the_programs_and_files_of_the_plan_are_named() {
+        let mut manifest = manifest(Method::Online, 2, &[3000]);
+        let plain = text(&manifest);
+        assert!(plain.contains("nodes 1, 2 [one at a time]"));
+        assert!(plain.contains("`kafka-old` and `nodes/ID/original.properties`"));
+        assert!(!plain.contains("kafka-bridge") && !plain.contains("outage"));
+
+        manifest.upgrades_brokers = true;
+        manifest
+            .nodes
+            .iter_mut()
+            .for_each(|node| node.form = Form::Environment);
+        let upgraded = text(&manifest);
+        assert!(upgraded.contains("`kafka-bridge` and `nodes/ID/rollback.env`"));
+        assert!(!upgraded.contains(".properties"));
+    }
+
+    #[test]
+    fn only_the_node_table_grows_with_the_cluster() {
+        let text = text(&manifest(Method::Online, 100, &[3000, 3001, 3002]));
+        let (steps, table) = text.split_once("## Nodes").unwrap();
+        assert!(steps.contains("On nodes 1–100, 3000–3002."));
+        assert!(steps.split_whitespace().count() < 800);
+        assert!(table.contains("| 100 | host-100 | broker at host-100:9092 |"));
+    }
+}

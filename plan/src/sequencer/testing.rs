@@ -1,0 +1,41 @@
+//! Manifests for tests.
+
+use std::collections::BTreeSet;
+
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use crate::{Form, Manifest, Method, Node};
+
+/// Returns a manifest with brokers 1 to `brokers`. A controller with a broker's id is a combined node.
+pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Manifest {
+    let ids: BTreeSet<i32> = (1..=brokers).chain(controllers.iter().copied()).collect();
+    let node = |id: i32| {
+        let host = format!("host-{id}");
+        let endpoint = |port| Endpoint {
+            host: host.clone(),
+            port,
+        };
+        Node {
+            id: NodeId(id),
+            form: Form::Properties,
+            broker: (id <= brokers).then(|| endpoint(9092)),
+            controller: controllers.contains(&id).then(|| endpoint(9093)),
+            original: None,
+            host,
+        }
+    };
+    Manifest {
+        format: Manifest::FORMAT,
+        cluster_id: "cluster-a".to_owned(),
+        method,
+        release: Release::V4_4,
+        source_release: "3.9".to_owned(),
+        upgrades_brokers: false,
+        keeps_controllers: false,
+        has_dynamic_quorum: false,
+        accepted: Vec::new(),
+        nodes: ids.into_iter().map(node).collect(),
+    }
+}
