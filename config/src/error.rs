@@ -22,6 +22,14 @@ pub enum ConfigError {
         /// The syntax error, with its line number if known.
         problem: String,
     },
+    /// A container's environment file is malformed, or has a variable that cannot be translated.
+    #[error("{}: cannot use this environment file: {problem}", path.display())]
+    Environment {
+        /// The environment file.
+        path: PathBuf,
+        /// The line or variable, the problem and its fix.
+        problem: String,
+    },
     /// A required key is not set.
     #[error("{}: {prefix}{key} is missing: {hint}", path.display())]
     Missing {

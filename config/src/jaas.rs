@@ -58,7 +58,7 @@ pub enum JaasError {
 
 /// A section of a JAAS file.
 pub(super) struct Section {
-    name: String,
+    pub(super) name: String,
     pub(super) modules: Vec<LoginModule>,
 }
 
@@ -149,6 +149,18 @@ pub(super) struct LoginModule {
     pub(super) class: String,
     /// The options after the control flag.
     pub(super) options: BTreeMap<String, String>,
+}
+
+impl LoginModule {
+    /// Returns the module as a value of `sasl.jaas.config` for a client, without the users that it accepts.
+    pub(super) fn client_config(&self) -> String {
+        let options = self.options.iter().filter(|(key, _)| !key.starts_with("user_"));
+        let options = options.map(|(key, value)| {
+            let value = value.replace('\\', "\\\\").replace('"', "\\\"");
+            format!(" {key}=\"{value}\"")
+        });
+        format!("{} required{};", self.class, options.collect::<String>())
+    }
 }
 
 /// Returns the first of the sections `wanted` that the text contains.

@@ -6,8 +6,8 @@
 //! client.properties ─────▶ Properties ─▶ ClientConfig   how to connect to a broker or controller
 //! ```
 //!
-//! [`Properties`] resolves config providers, and [`keystore`] loads key stores and trust stores. The
-//! `zookeeper.*` keys are parsed in the `migration` crate.
+//! [`Properties`] also reads a container's [`environment`] file, and resolves config providers. [`keystore`]
+//! loads key stores and trust stores. The `zookeeper.*` keys are parsed in the `migration` crate.
 //!
 //! Only the keys that kraft-bridge depends on are validated; all others are kept unchanged. The rules follow
 //! Kafka's `KafkaConfig` (3.9 and 4.3), so a file that Kafka would reject at startup is rejected before
@@ -37,6 +37,7 @@
 pub mod authorizer;
 mod client;
 mod controller_listener;
+pub mod environment;
 mod error;
 mod inter_broker;
 mod jaas;
@@ -44,6 +45,7 @@ mod jvm;
 mod kafka;
 pub mod kerberos;
 pub mod keystore;
+pub mod legacy;
 mod listeners;
 mod log_dirs;
 pub mod oauth;
@@ -74,4 +76,4 @@ pub use protection::{ProtectedListener, Protection, legacy_listeners};
 pub(crate) use quorum::QuorumSettings;
 pub use sasl::SaslMechanism;
 pub use ssl::ClientTls;
-pub use zookeeper::{ZookeeperCredentials, zookeeper_credentials};
+pub use zookeeper::{ZookeeperCredentials, has_zookeeper_credentials, zookeeper_credentials};

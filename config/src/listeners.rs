@@ -9,7 +9,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use crate::{ConfigError, Properties};
 
 pub(super) const LISTENERS: &str = "listeners";
-const ADVERTISED: &str = "advertised.listeners";
+pub(super) const ADVERTISED: &str = "advertised.listeners";
 const CONTROLLER_NAMES: &str = "controller.listener.names";
 pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
 

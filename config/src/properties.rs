@@ -10,6 +10,7 @@ use std::time::Duration;
 use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
+use crate::environment::Image;
 use crate::providers::PROVIDERS;
 use crate::{ConfigError, SaslMechanism, providers};
 
@@ -45,29 +46,40 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Io`] or [`ConfigError::Syntax`].
+    /// [`ConfigError::Io`], or an error of [`Properties::decode`].
     pub fn load(path: &Path) -> Result<Properties, ConfigError> {
         let bytes = fs::read(path).map_err(|source| ConfigError::Io {
             path: path.to_owned(),
             source,
         })?;
-        let properties = Properties::decode(path, &bytes)?;
-        Ok(Properties {
-            values: providers::resolve(&properties.values),
-            ..properties
-        })
+        Ok(Properties::decode(path, &bytes)?.resolved())
     }
 
-    /// Decodes the contents of the file at `path`.
+    /// Resolves config provider references, which reads the files and variables that they name.
+    #[must_use]
+    pub fn resolved(self) -> Properties {
+        Properties {
+            values: providers::resolve(&self.values),
+            ..self
+        }
+    }
+
+    /// Decodes the contents of the file at `path`, which may also be a container's environment file.
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Syntax`].
+    /// [`ConfigError::Syntax`] or [`ConfigError::Environment`].
     pub fn decode(path: &Path, bytes: &[u8]) -> Result<Properties, ConfigError> {
-        let values = properties::decode(bytes).map_err(|PropertiesError(problem)| ConfigError::Syntax {
-            path: path.to_owned(),
-            problem,
-        })?;
+        let values = match Image::detect(bytes) {
+            Some(image) => image.decode(bytes).map_err(|problem| ConfigError::Environment {
+                path: path.to_owned(),
+                problem,
+            })?,
+            None => properties::decode(bytes).map_err(|PropertiesError(problem)| ConfigError::Syntax {
+                path: path.to_owned(),
+                problem,
+            })?,
+        };
         Ok(Properties {
             path: path.to_owned(),
             values,
@@ -207,10 +219,8 @@ impl Properties {
     }
 
     /// Returns a copy with the given keys added or replaced.
-    pub(super) fn with_overrides<'a>(
-        &self,
-        values: impl IntoIterator<Item = (&'a str, &'a str)>,
-    ) -> Properties {
+    #[must_use]
+    pub fn with_overrides<'a>(&self, values: impl IntoIterator<Item = (&'a str, &'a str)>) -> Properties {
         let mut properties = self.clone();
         let values = values.into_iter();
         let owned = values.map(|(key, value)| (key.to_owned(), value.to_owned()));

@@ -19,7 +19,7 @@ macro_rules! mechanisms {
             }
 
             /// Returns the class name of Kafka's login module for the mechanism.
-            pub(crate) fn login_module(self) -> &'static str {
+            pub fn login_module(self) -> &'static str {
                 match self { $( SaslMechanism::$mechanism => $login_module, )* }
             }
 

@@ -41,6 +41,15 @@ pub fn zookeeper_credentials(path: &Path) -> Result<ZookeeperCredentials, JaasEr
     })
 }
 
+/// Returns whether a JAAS file has a `Client` section. Without one, brokers do not authenticate to ZooKeeper.
+///
+/// # Errors
+///
+/// [`JaasError`] if the file cannot be read or parsed, or has no `KafkaServer` section either.
+pub fn has_zookeeper_credentials(path: &Path) -> Result<bool, JaasError> {
+    Ok(read_section(path, &[CLIENT_SECTION, "KafkaServer"])?.name == CLIENT_SECTION)
+}
+
 fn kerberos(login: KerberosLogin) -> ZookeeperCredentials {
     // Despite its name, the property is the first component of the servers' principals.
     let service_name = system_property("zookeeper.sasl.client.username");

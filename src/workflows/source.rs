@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! zk://host:2181/chroot          a live ensemble
-//! server.properties              the live ensemble that a ZooKeeper-mode broker uses
+//! server.properties, kafka.env   the live ensemble that a ZooKeeper-mode broker uses
 //! a directory                    ZooKeeper's data directory
 //! a ZooKeeper snapshot file      that snapshot, without transaction logs; it may be alone in a directory
 //! a file created by `capture`    a capture
@@ -13,6 +13,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::zookeeper_credentials;
 use kraft_bridge_migration::capture::{
     Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
@@ -218,10 +219,10 @@ impl Source {
         if SnapshotFile::is_snapshot(path) {
             return Ok(SourceKind::SnapshotFile(path.to_owned()));
         }
-        if path
+        let is_properties = path
             .extension()
-            .is_some_and(|extension| extension == "properties")
-        {
+            .is_some_and(|extension| extension == "properties");
+        if is_properties || Image::detect(&std::fs::read(path)?).is_some() {
             return Ok(SourceKind::BrokerConfig);
         }
         bail!(
