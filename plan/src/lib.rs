@@ -10,6 +10,8 @@
 
 mod alerts;
 mod directory;
+pub mod document;
+pub mod generate;
 mod manifest;
 mod runbook;
 pub mod sequencer;

@@ -622,6 +622,33 @@ codes! {
         fix: "if the feature is in use, replace it before the migration",
         is_omission: true;
 
+    "Inputs of a plan":
+
+    BrokerConfigMissing = "broker-config-missing", Blocker(ByCode),
+        summary: "a broker of the cluster has no configuration file in the plan",
+        impact: "the broker would not be migrated, and its replicas would be offline",
+        fix: "create a new plan with a --broker-config for every broker. If the broker is permanently gone, \
+            first move its replicas with `kafka-reassign-partitions.sh`";
+    BrokersDisagree = "brokers-disagree", Blocker(ByCode),
+        summary: "the brokers have different values for a setting that the controllers apply in KRaft mode",
+        impact: "one value will apply to the whole cluster",
+        fix: "set the same value in all the brokers' files, and create a new plan";
+    BrokerCredentialsUnknown = "broker-credentials-unknown", Blocker(ByCode),
+        summary: "the brokers' SASL credentials are not in their configuration files",
+        impact: "kraft-bridge cannot connect to the brokers",
+        fix: "create a new plan with the brokers' JAAS file as --zookeeper-jaas. For an offline migration, \
+            --command-config is sufficient";
+    SourceReleaseUnknown = "source-release-unknown", Warning,
+        summary: "a broker did not report its release",
+        impact: "the defaults that changed before Kafka 2.0 are not kept",
+        fix: "if the brokers are older than that, create a new plan with --source-release";
+    ControllerFilesRequired = "controller-files-required", Warning,
+        summary: "a controller's configuration refers to files on a broker's host",
+        impact: "the controller does not start without these files and config provider values",
+        fix: "provide them on the controller's host, or edit its configuration. Its certificate must name that \
+            host. In an online migration, the principal of its certificate or keytab needs ClusterAction on the \
+            brokers";
+
     "New configuration files":
 
     VotersMissing = "voters-missing", Blocker(ByCode),

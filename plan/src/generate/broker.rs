@@ -1,0 +1,218 @@
+//! A broker's current file, and the broker that it belongs to.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{self, Path};
+
+use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
+use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, legacy_control_listener};
+use kraft_bridge_migration::legacy::{self, LegacyCluster};
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::{NodeId, Secret};
+
+use super::{GenerateError, translate};
+use crate::document::Document;
+
+pub(super) const INTER_BROKER: &str = "inter.broker.listener.name";
+pub(super) const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
+
+/// The configuration file of a broker in ZooKeeper mode.
+#[derive(Debug)]
+pub struct BrokerFile {
+    pub(super) document: Document,
+    /// The configuration with resolved references. Its values are compared, but never written.
+    pub(super) resolved: Properties,
+    /// For the inter-broker and control plane listeners: the login module in the JAAS file, or why there is none.
+    pub(super) jaas_file_logins: BTreeMap<String, Result<Secret<String>, String>>,
+}
+
+/// A broker, with the settings that it runs with.
+#[derive(Debug)]
+pub(super) struct Broker {
+    pub(super) id: NodeId,
+    pub(super) file: BrokerFile,
+    /// The dynamic configs that a KRaft broker needs in its file.
+    pub(super) dynamic: BTreeMap<String, String>,
+    /// The file with those dynamic configs, and with unresolved references.
+    pub(super) written: Properties,
+    /// The file with those dynamic configs, and with resolved references.
+    pub(super) resolved: Properties,
+    /// The name of each listener's security protocol, by listener name.
+    pub(super) protocols: BTreeMap<String, &'static str>,
+    /// The name of the inter-broker listener.
+    pub(super) listener: String,
+    /// The advertised address of that listener.
+    pub(super) endpoint: Endpoint,
+}
+
+impl BrokerFile {
+    /// Reads a properties file or an environment file, and the files that it refers to. `jaas_file` is the
+    /// broker's JAAS file; by default, the one in `KAFKA_OPTS`.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if the file is unreadable or malformed.
+    pub fn load(path: &Path, jaas_file: Option<&Path>) -> Result<BrokerFile, ConfigError> {
+        let read = || Ok((fs::read(path)?, path::absolute(path)?));
+        let (content, path) = read().map_err(|source| ConfigError::Io {
+            path: path.to_owned(),
+            source,
+        })?;
+        let document = Document::parse(&path, &content)?;
+        let resolved = document.values().clone().resolved().with_jaas_file(jaas_file);
+        let listeners = [
+            inter_broker_listener(&resolved),
+            legacy_control_listener(&resolved),
+        ];
+        let logins = listeners.map(|listener| {
+            let login = jaas_file_credentials(&resolved, &listener, mechanism(&resolved));
+            (listener, login)
+        });
+        Ok(BrokerFile {
+            document,
+            resolved,
+            jaas_file_logins: logins.into(),
+        })
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        self.resolved.path()
+    }
+
+    pub(super) fn error(&self, problem: String) -> GenerateError {
+        let path = self.path().to_owned();
+        GenerateError::File { path, problem }
+    }
+
+    /// Returns `broker.id`; `None` if the broker generated its id.
+    fn configured_id(&self) -> Result<Option<NodeId>, ConfigError> {
+        let id = self.resolved.parsed("broker.id", "a number")?;
+        Ok(id.filter(|id| *id >= 0).map(NodeId))
+    }
+
+    /// Returns the id of the only broker among `candidates` whose registration has this file's listeners.
+    fn registered_id(&self, candidates: &[(&NodeId, &legacy::Broker)]) -> Result<NodeId, GenerateError> {
+        let own = endpoints(&self.resolved)?;
+        let has_listeners = |broker: &legacy::Broker| {
+            own.iter().all(|(name, own)| {
+                let other = broker.endpoints.get(name);
+                other.is_some_and(|other| {
+                    other.port == own.port && (own.host.is_empty() || other.host == own.host)
+                })
+            })
+        };
+        let matching: Vec<_> = candidates
+            .iter()
+            .filter(|(_, broker)| has_listeners(broker))
+            .collect();
+        match matching[..] {
+            [(id, _)] => Ok(**id),
+            _ => Err(self.error(format!(
+                "broker.id is not set, and {} running brokers have this file's listeners; copy broker.id from \
+                 the broker's meta.properties into the file",
+                matching.len()
+            ))),
+        }
+    }
+}
+
+impl Broker {
+    fn new(id: NodeId, file: BrokerFile, cluster: &LegacyCluster) -> Result<Broker, GenerateError> {
+        let dynamic = translate::static_dynamic_configs(cluster, id, &file.resolved);
+        let overrides = || dynamic.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+        let resolved = file.resolved.with_overrides(overrides());
+        if file.document.image().is_some() && !translate::has_log_dirs(&resolved) {
+            return Err(file.error(
+                "the log directory is not set, and its default depends on the container image; set \
+                 KAFKA_LOG_DIRS to the directory that the broker uses"
+                    .to_owned(),
+            ));
+        }
+        let listener = inter_broker_listener(&resolved);
+        let registered = cluster
+            .brokers
+            .get(&id)
+            .and_then(|broker| broker.endpoints.get(&listener));
+        let registered = registered.map(|endpoint| Endpoint {
+            host: endpoint.host.clone(),
+            port: endpoint.port,
+        });
+        let configured = endpoints(&resolved)?.remove(&listener);
+        let protocols = listener_protocols(&resolved)?;
+        let endpoint = registered
+            .or(configured)
+            .filter(|endpoint| !endpoint.host.is_empty());
+        let Some(endpoint) = endpoint.filter(|_| protocols.contains_key(&listener)) else {
+            return Err(file.error(format!(
+                "the address of broker {id}'s inter-broker listener {listener} is unknown; start the broker, \
+                 and check listeners and advertised.listeners"
+            )));
+        };
+        Ok(Broker {
+            id,
+            written: file.document.values().with_overrides(overrides()),
+            resolved,
+            file,
+            dynamic,
+            protocols,
+            listener,
+            endpoint,
+        })
+    }
+
+    /// Returns the name of a listener's security protocol.
+    pub(super) fn protocol(&self, listener: &str) -> &'static str {
+        self.protocols.get(listener).copied().unwrap_or("PLAINTEXT")
+    }
+
+    /// Returns the SASL mechanism between brokers.
+    pub(super) fn mechanism(&self) -> &str {
+        mechanism(&self.resolved)
+    }
+}
+
+/// Returns the brokers that the files belong to, ordered by id.
+pub(super) fn identify(
+    files: Vec<BrokerFile>,
+    cluster: &LegacyCluster,
+) -> Result<Vec<Broker>, GenerateError> {
+    let configured: Vec<_> = files
+        .iter()
+        .map(BrokerFile::configured_id)
+        .collect::<Result<_, _>>()?;
+    let candidates = cluster
+        .brokers
+        .iter()
+        .filter(|(id, _)| !configured.contains(&Some(**id)));
+    let candidates: Vec<_> = candidates.collect();
+    let mut brokers = BTreeMap::<NodeId, Broker>::new();
+    for (file, id) in files.into_iter().zip(&configured) {
+        let id = id.map_or_else(|| file.registered_id(&candidates), Ok)?;
+        if let Some(other) = brokers.get(&id) {
+            return Err(file.error(format!(
+                "{} also belongs to broker {id}; pass each broker's file once",
+                other.file.path().display()
+            )));
+        }
+        brokers.insert(id, Broker::new(id, file, cluster)?);
+    }
+    Ok(brokers.into_values().collect())
+}
+
+/// Returns the advertised addresses, including those that `host.name` and `port` set.
+fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigError> {
+    let replacements = translate::listeners_for_old_keys(file);
+    advertised_endpoints(&file.with_overrides(replacements.iter().map(|(key, value)| (*key, value.as_str()))))
+}
+
+fn inter_broker_listener(file: &Properties) -> String {
+    let name = file
+        .non_empty(INTER_BROKER)
+        .or(file.non_empty("security.inter.broker.protocol"));
+    name.unwrap_or("PLAINTEXT").to_uppercase()
+}
+
+fn mechanism(file: &Properties) -> &str {
+    file.non_empty(INTER_BROKER_MECHANISM)
+        .unwrap_or(SaslMechanism::DEFAULT.name())
+}

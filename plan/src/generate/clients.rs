@@ -1,0 +1,149 @@
+//! The settings with which a broker connects to other brokers, and the client properties derived from them.
+
+use std::collections::BTreeMap;
+
+use kraft_bridge_config::{
+    ClientConfig, Properties, SaslMechanism, legacy_control_listener, listener_prefix,
+};
+
+use super::broker::Broker;
+use super::quorum::Quorum;
+use super::translate::is_listed;
+use crate::document::Document;
+
+pub(super) const JAAS: &str = "sasl.jaas.config";
+const CLIENT_AUTH: &str = "ssl.client.auth";
+const KEY_STORE_KEYS: [&str; 2] = ["ssl.key.password", "ssl.keystore."];
+/// The `sasl.*` keys that only a listener uses. One that ends in a dot is a prefix.
+const LISTENER_SASL_KEYS: [&str; 6] = [
+    "sasl.enabled.mechanisms",
+    "sasl.kerberos.principal.to.local.rules",
+    "sasl.mechanism.",
+    "sasl.oauthbearer.expected.",
+    "sasl.oauthbearer.jwks.",
+    "sasl.server.",
+];
+/// The `sasl.*` keys that a broker reads only with a listener prefix and a mechanism prefix.
+const MECHANISM_KEYS: [&str; 3] = [JAAS, "sasl.login.callback.handler.class", "sasl.login.class"];
+
+type Settings = BTreeMap<String, String>;
+
+/// Returns client properties for the inter-broker listener. `file` has the broker's settings.
+pub(super) fn for_brokers(broker: &Broker, file: &Properties) -> Document {
+    let (listener, protocol) = (&broker.listener, broker.protocol(&broker.listener));
+    let mut settings = Settings::new();
+    if protocol.ends_with("SSL") {
+        // A SASL listener requests certificates only if the key has its prefix.
+        let client_auth = match protocol {
+            "SSL" => broker.resolved.for_listener(listener).effective_key(CLIENT_AUTH),
+            _ => listener_prefix(listener) + CLIENT_AUTH,
+        };
+        let client_auth = broker.resolved.non_empty(&client_auth);
+        let needs_key = client_auth.is_some_and(|value| !value.eq_ignore_ascii_case("none"));
+        settings.extend(tls_settings(file, listener));
+        settings.retain(|key, _| needs_key || !is_listed(&KEY_STORE_KEYS, key));
+    }
+    if protocol.starts_with("SASL") {
+        settings.insert("sasl.mechanism".to_owned(), broker.mechanism().to_owned());
+        settings.extend(sasl_settings(broker, file, listener));
+    }
+    client(broker, protocol, &settings)
+}
+
+/// Returns client properties for the controller listener. `file` has the broker's settings.
+pub(super) fn for_controllers(broker: &Broker, file: &Properties, quorum: &Quorum) -> Document {
+    let mut settings = Settings::new();
+    if quorum.uses_tls() {
+        settings.extend(tls_settings(file, &broker.listener));
+        settings.retain(|key, _| !is_listed(&KEY_STORE_KEYS, key));
+    }
+    if quorum.uses_sasl() {
+        settings.insert(
+            "sasl.mechanism".to_owned(),
+            SaslMechanism::Plain.name().to_owned(),
+        );
+        settings.insert(JAAS.to_owned(), quorum.login_module(""));
+    }
+    client(broker, quorum.protocol, &settings)
+}
+
+fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
+    let mut document = Document::properties();
+    document.set("security.protocol", protocol);
+    for (key, value) in settings {
+        document.set(key, value);
+    }
+    copy_providers(&mut document, broker);
+    document
+}
+
+/// Returns whether an unprefixed key configures TLS, other than the authentication of clients.
+pub(super) fn is_tls_key(key: &str) -> bool {
+    key.starts_with("ssl.") && ![CLIENT_AUTH, "ssl.principal.mapping.rules"].contains(&key)
+}
+
+/// Returns a listener's TLS settings, without prefixes.
+pub(super) fn tls_settings(file: &Properties, listener: &str) -> Settings {
+    let prefix = listener_prefix(listener);
+    let settings = file.with_prefix("").chain(file.with_prefix(&prefix));
+    owned(settings.filter(|(key, _)| is_tls_key(key)))
+}
+
+/// Returns the settings with which a broker authenticates to `listener`, without prefixes.
+pub(super) fn sasl_settings(broker: &Broker, file: &Properties, listener: &str) -> Settings {
+    let prefix = listener_prefix(listener);
+    let mechanism_prefix = format!("{prefix}{}.", broker.mechanism().to_lowercase());
+    let general = file.with_prefix("").chain(file.with_prefix(&prefix));
+    let general = general.filter(|(key, _)| !MECHANISM_KEYS.contains(key));
+    let login = broker
+        .file
+        .jaas_file_logins
+        .get(listener)
+        .and_then(|login| login.as_ref().ok());
+    let login = login.map(|login| (JAAS, login.0.as_str()));
+    // Later values override earlier ones.
+    let settings = general.chain(login).chain(file.with_prefix(&mechanism_prefix));
+    owned(settings.filter(|(key, _)| key.starts_with("sasl.") && !is_listed(&LISTENER_SASL_KEYS, key)))
+}
+
+/// Returns the principal of a broker's control requests, if its SASL credentials determine it.
+pub(super) fn control_principal(broker: &Broker) -> Option<String> {
+    let listener = legacy_control_listener(&broker.resolved);
+    if !broker.protocol(&listener).starts_with("SASL") {
+        return None;
+    }
+    let settings = sasl_settings(broker, &broker.resolved, &listener);
+    let settings = settings.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+    let protocol = [
+        ("security.protocol", "SASL_PLAINTEXT"),
+        ("sasl.mechanism", broker.mechanism()),
+    ];
+    let client = ClientConfig::decode(&Properties::default().with_overrides(settings.chain(protocol)));
+    client
+        .ok()?
+        .principal()
+        .ok()
+        .filter(|principal| !principal.contains("${"))
+}
+
+/// Copies the broker's config providers if the document refers to one.
+pub(super) fn copy_providers(document: &mut Document, broker: &Broker) {
+    if document
+        .values()
+        .with_prefix("")
+        .any(|(_, value)| value.contains("${"))
+    {
+        document.heading("The brokers' config providers");
+        for (rest, value) in broker.written.with_prefix("config.providers") {
+            document.set(&format!("config.providers{rest}"), value);
+        }
+    }
+}
+
+fn owned<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Settings {
+    let mut owned = Settings::new();
+    for (key, value) in settings {
+        owned.insert(key.to_owned(), value.to_owned());
+    }
+    owned
+}

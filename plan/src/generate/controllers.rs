@@ -1,0 +1,129 @@
+//! The file of a node that is only a controller.
+
+use kraft_bridge_config::environment::Image;
+use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
+
+use super::broker::{Broker, INTER_BROKER, INTER_BROKER_MECHANISM};
+use super::quorum::SUPER_USERS;
+use super::translate::{self, CONTROL_PLANE, LISTENERS, SECURITY_MAP};
+use super::{Context, clients};
+use crate::document::Document;
+use crate::{Node, Stage};
+
+pub(super) const MIGRATION_ENABLE: &str = "zookeeper.metadata.migration.enable";
+/// The keys for reading and writing ZooKeeper. One that ends in a dot is a prefix.
+const ZOOKEEPER_KEYS: [&str; 3] = ["authorizer.zookeeper.url", "password.encoder.", "zookeeper."];
+
+/// Returns a controller's file, with the form and the settings of `broker`.
+pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, stage: Stage) -> Document {
+    let quorum = &context.quorum;
+    let mut document = broker.file.document.blank();
+    document.heading(format!("A controller of cluster {}", context.manifest.cluster_id));
+    document.set("process.roles", "controller");
+    document.set("node.id", &node.id.to_string());
+    set_cluster_id(&mut document, context);
+    document.set("log.dirs", &log_dir(context, node));
+    quorum.add_addresses(&mut document, context.options, stage);
+    let endpoint = &context.options.controllers[&node.id];
+    document.set(LISTENERS, &format!("{}://{endpoint}", quorum.listener));
+    document.set(SECURITY_MAP, &quorum.map_entry());
+
+    document.heading("Security of the controller listener");
+    quorum.accept_credentials(&mut document);
+    quorum.add_credentials(&mut document);
+    let file = context.with_old_defaults(broker);
+    if quorum.uses_tls() {
+        copy_bitnami_variables(&mut document, broker, &["KAFKA_CERTIFICATE_", "KAFKA_TLS_T"]);
+        for (key, value) in clients::tls_settings(&file, &broker.listener) {
+            document.set(&key, &value);
+        }
+    }
+
+    let runs_kafka = stage == Stage::Final && !context.options.keeps_controllers;
+    context.shared.add_to(&mut document, broker.id, runs_kafka);
+    if let Some(users) = broker.written.non_empty(SUPER_USERS) {
+        document.set(SUPER_USERS, users);
+    }
+    quorum.add_super_users(&mut document, broker);
+    quorum.disable_unused_acls(&mut document);
+    if stage == Stage::Migration {
+        document.heading(
+            "Only until the migration is finalized: the connections to ZooKeeper and to the brokers",
+        );
+        connect_to_zookeeper(&mut document, broker);
+        connect_to_brokers(&mut document, broker, &file);
+    }
+    clients::copy_providers(&mut document, broker);
+    document
+}
+
+/// Sets the variable from which a container image takes the cluster id.
+pub(super) fn set_cluster_id(document: &mut Document, context: &Context<'_>) {
+    for variable in document.image().map_or(&[][..], Image::cluster_id_variables) {
+        document.set_variable(variable, &context.manifest.cluster_id);
+    }
+}
+
+/// Returns the directory of a controller's metadata log.
+pub(super) fn log_dir(context: &Context<'_>, node: &Node) -> String {
+    let (options, id) = (context.options, node.id.to_string());
+    let host = &options.controllers[&node.id].host;
+    let on_host = options.controllers.values().filter(|other| other.host == *host);
+    let directory = &options.controller_log_dir;
+    if directory.contains("{id}") || on_host.count() == 1 {
+        directory.replace("{id}", &id)
+    } else {
+        format!("{}/{id}", directory.trim_end_matches('/'))
+    }
+}
+
+fn connect_to_zookeeper(document: &mut Document, broker: &Broker) {
+    document.set(MIGRATION_ENABLE, "true");
+    for (key, value) in broker.written.with_prefix("") {
+        if translate::is_listed(&ZOOKEEPER_KEYS, key) && key != MIGRATION_ENABLE {
+            document.set(key, value);
+        }
+    }
+}
+
+/// Copies the settings with which a controller in ZooKeeper mode sends control requests. `file` has the
+/// broker's settings.
+fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Properties) {
+    let listener = legacy_control_listener(&broker.resolved);
+    let mut add_listener = |key, name: &str| {
+        document.set(key, name);
+        document.push(SECURITY_MAP, ',', &format!("{name}:{}", broker.protocol(name)));
+    };
+    add_listener(INTER_BROKER, &broker.listener);
+    if listener != broker.listener {
+        add_listener(CONTROL_PLANE, &listener);
+    }
+    let (prefix, protocol) = (listener_prefix(&listener), broker.protocol(&listener));
+    if protocol.ends_with("SSL") {
+        for (key, value) in clients::tls_settings(file, &listener) {
+            if document.values().get(&key) != Some(&value) {
+                document.set(&format!("{prefix}{key}"), &value);
+            }
+        }
+    }
+    if protocol.starts_with("SASL") {
+        copy_bitnami_variables(document, broker, &["KAFKA_CLIENT_", "KAFKA_INTER_BROKER_"]);
+        document.set(INTER_BROKER_MECHANISM, broker.mechanism());
+        for (key, value) in clients::sasl_settings(broker, file, &listener) {
+            document.set(
+                &format!("{prefix}{}.{key}", broker.mechanism().to_lowercase()),
+                &value,
+            );
+        }
+    }
+}
+
+/// Copies the variables from which the Bitnami image derives settings, overriding those of `KAFKA_CFG_*`.
+fn copy_bitnami_variables(document: &mut Document, broker: &Broker, prefixes: &[&str]) {
+    for (name, value) in broker.file.document.variables() {
+        if document.image() == Some(Image::Bitnami) && prefixes.iter().any(|prefix| name.starts_with(prefix))
+        {
+            document.set_variable(name, value);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Problems with the inputs of a plan, which the generated files do not show.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
+use kraft_bridge_config::legacy_control_listener;
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::short_list;
+
+use super::broker::Broker;
+use super::clients::{JAAS, sasl_settings};
+use super::{Context, Generator};
+use crate::document::Document;
+use crate::{Method, Node, Stage};
+
+type Configs = BTreeMap<(NodeId, Stage), Document>;
+
+pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Configs) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = missing_brokers(generator).collect();
+    findings.extend(context.shared.disagreements());
+    let first = &generator.brokers[0];
+    let mut credentials = BTreeSet::new();
+    if !context.options.has_command_config {
+        credentials.extend(missing_credentials(first, &first.listener));
+    }
+    for node in context.manifest.controllers() {
+        let broker = generator.template(node.id, &node.host);
+        if context.options.method == Method::Online {
+            credentials.extend(missing_credentials(
+                broker,
+                &legacy_control_listener(&broker.resolved),
+            ));
+        }
+        findings.extend(required_files(node, broker, configs));
+    }
+    findings.extend(credentials);
+    let unknown: Vec<NodeId> = context.releases.unknown().collect();
+    if !unknown.is_empty() {
+        let (ids, oldest) = (short_list(unknown), context.releases.oldest());
+        let problem = format!("broker {ids} did not report its release, which is Kafka {oldest} or later");
+        findings.push(Code::SourceReleaseUnknown.at("/brokers/ids", problem));
+    }
+    findings
+}
+
+/// Reports the brokers that are registered or have replicas, but have no file.
+fn missing_brokers(generator: &Generator<'_>) -> impl Iterator<Item = Finding> {
+    let cluster = generator.cluster;
+    let partitions = cluster
+        .live_topics()
+        .flat_map(|(_, topic)| topic.partitions.values());
+    let replicas = partitions.flat_map(|partition| &partition.replicas);
+    let ids: BTreeSet<NodeId> = replicas.chain(cluster.brokers.keys()).copied().collect();
+    ids.into_iter()
+        .filter(|id| generator.broker(*id).is_none())
+        .map(|id| {
+            let state = cluster.brokers.get(&id).map_or("has replicas", |_| "is running");
+            let problem = format!("broker {id} {state}, but no --broker-config belongs to it");
+            Code::BrokerConfigMissing.at(format!("/brokers/ids/{id}"), problem)
+        })
+}
+
+fn missing_credentials(broker: &Broker, listener: &str) -> Option<Finding> {
+    let has_credentials = sasl_settings(broker, &broker.written, listener).contains_key(JAAS);
+    if has_credentials || !broker.protocol(listener).starts_with("SASL") {
+        return None;
+    }
+    let cause = broker.file.jaas_file_logins.get(listener)?.as_ref().err()?;
+    let problem = format!(
+        "listener {listener} has no {JAAS} for {}, and {cause}",
+        broker.mechanism()
+    );
+    Some(Code::BrokerCredentialsUnknown.at(broker.file.path().display().to_string(), problem))
+}
+
+/// Reports the keys that refer to files on the host of `broker`, if the controller runs on another host.
+fn required_files(node: &Node, broker: &Broker, configs: &Configs) -> Option<Finding> {
+    let stages = configs.range((node.id, Stage::Original)..=(node.id, Stage::Final));
+    let values = stages.flat_map(|(_, document)| document.values().with_prefix(""));
+    let refers_to_host = |(key, value): &(&str, &str)| {
+        key.ends_with("store.location") || value.contains("${") || value.contains("keyTab")
+    };
+    let keys = values
+        .filter(refers_to_host)
+        .map(|(key, _)| key)
+        .sorted()
+        .dedup()
+        .join(", ");
+    (!keys.is_empty() && node.host != broker.endpoint.host).then(|| {
+        let problem = format!(
+            "controller {} has the values of broker {} for {keys}",
+            node.id, broker.id
+        );
+        Code::ControllerFilesRequired.at(&node.host, problem)
+    })
+}

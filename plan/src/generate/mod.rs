@@ -1,0 +1,269 @@
+//! Generates every node's configuration files from the brokers' current ones.
+//!
+//! ```text
+//! BrokerFile… + LegacyCluster ─identify─▶ Generator ─┬─▶ broker_client       to query the brokers' releases
+//!                                    Options, random ┴─▶ Generated           manifest, files, findings
+//! ```
+//!
+//! Only [`BrokerFile::load`] reads files. `docs/convert-configuration.md` lists the changes.
+
+mod broker;
+mod clients;
+mod controllers;
+mod findings;
+mod quorum;
+mod releases;
+mod shared;
+mod stages;
+#[cfg(test)]
+mod tests;
+mod translate;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use kraft_bridge_config::{ConfigError, Properties};
+use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::translate::ids;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use self::broker::Broker;
+pub use self::broker::BrokerFile;
+use self::quorum::Quorum;
+use self::releases::Releases;
+pub use self::releases::{ReportedVersions, Version};
+use self::shared::SharedSettings;
+use crate::document::Document;
+use crate::{Manifest, Method, Node, Stage};
+
+/// The choices of the operator. Each field is an option of `kraft-bridge plan`.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The id and the listener of each controller. A broker's id makes that broker a combined node.
+    pub controllers: BTreeMap<NodeId, Endpoint>,
+    /// The directory of a controller's metadata log, in which `{id}` stands for its id.
+    pub controller_log_dir: String,
+    /// The migration method.
+    pub method: Method,
+    /// The Kafka release that runs at the end.
+    pub release: Release,
+    /// True if the cluster ends with its voters in the metadata log (KIP-853).
+    pub has_dynamic_quorum: bool,
+    /// True if the cluster ends on kraft-bridge controllers.
+    pub keeps_controllers: bool,
+    /// True if the operator supplied client properties for the brokers.
+    pub has_command_config: bool,
+    /// Blockers that the operator accepted.
+    pub accepted: Vec<String>,
+}
+
+/// The content of a plan directory.
+#[derive(Debug)]
+pub struct Generated {
+    /// The content of `plan.json`.
+    pub manifest: Manifest,
+    /// A file for each of [`Manifest::stages`] of each node.
+    pub configs: BTreeMap<(NodeId, Stage), Document>,
+    /// Client properties for the inter-broker listener, with the first broker's credentials.
+    pub broker_client: Document,
+    /// Client properties for the controller listener.
+    pub controller_client: Document,
+    /// Problems that do not prevent generating the files.
+    pub findings: Vec<Finding>,
+}
+
+/// The reason that no files can be generated. Never contains a secret.
+#[derive(Debug, thiserror::Error)]
+pub enum GenerateError {
+    /// A broker's file is unreadable or invalid.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// A broker's file does not contain what the plan needs.
+    #[error("{}: {problem}", path.display())]
+    File {
+        /// The file.
+        path: PathBuf,
+        /// The problem and its fix.
+        problem: String,
+    },
+    /// The options do not fit each other or the cluster. Contains the problem and its fix.
+    #[error("{0}")]
+    Options(String),
+}
+
+/// A cluster whose configuration files have been matched to its brokers.
+#[derive(Debug)]
+pub struct Generator<'a> {
+    cluster: &'a LegacyCluster,
+    /// Ordered by id; never empty.
+    brokers: Vec<Broker>,
+}
+
+/// The decisions that all files of a plan are derived from.
+struct Context<'a> {
+    options: &'a Options,
+    manifest: Manifest,
+    quorum: Quorum,
+    releases: Releases,
+    shared: SharedSettings,
+}
+
+impl<'a> Generator<'a> {
+    /// Determines the broker that each file belongs to.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if a file is invalid, or does not belong to exactly one broker.
+    pub fn new(files: Vec<BrokerFile>, cluster: &'a LegacyCluster) -> Result<Generator<'a>, GenerateError> {
+        let brokers = broker::identify(files, cluster)?;
+        if brokers.is_empty() {
+            return Err(invalid("a plan needs a broker; pass --broker-config"));
+        }
+        Ok(Generator { cluster, brokers })
+    }
+
+    /// Returns each broker's id and inter-broker listener.
+    pub fn endpoints(&self) -> impl Iterator<Item = (NodeId, &Endpoint)> {
+        self.brokers.iter().map(|broker| (broker.id, &broker.endpoint))
+    }
+
+    /// Returns [`Generated::broker_client`] without the defaults of the brokers' release, which it is for detecting.
+    pub fn broker_client(&self) -> Document {
+        clients::for_brokers(&self.brokers[0], &self.brokers[0].written)
+    }
+
+    /// Generates all files. `random` must come from a secure source; it determines the controller listener's
+    /// credentials.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if the options do not fit the cluster, or an environment file cannot express a setting.
+    pub fn generate(
+        &self,
+        options: &Options,
+        reported: &BTreeMap<NodeId, ReportedVersions>,
+        random: [u8; 32],
+    ) -> Result<Generated, GenerateError> {
+        self.check(options)?;
+        let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
+        let context = Context {
+            options,
+            manifest: self.manifest(options, &releases)?,
+            quorum: Quorum::new(&self.brokers, self.cluster, options, random),
+            shared: SharedSettings::new(&self.brokers, self.cluster, &releases),
+            releases,
+        };
+        let mut configs = BTreeMap::new();
+        for node in &context.manifest.nodes {
+            let broker = self.template(node.id, &node.host);
+            for stage in context.manifest.stages(node) {
+                let document = match node.broker {
+                    Some(_) => stages::broker(&context, broker, node, stage),
+                    None => controllers::controller(&context, broker, node, stage),
+                };
+                if let Some(key) = document.ineffective_key() {
+                    return Err(broker.file.error(format!(
+                        "node {} needs {key}, which the container image cannot set from a variable; pass a \
+                         copy of the container's server.properties instead",
+                        node.id
+                    )));
+                }
+                configs.insert((node.id, stage), document);
+            }
+        }
+        let first = &self.brokers[0];
+        let file = context.with_old_defaults(first);
+        Ok(Generated {
+            findings: findings::all(self, &context, &configs),
+            broker_client: clients::for_brokers(first, &file),
+            controller_client: clients::for_controllers(first, &file, &context.quorum),
+            manifest: context.manifest,
+            configs,
+        })
+    }
+
+    fn broker(&self, id: NodeId) -> Option<&Broker> {
+        self.brokers.iter().find(|broker| broker.id == id)
+    }
+
+    /// Returns the broker whose settings a node gets: the node itself, else one on its host, else the first.
+    fn template(&self, id: NodeId, host: &str) -> &Broker {
+        let on_host = || self.brokers.iter().find(|broker| broker.endpoint.host == host);
+        self.broker(id).or_else(on_host).unwrap_or(&self.brokers[0])
+    }
+
+    fn check(&self, options: &Options) -> Result<(), GenerateError> {
+        let combined = options.controllers.keys().find(|id| self.broker(**id).is_some());
+        let needs_kraft_bridge = options.method == Method::Online || options.keeps_controllers;
+        if let Some(id) = combined.filter(|_| needs_kraft_bridge) {
+            return Err(invalid(format!(
+                "--controller {id} has the id of a broker, but a kraft-bridge controller cannot be a broker \
+                 too; choose another id, or use --method offline without --keep-controllers"
+            )));
+        }
+        if options.has_dynamic_quorum && options.release.metadata_version() < MetadataVersion::DYNAMIC_VOTERS
+        {
+            return Err(invalid(format!(
+                "Kafka {} has no dynamic quorum; omit --dynamic-quorum, or raise --release-version",
+                options.release
+            )));
+        }
+        Ok(())
+    }
+
+    fn manifest(&self, options: &Options, releases: &Releases) -> Result<Manifest, GenerateError> {
+        let cluster_id = ids::cluster_id(self.cluster).ok_or_else(|| {
+            invalid("ZooKeeper has no readable /cluster/id; check the chroot in zookeeper.connect")
+        })?;
+        let brokers = self.brokers.iter().map(|broker| Node {
+            id: broker.id,
+            host: broker.endpoint.host.clone(),
+            form: broker.file.document.form(),
+            broker: Some(broker.endpoint.clone()),
+            controller: options.controllers.get(&broker.id).cloned(),
+            original: Some(broker.file.path().to_owned()),
+        });
+        let controllers = options
+            .controllers
+            .iter()
+            .filter(|(id, _)| self.broker(**id).is_none());
+        let controllers = controllers.map(|(id, endpoint)| Node {
+            id: *id,
+            host: endpoint.host.clone(),
+            form: self.template(*id, &endpoint.host).file.document.form(),
+            broker: None,
+            controller: Some(endpoint.clone()),
+            original: None,
+        });
+        let mut nodes: Vec<Node> = brokers.chain(controllers).collect();
+        nodes.sort_by_key(|node| node.id);
+        Ok(Manifest {
+            format: Manifest::FORMAT,
+            cluster_id,
+            method: options.method,
+            release: options.release,
+            source_release: releases.oldest().to_string(),
+            upgrades_brokers: releases.upgrades_brokers,
+            keeps_controllers: options.keeps_controllers,
+            has_dynamic_quorum: options.has_dynamic_quorum,
+            accepted: options.accepted.clone(),
+            nodes,
+        })
+    }
+}
+
+impl Context<'_> {
+    /// Returns the settings that a broker runs with, including the defaults that newer releases changed.
+    fn with_old_defaults(&self, broker: &Broker) -> Properties {
+        let mut document = translate::for_kafka_3(broker, self.releases.brokers[&broker.id]);
+        translate::add_dynamic_configs(&mut document, broker);
+        document.values().clone()
+    }
+}
+
+fn invalid(problem: impl Into<String>) -> GenerateError {
+    GenerateError::Options(problem.into())
+}

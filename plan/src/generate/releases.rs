@@ -1,0 +1,206 @@
+//! The releases that the brokers run, and whether an online migration must upgrade them first.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+
+use itertools::Itertools;
+use kraft_bridge_config::log_dirs;
+use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::NodeId;
+
+use super::broker::Broker;
+use super::{GenerateError, Options, invalid};
+use crate::Method;
+
+pub(super) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+/// The first release whose migration mode is usable (KAFKA-16121).
+const MIGRATION_MIN: Version = Version(3, 6, 2);
+/// The last release with a ZooKeeper mode.
+const BRIDGE: Release = Release::V3_9;
+
+/// A Kafka version or `inter.broker.protocol.version`, such as `2.8`, `3.6.2` or `3.9-IV0`. A missing patch
+/// number is 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Version(pub u32, pub u32, pub u32);
+
+/// The versions that a running broker reported. `None` if it did not.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ReportedVersions {
+    /// The broker's release.
+    pub release: Option<Version>,
+    /// The broker's `inter.broker.protocol.version`.
+    pub protocol: Option<Version>,
+}
+
+/// What is known about one broker's release.
+#[derive(Clone, Copy)]
+pub(super) struct BrokerRelease {
+    /// The oldest release that the broker can be running.
+    pub(super) earliest: Version,
+    /// The newest release that the broker can be running.
+    pub(super) latest: Version,
+    /// The broker's `inter.broker.protocol.version`.
+    pub(super) protocol: Version,
+}
+
+/// The releases of all brokers.
+pub(super) struct Releases {
+    pub(super) brokers: BTreeMap<NodeId, BrokerRelease>,
+    pub(super) upgrades_brokers: bool,
+    /// The `inter.broker.protocol.version` in migration mode.
+    pub(super) migration: Release,
+}
+
+impl Releases {
+    pub(super) fn new(
+        brokers: &[Broker],
+        cluster: &LegacyCluster,
+        reported: &BTreeMap<NodeId, ReportedVersions>,
+        options: &Options,
+    ) -> Result<Releases, GenerateError> {
+        let release = |broker: &Broker| {
+            let reported = reported.get(&broker.id).copied().unwrap_or_default();
+            (broker.id, BrokerRelease::new(broker, cluster, reported))
+        };
+        let releases: BTreeMap<_, _> = brokers.iter().map(release).collect();
+        let current = usable_protocol(brokers, &releases);
+        let is_online = options.method == Method::Online;
+        let releases = Releases {
+            brokers: releases,
+            upgrades_brokers: is_online && current.is_none(),
+            migration: current.unwrap_or(BRIDGE),
+        };
+        // An upgrade with a guessed protocol version could lower it, which Kafka does not support.
+        if let Some(id) = releases.unknown().next().filter(|_| is_online) {
+            return Err(invalid(format!(
+                "the release of broker {id} is unknown, because it did not respond; start the broker, or pass \
+                 --source-release"
+            )));
+        }
+        let newest = releases.brokers.values().map(|release| release.earliest.line());
+        let newest = newest.chain(is_online.then(|| releases.migration.into())).max();
+        match newest.filter(|newest| *newest > options.release.into()) {
+            Some(newest) => Err(invalid(format!(
+                "--release-version {} would downgrade the brokers from Kafka {newest}; pass {newest} or later",
+                options.release
+            ))),
+            None => Ok(releases),
+        }
+    }
+
+    /// Returns the oldest release that a broker can be running.
+    pub(super) fn oldest(&self) -> Version {
+        let releases = self.brokers.values().map(|release| release.earliest);
+        releases.min().unwrap_or(BRIDGE.into())
+    }
+
+    /// Returns the brokers whose release line is not known.
+    pub(super) fn unknown(&self) -> impl Iterator<Item = NodeId> {
+        let unknown = self
+            .brokers
+            .iter()
+            .filter(|(_, release)| release.earliest != release.latest);
+        unknown.map(|(id, _)| *id)
+    }
+}
+
+impl BrokerRelease {
+    fn new(broker: &Broker, cluster: &LegacyCluster, reported: ReportedVersions) -> BrokerRelease {
+        let configured = || broker.resolved.get(PROTOCOL_VERSION)?.parse().ok();
+        let protocol = reported.protocol.or_else(configured);
+        let payload = cluster
+            .brokers
+            .get(&broker.id)
+            .map(|broker| broker.payload_version);
+        let registered = match payload {
+            Some(5..) => Version(2, 7, 0),
+            Some(3 | 4) => Version(0, 10, 0),
+            Some(2) => Version(0, 9, 0),
+            _ => Version(0, 8, 2),
+        };
+        let has_topic_ids = cluster.topics.values().any(|topic| topic.id.is_some());
+        let bounds = [
+            protocol,
+            has_topic_ids.then_some(Version(2, 8, 0)),
+            cluster.cluster_id.as_ref().map(|_| Version(0, 10, 1)),
+        ];
+        // The protocol version defaults to the release, and only Kafka 0.8 writes payload version 1.
+        let default_protocol = reported.protocol.filter(|_| configured().is_none());
+        let known = reported
+            .release
+            .or(default_protocol)
+            .or((payload == Some(1)).then_some(registered));
+        let earliest = known.unwrap_or_else(|| bounds.into_iter().flatten().fold(registered, Version::max));
+        BrokerRelease {
+            earliest,
+            latest: known.unwrap_or(BRIDGE.into()),
+            protocol: protocol.unwrap_or(earliest),
+        }
+    }
+}
+
+/// Returns the brokers' protocol version if they can enter migration mode with it and with their release.
+///
+/// Otherwise the version must be raised, and a rollback needs a file other than the original.
+fn usable_protocol(brokers: &[Broker], releases: &BTreeMap<NodeId, BrokerRelease>) -> Option<Release> {
+    let protocols = releases.values().map(|release| release.protocol.to_string());
+    let protocol: Release = protocols.dedup().exactly_one().ok()?.parse().ok()?;
+    let has_several_dirs = |broker: &Broker| log_dirs(&broker.resolved).is_ok_and(|dirs| dirs.len() > 1);
+    let supports_dirs = protocol.metadata_version() >= MetadataVersion::DIRECTORIES;
+    let is_recent = releases.values().all(|release| release.earliest >= MIGRATION_MIN);
+    (is_recent && (supports_dirs || !brokers.iter().any(has_several_dirs))).then_some(protocol)
+}
+
+impl Version {
+    /// Returns the first version of the release line. Before 0.11, a line has three numbers.
+    fn line(self) -> Version {
+        match self {
+            Version(0, ..11, _) => self,
+            Version(major, minor, _) => Version(major, minor, 0),
+        }
+    }
+
+    /// Returns the value of `inter.broker.protocol.version` for this version.
+    pub(super) fn protocol_name(self) -> String {
+        match self {
+            Version(0, 8, _) => "0.8.2".to_owned(),
+            Version(0, minor @ (9 | 11), _) => format!("0.{minor}.0"),
+            _ => self.to_string(),
+        }
+    }
+}
+
+impl From<Release> for Version {
+    fn from(release: Release) -> Version {
+        release
+            .name()
+            .parse()
+            .expect("the name of a release is a version")
+    }
+}
+
+impl FromStr for Version {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Version, &'static str> {
+        let numbers = text.split_once('-').map_or(text, |(numbers, _)| numbers);
+        let numbers: Result<Vec<u32>, _> = numbers.split('.').map(str::parse).collect();
+        match numbers.as_deref() {
+            Ok(&[major, minor]) => Ok(Version(major, minor, 0)),
+            Ok(&[major, minor, patch, ..]) => Ok(Version(major, minor, patch)),
+            _ => Err("expected a Kafka version such as 2.8 or 3.6.2"),
+        }
+    }
+}
+
+/// Writes the release line, such as `0.10.2` or `2.8`.
+impl fmt::Display for Version {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Version(0, 10, patch) => write!(f, "0.10.{patch}"),
+            Version(major, minor, _) => write!(f, "{major}.{minor}"),
+        }
+    }
+}

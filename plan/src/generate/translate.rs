@@ -1,0 +1,230 @@
+//! Changes to a broker's file that keep its behaviour in a newer release and in KRaft mode.
+
+use std::collections::BTreeMap;
+
+use kraft_bridge_config::{AUTHORIZER_CLASS, Properties};
+use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
+use kraft_bridge_protocol::NodeId;
+
+use super::broker::Broker;
+use super::releases::{BrokerRelease, PROTOCOL_VERSION, Version};
+use crate::document::Document;
+
+pub(super) const LISTENERS: &str = "listeners";
+pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
+pub(super) const CONTROL_PLANE: &str = "control.plane.listener.name";
+pub(super) const MESSAGE_FORMAT: &str = "log.message.format.version";
+pub(super) const PRINCIPAL_BUILDER: &str = "principal.builder.class";
+const ADVERTISED: &str = "advertised.listeners";
+const OLD_PRINCIPAL_BUILDER: &str = "org.apache.kafka.common.security.auth.DefaultPrincipalBuilder";
+const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
+
+/// Keys that Kafka 3.0 removed.
+const REMOVED_IN_3: [&str; 6] = [
+    "advertised.host.name",
+    "advertised.port",
+    "host.name",
+    "port",
+    "quota.consumer.default",
+    "quota.producer.default",
+];
+/// Keys that Kafka 4.0 removed, other than those of ZooKeeper mode.
+const REMOVED_IN_4: [&str; 5] = [
+    "auto.include.jmx.reporter",
+    "leader.imbalance.per.broker.percentage",
+    "log.message.downconversion.enable",
+    "log.message.timestamp.difference.max.ms",
+    "offsets.commit.required.acks",
+];
+/// Keys of ZooKeeper mode. One that ends in a dot is a prefix.
+const ZOOKEEPER_ONLY: [&str; 8] = [
+    "authorizer.zookeeper.",
+    "broker.id.generation.enable",
+    CONTROL_PLANE,
+    PROTOCOL_VERSION,
+    MESSAGE_FORMAT,
+    "password.encoder.",
+    "reserved.broker.max.id",
+    "zookeeper.",
+];
+/// Keys with a new name, which every release from 3.6 on knows.
+const RENAMED: [(&str, &str); 3] = [
+    ("delegation.token.master.key", "delegation.token.secret.key"),
+    ("metrics.jmx.blacklist", "metrics.jmx.exclude"),
+    ("metrics.jmx.whitelist", "metrics.jmx.include"),
+];
+/// Defaults that affect data or access: the key, the release that changed it, and the default before.
+///
+/// `unclean.leader.election.enable` is left at its new default, because the old one loses data when the brokers
+/// start one after the other.
+const CHANGED_DEFAULTS: [(&str, Version, &str); 3] = [
+    ("log.cleaner.enable", Version(0, 9, 0), "false"),
+    ("delete.topic.enable", Version(1, 0, 0), "false"),
+    ("ssl.endpoint.identification.algorithm", Version(2, 0, 0), ""),
+];
+/// Dynamic configs, besides those of a listener, that a KRaft broker needs before it has read the metadata log.
+const NEEDED_AT_STARTUP: [&str; 9] = [
+    ADVERTISED,
+    "background.threads",
+    SECURITY_MAP,
+    LISTENERS,
+    "log.cleaner.threads",
+    "num.io.threads",
+    "num.network.threads",
+    "num.recovery.threads.per.data.dir",
+    "num.replica.fetchers",
+];
+
+/// Returns a broker's file for Kafka 3.x in ZooKeeper mode.
+pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
+    let (mut document, file) = (broker.file.document.clone(), broker.file.document.values());
+    if release.earliest < Version(3, 0, 0) {
+        document.heading("Kafka 3.0 removed the keys that set these addresses");
+        for (key, value) in listeners_for_old_keys(file) {
+            document.set(key, &value);
+        }
+    }
+    let is_removed_class =
+        |key: &str| key.ends_with(PRINCIPAL_BUILDER) && file.get(key) == Some(OLD_PRINCIPAL_BUILDER);
+    document.remove(|key| REMOVED_IN_3.contains(&key) || is_removed_class(key));
+    let [authorizer, removed_authorizer] = ZOOKEEPER_AUTHORIZERS;
+    if broker.resolved.get(AUTHORIZER_CLASS) == Some(removed_authorizer) {
+        document.set(AUTHORIZER_CLASS, authorizer);
+    }
+    for (old, new) in RENAMED {
+        if let Some(value) = file.get(old) {
+            document.replace(old, new, file.get(new).unwrap_or(value));
+        }
+    }
+    let uses_tls = broker
+        .protocols
+        .values()
+        .any(|protocol| protocol.ends_with("SSL"));
+    for (key, changed, value) in CHANGED_DEFAULTS {
+        if release.latest < changed && file.get(key).is_none() && (uses_tls || !key.starts_with("ssl.")) {
+            document.heading(format!("The default before Kafka {changed}"));
+            document.set(key, value);
+        }
+    }
+    document
+}
+
+/// Writes the broker's dynamic configs that must also be static.
+pub(super) fn add_dynamic_configs(document: &mut Document, broker: &Broker) {
+    document.heading("Dynamic configs that a KRaft broker needs at startup");
+    for (key, value) in &broker.dynamic {
+        document.set(key, value);
+    }
+}
+
+/// Removes the settings of ZooKeeper mode, and makes the broker's id its `node.id`.
+pub(super) fn leave_zookeeper_mode(document: &mut Document, broker: &Broker) {
+    document.remove(|key| is_listed(&ZOOKEEPER_ONLY, key));
+    let authorizer = broker.resolved.get(AUTHORIZER_CLASS);
+    if authorizer.is_some_and(|class| ZOOKEEPER_AUTHORIZERS.contains(&class)) {
+        document.set(AUTHORIZER_CLASS, STANDARD_AUTHORIZER);
+    }
+    // The default depends on the container image, and prepare-broker does not rely on Kafka's.
+    document.heading("The directory that the broker has been using");
+    match broker.written.non_empty("log.dirs") {
+        Some(directories) => document.set("log.dirs", directories),
+        None if has_log_dirs(&broker.written) => {}
+        None => document.set("log.dirs", "/tmp/kafka-logs"),
+    }
+}
+
+/// Replaces what Kafka 4 removed or changed, if `release` is 4.0 or later.
+pub(super) fn for_release(document: &mut Document, release: Release) {
+    if !release.is_at_least_4() {
+        return;
+    }
+    let file = document.values().clone();
+    document.heading("Kafka 4.0 would accept other message timestamps than before");
+    let difference = file.non_empty("log.message.timestamp.difference.max.ms");
+    for (key, value) in [
+        ("log.message.timestamp.before.max.ms", difference),
+        (
+            "log.message.timestamp.after.max.ms",
+            difference.or(Some("9223372036854775807")),
+        ),
+    ] {
+        if let Some(value) = value.filter(|_| file.get(key).is_none()) {
+            document.set(key, value);
+        }
+    }
+    // Kafka 3 adds the JMX reporter to the list, while Kafka 4 only has it as the default.
+    let had_jmx = file.get("auto.include.jmx.reporter") != Some("false");
+    if had_jmx
+        && file
+            .get("metric.reporters")
+            .is_some_and(|list| !list.contains(JMX_REPORTER))
+    {
+        document.push("metric.reporters", ',', JMX_REPORTER);
+    }
+    for (key, value) in file.with_prefix("") {
+        if let Some(class) = value.strip_prefix("org.apache.kafka.common.security.oauthbearer.secured.") {
+            document.set(
+                key,
+                &format!("org.apache.kafka.common.security.oauthbearer.{class}"),
+            );
+        }
+    }
+    document.remove(|key| REMOVED_IN_4.contains(&key));
+}
+
+/// Returns a broker's dynamic configs that must also be static, unless `file` has the same value.
+pub(super) fn static_dynamic_configs(
+    cluster: &LegacyCluster,
+    broker: NodeId,
+    file: &Properties,
+) -> BTreeMap<String, String> {
+    let scopes = [None, Some(broker)].map(|scope| cluster.broker_configs.get(&scope));
+    let configs = scopes.into_iter().flatten().flatten();
+    let mut configs: BTreeMap<_, _> = configs
+        .map(|(key, value)| (key.clone(), value.trim().to_owned()))
+        .collect();
+    configs.retain(|key, value| {
+        let is_listener_setting = key.starts_with("listener.name.") && !key.contains(".max.connection");
+        // An equal value in the file may be a reference, which must not be replaced with its secret.
+        (is_listener_setting || NEEDED_AT_STARTUP.contains(&key.as_str())) && file.get(key) != Some(value)
+    });
+    configs
+}
+
+/// Returns the keys and values that replace `host.name`, `port` and their `advertised.` variants.
+pub(super) fn listeners_for_old_keys(file: &Properties) -> Vec<(&'static str, String)> {
+    let bound = (file.non_empty("host.name"), file.non_empty("port"));
+    let advertised = (
+        file.non_empty("advertised.host.name"),
+        file.non_empty("advertised.port"),
+    );
+    let replacement = |(key, (host, port)): (&'static str, (Option<&str>, Option<&str>))| {
+        if file.non_empty(key).is_some() || (host, port) == (None, None) {
+            return None;
+        }
+        let (host, port) = (
+            host.or(bound.0).unwrap_or_default(),
+            port.or(bound.1).unwrap_or("9092"),
+        );
+        let is_ipv6 = host.contains(':') && !host.contains("${");
+        let host = if is_ipv6 { &format!("[{host}]") } else { host };
+        Some((key, format!("PLAINTEXT://{host}:{port}")))
+    };
+    [(LISTENERS, bound), (ADVERTISED, advertised)]
+        .into_iter()
+        .filter_map(replacement)
+        .collect()
+}
+
+pub(super) fn has_log_dirs(file: &Properties) -> bool {
+    file.non_empty("log.dirs").or(file.non_empty("log.dir")).is_some()
+}
+
+/// Returns whether `key` is in a list whose entries are prefixes if they end in a dot.
+pub(super) fn is_listed(list: &[&str], key: &str) -> bool {
+    list.iter()
+        .any(|entry| *entry == key || entry.ends_with('.') && key.starts_with(entry))
+}
