@@ -22,6 +22,7 @@ mod markdown_tests;
 mod migrate;
 mod migration_args;
 mod offsets;
+mod plan;
 mod preflight;
 mod prepare_broker;
 mod quorum;
@@ -45,7 +46,7 @@ use kraft_bridge_migration::online::blocker::Blocker;
 use crate::output::{Output, Terminal};
 
 const AFTER_HELP: &str = "\
-Start with `kraft-bridge preflight`, which changes nothing. Run `kraft-bridge help COMMAND` for a command's \
+Start with `kraft-bridge plan`, which changes nothing. Run `kraft-bridge help COMMAND` for a command's \
 options and examples.
 
 Exit status: 0 on success, 1 if blockers or differences were found, 2 on error.
@@ -81,6 +82,7 @@ enum Command {
     Man(man::Man),
     Migrate(migrate::Migrate),
     Offsets(offsets::Offsets),
+    Plan(plan::Plan),
     Preflight(preflight::Preflight),
     PrepareBroker(prepare_broker::PrepareBroker),
     RandomUuid(random_uuid::RandomUuid),
@@ -139,6 +141,7 @@ pub fn main() -> ExitCode {
         Command::Man(command) => command.run(),
         Command::Migrate(command) => command.run(&mut out),
         Command::Offsets(command) => command.run(&mut out),
+        Command::Plan(command) => command.run(&mut out),
         Command::Preflight(command) => command.run(&mut out),
         Command::PrepareBroker(command) => command.run(&mut out),
         Command::RandomUuid(command) => command.run(&mut out),

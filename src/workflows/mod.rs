@@ -2,6 +2,7 @@
 //! their results as data.
 
 mod migrate;
+pub(crate) mod plan;
 mod preflight;
 pub(crate) mod source;
 mod verify;

@@ -20,7 +20,7 @@ use crate::diff::acl_matrix::DecisionOptions;
 use crate::legacy::DeleteTopicEnable;
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::preflight::BrokerFacts;
-use crate::zk::ConnectOptions;
+use crate::zk::{ConnectOptions, SCHEME};
 
 /// The key that allows access to resources without ACLs.
 pub const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
@@ -115,6 +115,11 @@ impl ZkBrokerConfig {
             path: properties.path().to_owned(),
             properties: properties.clone(),
         })
+    }
+
+    /// Returns `zookeeper.connect` as a `zk://` URI.
+    pub fn uri(&self) -> String {
+        format!("{SCHEME}{}{}", self.zookeeper.servers, self.zookeeper.chroot)
     }
 
     /// Returns the chroot in `zookeeper.connect`, `/` for none.

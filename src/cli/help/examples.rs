@@ -12,6 +12,15 @@ pub(super) type Example = (&'static str, &'static str);
 
 #[rustfmt::skip]
 pub(super) const GROUPS: &[CommandGroup] = &[
+    CommandGroup { title: "Migrate a cluster", commands: &[
+        ("plan", &[
+            ("Plan an online migration of two brokers",
+             "--broker-config b1.properties b2.properties --controller 3000@c1:9093 3001@c2:9093 3002@c3:9093 \
+              --method online --output plan"),
+            ("Plan an offline migration of one container, which also becomes the controller",
+             "--broker-config kafka.env --controller 1@kafka:9093 --method offline --output plan"),
+        ]),
+    ]},
     CommandGroup { title: "Prepare a migration", commands: &[
         ("preflight", &[
             ("Check a live cluster", "--from zk://zk1:2181/kafka"),

@@ -1,0 +1,134 @@
+//! The differences between the generated files and the files that they are derived from.
+
+use std::fmt;
+
+use anstyle::{AnsiColor, Style};
+use itertools::Itertools;
+use kraft_bridge_plan::document::{Document, Line};
+use kraft_bridge_plan::generate::Generated;
+use kraft_bridge_plan::{Node, Stage};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::Escaped;
+use serde::Serialize;
+use similar::{Algorithm, ChangeTag};
+
+use crate::output::Terminal;
+
+/// The keys whose values are expected to differ between brokers, and between controllers.
+const BROKER_IDENTITY: &[&str] = &["broker.id", "node.id"];
+const CONTROLLER_IDENTITY: &[&str] = &["listeners", "log.dirs", "node.id"];
+
+/// The changes in one stage of one or more nodes.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Change {
+    /// `broker` or `controller`.
+    role: &'static str,
+    /// The nodes whose changes differ only in their identity. The lines are those of the first.
+    nodes: Vec<NodeId>,
+    /// Name of the generated file.
+    file: String,
+    /// Name of the file that it is compared with; `None` if all lines are shown.
+    compared_with: Option<String>,
+    /// The removed and added lines, which start with `-` and `+`. Secrets are redacted.
+    lines: Vec<String>,
+    /// The lines without the values that identify a node.
+    #[serde(skip)]
+    pattern: Vec<String>,
+}
+
+/// Returns the distinct changes for the final files, and for those of migration mode.
+pub(super) fn distinct(generated: &Generated) -> Vec<Change> {
+    let mut changes = Vec::<Change>::new();
+    for (node, stage) in generated
+        .manifest
+        .nodes
+        .iter()
+        .cartesian_product([Stage::Final, Stage::Migration])
+    {
+        let Some(change) = Change::new(generated, node, stage) else {
+            continue;
+        };
+        let is_same = |other: &&mut Change| other.file == change.file && other.pattern == change.pattern;
+        match changes.iter_mut().find(is_same) {
+            Some(same) => same.nodes.push(node.id),
+            None => changes.push(change),
+        }
+    }
+    changes
+}
+
+impl Change {
+    /// Returns `None` if the node has no file for the stage.
+    fn new(generated: &Generated, node: &Node, stage: Stage) -> Option<Change> {
+        let (role, identity, base) = match node.broker {
+            Some(_) => ("broker", BROKER_IDENTITY, Some(Stage::Original)),
+            None => (
+                "controller",
+                CONTROLLER_IDENTITY,
+                (stage != Stage::Final).then_some(Stage::Final),
+            ),
+        };
+        let lines = |stage| generated.configs.get(&(node.id, stage)).map(Document::lines);
+        let (old, new) = (base.and_then(lines).unwrap_or_default(), lines(stage)?);
+        let changed = changed_lines(old, new);
+        let shown = |(sign, line): &(char, Line)| format!("{sign}{}", line.redacted());
+        let pattern = changed.iter().map(|change| match change.1.key() {
+            Some(key) if identity.contains(&key) => key.to_owned(),
+            _ => shown(change),
+        });
+        Some(Change {
+            role,
+            nodes: vec![node.id],
+            file: stage.file_name(node.form),
+            compared_with: base.map(|base| base.file_name(node.form)),
+            lines: changed.iter().map(shown).collect(),
+            pattern: pattern.collect(),
+        })
+    }
+}
+
+/// Returns the removed and added lines with their signs, except for empty lines.
+fn changed_lines(old: &[Line], new: &[Line]) -> Vec<(char, Line)> {
+    let operations = similar::capture_diff_slices(Algorithm::Myers, old, new);
+    let changes = operations
+        .iter()
+        .flat_map(|operation| operation.iter_changes(old, new));
+    let changes = changes.filter_map(|change| match change.tag() {
+        ChangeTag::Delete => Some(('-', change.value())),
+        ChangeTag::Insert => Some(('+', change.value())),
+        ChangeTag::Equal => None,
+    });
+    changes.filter(|(_, line)| !line.redacted().is_empty()).collect()
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let terminal = Terminal::stdout();
+        let mut heading = format!("{} {}: {}", self.role, self.nodes[0], self.file);
+        if let Some(base) = &self.compared_with {
+            heading += &format!(", compared with {base}");
+        }
+        if self.nodes.len() > 1 {
+            heading += &format!(" (likewise for {})", self.nodes[1..].iter().join(", "));
+        }
+        writeln!(
+            f,
+            "{}",
+            terminal.paint(Style::new().bold(), &terminal.wrap(&heading, 0, 2))
+        )?;
+        for line in &self.lines {
+            let color = if line.starts_with('-') {
+                AnsiColor::Red
+            } else {
+                AnsiColor::Green
+            };
+            writeln!(
+                f,
+                "  {}",
+                terminal.paint(color.on_default(), &Escaped(line).to_string())
+            )?;
+        }
+        Ok(())
+    }
+}

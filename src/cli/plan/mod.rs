@@ -1,0 +1,145 @@
+//! `kraft-bridge plan`
+
+mod changes;
+mod summary;
+
+use std::collections::BTreeMap;
+use std::path::{self, PathBuf};
+
+use anyhow::{anyhow, ensure};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::Method;
+use kraft_bridge_plan::generate::{Options, Version};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use self::summary::Summary;
+use super::Outcome;
+use crate::Acceptance;
+use crate::accept::accept;
+use crate::output::Output;
+use crate::workflows::plan::{PlanRequest, create_plan};
+
+/// Plan the migration of a whole cluster, and generate every node's configuration.
+///
+/// Reads the brokers' files and the running cluster, and changes neither. The plan directory contains secrets,
+/// so only its owner can read it. It is also written if there are blockers: edit its files, then run
+/// `preflight` on it.
+///
+/// Exit status: 0 if there are no blockers, 1 if there are.
+#[derive(Debug, Args)]
+pub(crate) struct Plan {
+    /// A broker's current server.properties, or its container's environment file; one for each broker.
+    #[arg(long, value_name = "FILE", required = true, num_args = 1..)]
+    broker_config: Vec<PathBuf>,
+    /// A controller's id and listener; one for each controller. With a broker's id, that broker also becomes a
+    /// controller (offline only).
+    #[arg(long, value_name = "ID@HOST:PORT", required = true, num_args = 1.., value_delimiter = ',', value_parser = controller)]
+    controller: Vec<(NodeId, Endpoint)>,
+    /// Directory of a controller's metadata log, in which {id} stands for its id. Controllers that share a host
+    /// get DIR/ID.
+    #[arg(long, value_name = "DIR", default_value = "/var/lib/kafka-controller")]
+    controller_log_dir: PathBuf,
+    /// One full shutdown, or rolling restarts.
+    #[arg(long, value_parser = method())]
+    method: Method,
+    /// Kafka release that the cluster runs at the end.
+    #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
+    release_version: Release,
+    /// Directory to write the plan to; must be new or empty.
+    #[arg(long, value_name = "PLAN")]
+    output: PathBuf,
+    /// The brokers' JAAS file, for its Client section (ZooKeeper) and its KafkaServer section (other brokers).
+    #[arg(long, value_name = "FILE")]
+    zookeeper_jaas: Option<PathBuf>,
+    /// Kafka client properties file for the brokers' inter-broker listener, instead of a broker's own
+    /// credentials.
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+    /// Keep the voters in the metadata log (KIP-853) instead of controller.quorum.voters.
+    #[arg(long)]
+    dynamic_quorum: bool,
+    /// End on kraft-bridge controllers instead of Apache Kafka's.
+    #[arg(long)]
+    keep_controllers: bool,
+    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
+    /// repeated.
+    #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
+    accept: Vec<(String, Acceptance)>,
+    /// Read a capture, a ZooKeeper data directory or a zk:// address instead of the brokers' ensemble, and do
+    /// not connect to the brokers.
+    #[arg(long, value_name = "SOURCE")]
+    from: Option<String>,
+    /// Kafka release that the brokers run, such as 3.6.2, if they cannot report it.
+    #[arg(long, value_name = "VERSION")]
+    source_release: Option<Version>,
+}
+
+impl Plan {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let (accepted_codes, accepted): (Vec<_>, Vec<_>) = self.accept.into_iter().unzip();
+        let log_dir = path::absolute(&self.controller_log_dir)?
+            .into_os_string()
+            .into_string();
+        let request = PlanRequest {
+            options: Options {
+                controllers: distinct(self.controller)?,
+                controller_log_dir: log_dir.map_err(|_| anyhow!("--controller-log-dir is not UTF-8"))?,
+                method: self.method,
+                release: self.release_version,
+                has_dynamic_quorum: self.dynamic_quorum,
+                keeps_controllers: self.keep_controllers,
+                has_command_config: self.command_config.is_some(),
+                accepted: accepted_codes,
+            },
+            broker_configs: self.broker_config,
+            from: self.from,
+            zookeeper_jaas: self.zookeeper_jaas,
+            command_config: self.command_config,
+            source_release: self.source_release,
+        };
+        let (plan, mut generated) = create_plan(&request, &self.output)?;
+        accept(&mut generated.findings, &accepted);
+        let summary = Summary::new(plan, generated);
+        out.print(&summary)?;
+        Ok(Outcome::from_success(summary.is_clear()))
+    }
+}
+
+fn controller(text: &str) -> Result<(NodeId, Endpoint), &'static str> {
+    let parse = |(id, address): (&str, &str)| {
+        Some((
+            NodeId(id.parse().ok().filter(|id| *id >= 0)?),
+            address.parse().ok()?,
+        ))
+    };
+    let parsed = text.split_once('@').and_then(parse);
+    parsed.ok_or("expected an id, a host and a port, such as 3000@controller-1:9093")
+}
+
+fn method() -> impl TypedValueParser<Value = Method> {
+    PossibleValuesParser::new(["offline", "online"]).map(|name| match name.as_str() {
+        "online" => Method::Online,
+        _ => Method::Offline,
+    })
+}
+
+/// Parses an override, and keeps its text for the manifest.
+fn acceptance(text: &str) -> Result<(String, Acceptance), String> {
+    Ok((text.to_owned(), text.parse()?))
+}
+
+/// Fails if two controllers have the same id or the same address.
+fn distinct(controllers: Vec<(NodeId, Endpoint)>) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
+    let mut distinct = BTreeMap::new();
+    for (id, endpoint) in controllers {
+        ensure!(
+            !distinct.contains_key(&id) && !distinct.values().any(|other| *other == endpoint),
+            "--controller {id}@{endpoint} has the id or the address of another controller; give each its own"
+        );
+        distinct.insert(id, endpoint);
+    }
+    Ok(distinct)
+}

@@ -1,0 +1,79 @@
+//! Generates the configuration of every node, and writes a plan directory. Changes nothing in the cluster.
+
+mod versions;
+mod write;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, Version};
+
+use super::Source;
+
+/// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
+#[derive(Debug)]
+pub(crate) struct PlanRequest {
+    /// Never empty.
+    pub(crate) broker_configs: Vec<PathBuf>,
+    pub(crate) from: Option<String>,
+    pub(crate) zookeeper_jaas: Option<PathBuf>,
+    pub(crate) command_config: Option<PathBuf>,
+    pub(crate) source_release: Option<Version>,
+    pub(crate) options: Options,
+}
+
+/// Reads the cluster and writes the plan to `directory`, completely or not at all.
+///
+/// # Errors
+///
+/// Fails if the directory is not empty, an input is unreadable, or no files can be generated. Blockers are part of
+/// the result, not an error.
+pub(crate) fn create_plan(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated)> {
+    write::check_unused(directory)?;
+    let mut files = Vec::new();
+    for path in &request.broker_configs {
+        ZkBrokerConfig::load(path)?;
+        files.push(BrokerFile::load(path, request.zookeeper_jaas.as_deref())?);
+    }
+    // The file may only have the credentials between brokers.
+    let zookeeper_jaas = match request.zookeeper_jaas.as_deref() {
+        Some(file) if has_zookeeper_credentials(file)? => Some(file),
+        _ => None,
+    };
+    let cluster = source(request, zookeeper_jaas)?.read()?.cluster;
+    let generator = Generator::new(files, &cluster)?;
+    let client = match &request.command_config {
+        Some(file) => Ok(ClientConfig::load(file)?),
+        None => Properties::decode(
+            Path::new("broker-client.properties"),
+            &generator.broker_client().to_bytes(),
+        )
+        .and_then(|properties| ClientConfig::decode(&properties.resolved())),
+    };
+    let is_live = |id| request.from.is_none() && cluster.brokers.contains_key(&id);
+    let reported = versions::query(&generator, client, is_live, request.source_release);
+    let mut random = [0; 32];
+    getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
+    let generated = generator.generate(&request.options, &reported, random)?;
+    let plan = write::write(
+        directory,
+        &generated,
+        request.command_config.as_deref(),
+        zookeeper_jaas,
+    )?;
+    Ok((plan, generated))
+}
+
+fn source(request: &PlanRequest, zookeeper_jaas: Option<&Path>) -> anyhow::Result<Source> {
+    let first = request.broker_configs.first().context("pass --broker-config")?;
+    // The address is explicit, because `Source` recognizes a properties file only by its extension.
+    let live = || anyhow::Ok(ZkBrokerConfig::load(first)?.uri());
+    Ok(Source {
+        old_config: Some(first.clone()),
+        zookeeper_jaas: zookeeper_jaas.map(Path::to_owned),
+        ..Source::new(request.from.clone().map_or_else(live, Ok)?)
+    })
+}
