@@ -31,6 +31,10 @@ pub(crate) struct Migrate {
         conflicts_with = "output"
     )]
     config: Vec<PathBuf>,
+    /// Configuration file of a controller that is migrated on another host, for a quorum without
+    /// controller.quorum.voters; repeat for each.
+    #[arg(long, value_name = "FILE", conflicts_with = "output")]
+    other_voter: Vec<PathBuf>,
     /// Instead of using --config, create this directory with a single controller's data and
     /// controller.properties.
     #[arg(long, value_name = "DIR")]
@@ -58,6 +62,7 @@ impl Migrate {
             release: self.release_version,
             accepted: self.accept,
             dry_run: self.dry_run,
+            other_voters: self.other_voter,
         };
         let output = crate::migrate(&Source::from(&self.source), &destination, &options)?;
         out.print(&output)?;

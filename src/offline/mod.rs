@@ -18,7 +18,9 @@ mod voter;
 
 pub(crate) use config_checks::{check_configs, config_finding};
 pub(crate) use generated::OutputDir;
-pub(crate) use nodes::{bootstrap_records, check_dynamic_voters, controllers, log_dir_paths, voter_record};
+pub(crate) use nodes::{
+    add_voters, bootstrap_records, check_dynamic_voters, controllers, log_dir_paths, voter_record,
+};
 pub(crate) use oauth::oauth_findings;
 pub(crate) use read_back::read_back;
 pub(crate) use security::weakened_security;

@@ -45,8 +45,7 @@ pub(crate) enum NodeConfigError {
     /// Two controllers would be written to one directory.
     #[error(
         "{}: {} is also used by {}; run this command on each controller's host with only its own --config, \
-         or, if controller.quorum.voters is not set, give each controller distinct log.dirs and copy them \
-         to their hosts",
+         and, if controller.quorum.voters is not set, the other files as --other-voter",
         path.display(), directory.display(), other.display()
     )]
     SameDirectory {
@@ -79,6 +78,12 @@ pub(crate) enum NodeConfigError {
         path: PathBuf,
         /// The release.
         release: Release,
+    },
+    /// `--other-voter` was passed for a static quorum.
+    #[error("{}: --other-voter is only for a quorum without controller.quorum.voters; omit it", path.display())]
+    StaticVoter {
+        /// The file.
+        path: PathBuf,
     },
     /// An existing `meta.properties` cannot be read.
     #[error("{}: {problem}", path.display())]
@@ -146,6 +151,36 @@ pub(crate) fn controllers(
         }
     }
     Ok(nodes)
+}
+
+/// Adds the voters of a dynamic quorum that are formatted on other hosts. Their directory ids are derived, and
+/// the voters are sorted, so every host writes the same voter set.
+///
+/// # Errors
+///
+/// [`NodeConfigError`] if a file is not that of another controller, or if the quorum is static.
+pub(crate) fn add_voters(nodes: &mut [NodeFormat], others: &[KafkaConfig]) -> Result<(), NodeConfigError> {
+    for node in nodes {
+        for config in others {
+            let (path, id) = (config.properties.path().to_owned(), config.node_id);
+            let (VoterSet::Dynamic(voters), true) = (&mut node.voters, config.quorum.is_dynamic()) else {
+                return Err(NodeConfigError::StaticVoter { path });
+            };
+            if !config.roles.controller {
+                return Err(NodeConfigError::NotController { path, node: id });
+            }
+            if voters.iter().any(|voter| voter.voter_id == id) {
+                return Err(NodeConfigError::DuplicateNode { path, node: id });
+            }
+            let directory = (
+                config.metadata_log_dir.clone(),
+                voter_directory_id(&node.cluster_id, id, None),
+            );
+            voters.push(voter_record(config, &[directory])?);
+            voters.sort_by_key(|voter| voter.voter_id);
+        }
+    }
+    Ok(())
 }
 
 /// Fails if the release does not support dynamic voters.
@@ -328,6 +363,17 @@ mod tests {
             ]
         );
         assert_eq!(nodes[0].voters, nodes[1].voters);
+    }
+
+    #[test]
+    fn voters_that_are_formatted_separately_have_the_same_voter_set() {
+        let together = nodes(&[dynamic_config(1), dynamic_config(2)]).unwrap();
+        for (own, other) in [(1, 2), (2, 1)] {
+            let mut alone = nodes(&[dynamic_config(own)]).unwrap();
+            add_voters(&mut alone, &[dynamic_config(other)]).unwrap();
+            assert_eq!(alone[0].voters, together[0].voters);
+            assert!(add_voters(&mut alone, &[dynamic_config(other)]).is_err());
+        }
     }
 
     #[test]

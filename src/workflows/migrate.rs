@@ -23,7 +23,7 @@ use super::source::Source;
 use super::verify::default_compare_options;
 use crate::accept::{Acceptance, accept, count_blockers};
 use crate::offline::{
-    OutputDir, RecordTally, check_configs, controllers, oauth_findings, read_back, verify_written,
+    OutputDir, RecordTally, add_voters, check_configs, controllers, oauth_findings, read_back, verify_written,
 };
 use crate::output::progress;
 
@@ -45,6 +45,8 @@ pub struct MigrateOptions {
     pub accepted: Vec<Acceptance>,
     /// True to run all checks but write nothing.
     pub dry_run: bool,
+    /// Configuration files of the dynamic voters (KIP-853) whose directories are written on other hosts.
+    pub other_voters: Vec<PathBuf>,
 }
 
 impl Default for MigrateOptions {
@@ -53,6 +55,7 @@ impl Default for MigrateOptions {
             release: Release::NEWEST,
             accepted: Vec::new(),
             dry_run: false,
+            other_voters: Vec::new(),
         }
     }
 }
@@ -130,17 +133,20 @@ pub fn migrate(
     };
     let configs = files.iter().map(|path| KafkaConfig::load(path));
     let configs: Vec<KafkaConfig> = configs.collect::<Result<_, _>>()?;
-    configs
+    let others = options.other_voters.iter().map(|path| KafkaConfig::load(path));
+    let others: Vec<KafkaConfig> = others.collect::<Result<_, _>>()?;
+    let all_configs = [&configs[..], &others].concat();
+    all_configs
         .iter()
         .try_for_each(OnlineMigrationConfig::require_disabled)?;
     let captured = source.read()?;
     let broker = captured.legacy_broker.as_ref();
     let target = Target {
         release: options.release,
-        min_insync_replicas: min_insync_replicas(&configs, broker)?,
+        min_insync_replicas: min_insync_replicas(&all_configs, broker)?,
     };
     let mut findings = report(&captured, &target).findings;
-    findings.extend(check_configs(&configs, &captured.cluster, broker));
+    findings.extend(check_configs(&all_configs, &captured.cluster, broker));
     findings.extend(
         configs
             .iter()
@@ -163,8 +169,15 @@ pub fn migrate(
             findings: &output.findings,
             ..captured.observed()
         };
-        let (records, controllers) =
-            write_controllers(destination, options.dry_run, observed, broker, &target, configs)?;
+        let (records, controllers) = write_controllers(
+            destination,
+            options.dry_run,
+            observed,
+            broker,
+            &target,
+            configs,
+            &others,
+        )?;
         output.records = Some(records);
         output.controllers = controllers;
     }
@@ -179,6 +192,7 @@ fn write_controllers(
     broker: Option<&ZkBrokerConfig>,
     target: &Target,
     mut configs: Vec<KafkaConfig>,
+    other_voters: &[KafkaConfig],
 ) -> anyhow::Result<(RecordSummary, Vec<WrittenController>)> {
     let cluster = observed.cluster;
     let cluster_id = ids::cluster_id(cluster).context("/cluster/id is missing")?;
@@ -192,6 +206,7 @@ fn write_controllers(
         configs.push(generated.config()?);
     }
     let mut nodes = controllers(&configs, &cluster_id, observed.last_modified, target)?;
+    add_voters(&mut nodes, other_voters)?;
     if let Some(generated) = &generated {
         nodes.iter_mut().for_each(|node| generated.stage(node));
     }
