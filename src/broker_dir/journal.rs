@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
 
+use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -16,8 +17,6 @@ use super::step::{FileChange, FileStep};
 
 /// File name of the journal in a log directory.
 pub(crate) const FILE_NAME: &str = ".kraft-bridge-undo";
-/// Name prefix of files that were moved aside.
-pub(crate) const ASIDE_PREFIX: &str = ".kraft-bridge-aside.";
 const VERSION: u32 = 1;
 
 /// The changes made to one log directory.

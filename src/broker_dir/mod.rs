@@ -45,7 +45,7 @@ mod undo;
 
 pub(crate) use apply::{Disk, apply};
 pub(crate) use expected::ExpectedState;
-pub(crate) use journal::ASIDE_PREFIX;
+pub(crate) use journal::FILE_NAME as JOURNAL;
 use kraft_bridge_protocol::NodeId;
 pub(crate) use offsets::{epoch_end_offset, replica_offsets};
 pub(crate) use plan::{DirectoryPlan, PreparePlan};

@@ -42,6 +42,11 @@ pub fn initial_epoch(now: Timestamp) -> Epoch {
     Epoch(minutes.max(1))
 }
 
+/// Returns true if a directory that contains only such entries counts as empty.
+pub fn is_ignored_entry(name: &str) -> bool {
+    name == "lost+found" || name.starts_with(file_names::ASIDE_PREFIX)
+}
+
 /// The parameters for formatting a node.
 #[derive(Clone, Debug)]
 pub struct NodeFormat {

@@ -145,7 +145,7 @@ fn check_unoccupied(
         problem,
     };
     if !node.allow_topic_data {
-        let foreign = entries.iter().find(|name| *name != "lost+found");
+        let foreign = entries.iter().find(|name| !super::is_ignored_entry(name));
         return match foreign {
             None => Ok(()),
             Some(name) => Err(occupied(format!(

@@ -39,7 +39,11 @@ pub fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
 }
 
 /// Returns the names in a directory, sorted.
-pub(crate) fn list_names(directory: &Path) -> io::Result<Vec<String>> {
+///
+/// # Errors
+///
+/// Fails if the directory cannot be read.
+pub fn list_names(directory: &Path) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(directory)? {
         names.push(entry?.file_name().to_string_lossy().into_owned());

@@ -14,6 +14,8 @@ pub const QUORUM_STATE: &str = "quorum-state";
 pub const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 /// Topic id of the partition.
 pub const PARTITION_METADATA: &str = "partition.metadata";
+/// Prefix of the entries in a log directory that kraft-bridge has moved aside.
+pub const ASIDE_PREFIX: &str = ".kraft-bridge-aside.";
 
 /// Returns the file name of a snapshot, such as `00000000000000000123-0000000004.checkpoint`.
 pub fn snapshot(id: OffsetAndEpoch) -> String {

@@ -15,16 +15,17 @@ use std::path::PathBuf;
 
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_protocol::{Offset, PartitionId};
+use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METADATA};
 use kraft_bridge_raft::storage::log_dir::partition_metadata;
 
 use super::replicas::topic_id;
 use super::{Findings, epochs, leftovers};
+use crate::broker_dir::ExpectedState;
 use crate::broker_dir::expected::{ExpectedTopic, ReplicaSync};
 use crate::broker_dir::replica_name::{NAME_BYTES_MAX, ReplicaKind};
 use crate::broker_dir::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir};
 use crate::broker_dir::step::{FileChange, FileStep};
-use crate::broker_dir::{ASIDE_PREFIX, ExpectedState};
 
 /// A topic's name and a partition.
 type TopicPartition<'a> = (&'a str, PartitionId);
