@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
+use kraft_bridge_plan::Manifest;
 
 /// An operator override for a blocker, parsed from `CODE` or `CODE@/znode` as for `--accept`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,6 +48,16 @@ impl FromStr for Acceptance {
             path: path.map(str::to_owned),
         })
     }
+}
+
+/// Parses the blockers that a plan accepts.
+///
+/// # Errors
+///
+/// Fails if `plan.json` has an entry that `--accept` would reject.
+pub(crate) fn parse_accepted(manifest: &Manifest) -> anyhow::Result<Vec<Acceptance>> {
+    let accepted: Result<_, String> = manifest.accepted.iter().map(|text| text.parse()).collect();
+    accepted.map_err(|error| anyhow::anyhow!("plan.json: {error}"))
 }
 
 /// Returns how a blocker can be accepted; `None` if the code is not a blocker.

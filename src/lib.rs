@@ -36,15 +36,18 @@
 
 mod accept;
 mod admin;
+mod apply;
 mod bench;
 mod broker_dir;
 pub mod cli;
 mod clock;
 mod data_check;
+mod journal;
 mod observe;
 mod offline;
 mod output;
 mod report;
+mod task;
 mod verify;
 mod workflows;
 

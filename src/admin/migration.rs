@@ -4,7 +4,7 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrationResponse};
+use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrationResponse, Request};
 
 use super::describe_quorum::describe_quorum;
 use super::error::AclPrincipal;
@@ -75,16 +75,8 @@ pub(crate) fn send_to_leader(
     config: &ClientConfig,
     request: &OnlineMigrationRequest,
 ) -> Result<OnlineMigrationResponse, MigrationRequestError> {
-    let endpoints = status.leader().into_iter().flat_map(|leader| &leader.endpoints);
-    let mut endpoints = endpoints.filter_map(|endpoint| reported_endpoint(&endpoint.host, endpoint.port));
-    let leader = endpoints.next().unwrap_or_else(|| uri.servers[0].clone());
-    let settings = ConnectionSettings::new(config).map_err(QuorumError::Tls)?;
-    let limit = settings.setup_timeout(settings.request_timeout);
-    let result = super::runtime()?.block_on(with_timeout(limit, async {
-        let mut connection = ClientConnection::open(&leader, &settings).await?;
-        connection.send(request).await
-    }));
-    match result {
+    let leader = leader_endpoint(status, uri);
+    match call(&leader, config, request)? {
         Ok(response) if response.error_code == ErrorCode::NotController => {
             Err(MigrationRequestError::LeaderChanged)
         }
@@ -102,6 +94,27 @@ pub(crate) fn send_to_leader(
         }
         Err(error) => Err(MigrationRequestError::Leader { leader, error }),
     }
+}
+
+/// Returns the address of the leader, or else the first one in `uri`.
+pub(super) fn leader_endpoint(status: &QuorumStatus, uri: &QuorumUri) -> Endpoint {
+    let endpoints = status.leader().into_iter().flat_map(|leader| &leader.endpoints);
+    let mut endpoints = endpoints.filter_map(|endpoint| reported_endpoint(&endpoint.host, endpoint.port));
+    endpoints.next().unwrap_or_else(|| uri.servers[0].clone())
+}
+
+/// Sends one request on a new connection. The outer error is about the client's settings.
+pub(super) fn call<R: Request>(
+    server: &Endpoint,
+    config: &ClientConfig,
+    request: &R,
+) -> Result<Result<R::Response, ConnectionError>, QuorumError> {
+    let settings = ConnectionSettings::new(config)?;
+    let limit = settings.setup_timeout(settings.request_timeout);
+    Ok(super::runtime()?.block_on(with_timeout(limit, async {
+        let mut connection = ClientConnection::open(server, &settings).await?;
+        connection.send(request).await
+    })))
 }
 
 #[cfg(test)]

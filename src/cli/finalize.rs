@@ -1,15 +1,25 @@
 //! `kraft-bridge finalize`
 
+use anyhow::{bail, ensure};
 use clap::Args;
+use kraft_bridge_plan::sequencer::{Goal, Operation, position};
+use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::rpc::MigrationAction;
 
 use super::Outcome;
-use super::migration_args::{ActionOutput, MigrationArgs};
+use super::apply::{ExecutorArgs, Preview};
+use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::target::Target;
+use crate::apply::{operations, plain_text, quoted};
+use crate::journal;
 use crate::output::Output;
 
-/// Finalize an online migration. This cannot be undone.
+/// Finalize a migration. This cannot be undone.
 ///
-/// Without --apply, nothing is changed: the command prints the status and either the blockers or the
+/// With a PLAN that `apply` has paused at the last point of rollback, the command repeats the checks and lists the
+/// remaining steps. With --apply, it asks for confirmation and runs them.
+///
+/// With a QUORUM, it finalizes an online migration. Without --apply, nothing is changed: the command prints the status and either the blockers or the
 /// confirmation token for --confirm. Finalizing is blocked while any broker runs in ZooKeeper mode or is
 /// fenced, while ZooKeeper lags behind KRaft, and unless the active controller's full parity check has passed
 /// within the last hour. If ZooKeeper is lost, restart the controllers without
@@ -19,18 +29,67 @@ use crate::output::Output;
 /// Exit status: 0 if the migration is or can be finalized, 1 if there are blockers, 2 if the quorum could not
 /// be queried.
 #[derive(Debug, Args)]
-#[command(mut_arg("apply", |apply| apply.requires("confirm")))]
 pub(crate) struct Finalize {
     #[command(flatten)]
     migration: MigrationArgs,
-    /// Confirmation token, printed by this command without --apply. It changes after each election.
+    /// For a QUORUM: the confirmation token, printed by this command without --apply. It changes after each
+    /// election.
     #[arg(long, value_name = "TOKEN", requires = "apply")]
     confirm: Option<String>,
+    /// For a PLAN: do not ask for confirmation.
+    #[arg(long, requires = "apply", conflicts_with = "confirm")]
+    yes: bool,
+    #[command(flatten)]
+    executor: ExecutorArgs,
 }
 
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let response = self.migration.send(MigrationAction::Finalize, self.confirm)?;
-        ActionOutput::for_finalize(response).print(out)
+        let apply = self.migration.apply;
+        match self.migration.target.resolve()? {
+            Target::Quorum(quorum) => {
+                self.executor.reject_for_quorum()?;
+                ensure!(
+                    !apply || self.confirm.is_some(),
+                    "--apply requires --confirm <TOKEN>; run the command without --apply to get the token"
+                );
+                let response = send(&quorum, MigrationAction::Finalize, apply, self.confirm)?;
+                ActionOutput::for_finalize(response).print(out)
+            }
+            Target::Plan(_) if self.confirm.is_some() => bail!("a plan takes no --confirm; use --yes"),
+            Target::Plan(plan) => match unfinished_steps(&plan)? {
+                None if apply => self.executor.resume(&plan, Goal::Migrate, self.yes, out),
+                None => preview(&plan)?.print(out),
+                Some(problem) => Preview::<String>::blocked(problem).print(out),
+            },
+        }
     }
+}
+
+/// Returns a problem unless `apply` has reached the confirmation.
+fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
+    let position = position(&plan.manifest, &journal::read(plan)?)?;
+    let is_ready =
+        position.goal == Goal::Migrate && (position.is_at_confirmation || position.is_past_rollback);
+    Ok((!is_ready).then(|| {
+        let plan = quoted(&plan.path);
+        format!("the migration has not reached the last point of rollback; `kraft-bridge status {plan}` shows the next command")
+    }))
+}
+
+fn preview(plan: &Plan) -> anyhow::Result<Preview<String>> {
+    let preview = Preview::new(plan, Goal::Migrate)?;
+    if !preview.is_pending() || position(&plan.manifest, &journal::read(plan)?)?.is_past_rollback {
+        return Ok(preview);
+    }
+    let check = match plan.manifest.method {
+        Method::Online => Operation::CheckFinalize,
+        // A quorum that needs combined nodes is not running yet.
+        Method::Offline if plan.manifest.controllers().any(|node| node.broker.is_some()) => {
+            Operation::Preflight
+        }
+        Method::Offline => Operation::VerifyMetadata,
+    };
+    let problem = operations::run(plan, check).err().map(|error| plain_text(&error));
+    Ok(preview.checked(None, problem))
 }

@@ -10,43 +10,42 @@ use kraft_bridge_protocol::rpc::{
 use serde::Serialize;
 
 use super::quorum::QuorumArgs;
+use super::target::TargetArgs;
 use super::{Outcome, assessment};
 use crate::admin::send_migration_request;
 use crate::output::{Output, Terminal};
 
-/// Arguments of a command that changes the phase of an online migration.
+/// Arguments of a command that changes the phase of a migration.
 #[derive(Debug, Args)]
 pub(super) struct MigrationArgs {
     #[command(flatten)]
-    pub(super) quorum: QuorumArgs,
+    pub(super) target: TargetArgs,
     /// Perform the operation. Without this flag, nothing is changed.
     #[arg(long)]
     pub(super) apply: bool,
 }
 
-impl MigrationArgs {
-    /// Sends `action` to the active controller, or only requests the status without `--apply`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the request to the active controller fails.
-    pub(super) fn send(
-        &self,
-        action: MigrationAction,
-        confirmation: Option<String>,
-    ) -> anyhow::Result<OnlineMigrationResponse> {
-        let request = OnlineMigrationRequest {
-            action: if self.apply {
-                action
-            } else {
-                MigrationAction::Describe
-            },
-            confirmation_token: confirmation,
-            ..Default::default()
-        };
-        let config = self.quorum.config()?;
-        Ok(send_migration_request(&self.quorum.quorum, &config, &request)?)
-    }
+/// Sends `action` to the active controller, or only requests the status unless `apply` is set.
+///
+/// # Errors
+///
+/// Fails if the request to the active controller fails.
+pub(super) fn send(
+    quorum: &QuorumArgs,
+    action: MigrationAction,
+    apply: bool,
+    confirmation_token: Option<String>,
+) -> anyhow::Result<OnlineMigrationResponse> {
+    let request = OnlineMigrationRequest {
+        action: if apply { action } else { MigrationAction::Describe },
+        confirmation_token,
+        ..Default::default()
+    };
+    Ok(send_migration_request(
+        &quorum.quorum,
+        &quorum.config()?,
+        &request,
+    )?)
 }
 
 /// Output of `finalize` and `rollback`.

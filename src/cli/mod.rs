@@ -5,6 +5,7 @@
 
 #[cfg(test)]
 mod alias_tests;
+mod apply;
 mod assessment;
 mod bench;
 mod capture;
@@ -31,9 +32,11 @@ mod record_offsets;
 mod rehearse;
 mod retired_controllers;
 mod rollback;
+mod run_task;
 mod serve;
 mod source;
 mod status;
+mod target;
 mod verify;
 mod verify_report;
 
@@ -72,6 +75,7 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
+    Apply(apply::Apply),
     Bench(bench::Bench),
     Capture(capture::Capture),
     Cleanup(cleanup::Cleanup),
@@ -88,6 +92,7 @@ enum Command {
     RandomUuid(random_uuid::RandomUuid),
     RecordOffsets(record_offsets::RecordOffsets),
     Rollback(rollback::Rollback),
+    RunTask(run_task::RunTask),
     Serve(serve::Serve),
     Status(status::Status),
     Verify(verify::Verify),
@@ -131,6 +136,7 @@ pub fn main() -> ExitCode {
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = match cli.command {
+        Command::Apply(command) => command.run(&mut out),
         Command::Bench(command) => command.run(&mut out),
         Command::Capture(command) => command.run(&mut out),
         Command::Cleanup(command) => command.run(&mut out),
@@ -147,6 +153,7 @@ pub fn main() -> ExitCode {
         Command::RandomUuid(command) => command.run(&mut out),
         Command::RecordOffsets(command) => command.run(&mut out),
         Command::Rollback(command) => command.run(&mut out),
+        Command::RunTask(command) => command.run(),
         Command::Serve(command) => command.run(),
         Command::Status(command) => command.run(&mut out),
         Command::Verify(command) => command.run(&mut out),

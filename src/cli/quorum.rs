@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_plan::Plan;
 
 use crate::admin::QuorumUri;
 
@@ -20,6 +21,18 @@ pub(super) struct QuorumArgs {
 }
 
 impl QuorumArgs {
+    /// Returns the arguments for a plan's controllers.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan has an invalid address.
+    pub(super) fn for_plan(plan: &Plan) -> anyhow::Result<QuorumArgs> {
+        Ok(QuorumArgs {
+            quorum: plan.quorum().parse()?,
+            command_config: Some(plan.controller_client()),
+        })
+    }
+
     /// Loads the client configuration.
     ///
     /// # Errors

@@ -35,7 +35,7 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
-pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets};
+pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets, offsets_file};
 
 use crate::admin::BrokerClient;
 use crate::clock;

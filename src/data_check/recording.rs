@@ -62,10 +62,15 @@ impl BrokerOffsets {
     /// Fails if the directory or the file cannot be written.
     pub(crate) fn write_into(&self, directory: &Path) -> anyhow::Result<PathBuf> {
         fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
-        let path = directory.join(format!("broker-{}{SUFFIX}", self.broker_id));
+        let path = offsets_file(directory, self.broker_id);
         atomic_file::replace(&path, &serde_json::to_vec_pretty(self)?)?;
         Ok(path)
     }
+}
+
+/// Returns the path of a broker's file in `directory`.
+pub(crate) fn offsets_file(directory: &Path, broker: NodeId) -> PathBuf {
+    directory.join(format!("broker-{broker}{SUFFIX}"))
 }
 
 /// The files of all brokers.

@@ -23,6 +23,7 @@ use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::ZookeeperInput;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::Timestamp;
 
 use crate::clock;
@@ -88,6 +89,14 @@ impl Source {
             passphrase_file: None,
             chroot: None,
             zookeeper_log_dir: None,
+        }
+    }
+
+    /// Returns the live ensemble of a plan's cluster.
+    pub(crate) fn for_plan(plan: &Plan) -> Source {
+        Source {
+            zookeeper_jaas: Some(plan.zookeeper_jaas()).filter(|file| file.exists()),
+            ..Source::new(plan.old_config().to_string_lossy())
         }
     }
 

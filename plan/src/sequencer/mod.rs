@@ -30,3 +30,4 @@ pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, position};
 pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};
+pub use step::programs;

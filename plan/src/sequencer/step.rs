@@ -1,5 +1,7 @@
 //! The steps of both methods and of their rollbacks. The sequencer runs these lists, and the runbook prints them.
 
+use std::collections::BTreeSet;
+
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -135,6 +137,21 @@ pub(crate) fn migration_steps(manifest: &Manifest, has_raised_protocol: bool) ->
         }
     }
     steps
+}
+
+/// Returns the programs that a node runs in a migration or in its rollback.
+pub fn programs(manifest: &Manifest, node: &Node) -> BTreeSet<Program> {
+    let is_broker = node.broker.is_some();
+    let programs = migration_steps(manifest, false)
+        .into_iter()
+        .filter_map(|step| match step {
+            Step::StartBrokers(setup) | Step::RestartBrokers(setup) if is_broker => Some(setup.program),
+            Step::StartControllers(setup) | Step::RestartControllers(setup) if !is_broker => {
+                Some(setup.program)
+            }
+            _ => None,
+        });
+    programs.chain(is_broker.then_some(Program::KafkaOld)).collect()
 }
 
 fn offline_steps(manifest: &Manifest) -> Vec<Step> {

@@ -52,18 +52,28 @@ pub(super) const GROUPS: &[CommandGroup] = &[
         ]),
     ]},
     CommandGroup { title: "Online migration (brokers keep running; start it with format and serve)", commands: &[
+        ("apply", &[
+            ("Migrate with Ansible", "plan --ansible inventory.ini"),
+            ("Migrate with your own scripts, without the question",
+             "plan --hook ./service.sh --node-hook ./ssh.sh --yes"),
+        ]),
+        ("run-task", &[("Run a request that `apply` wrote", "< request-1.json > response-1.json")]),
         ("rollback", &[
+            ("List and rehearse the steps that revert a plan", "plan"),
+            ("Run them", "plan --apply"),
             ("Check whether rollback is possible", "kafka://c1:9093,c2:9093"),
             ("Also rehearse it on a copy of ZooKeeper", "kafka://c1:9093,c2:9093 --from server.properties"),
             ("Roll back", "kafka://c1:9093,c2:9093 --apply"),
         ]),
         ("finalize", &[
+            ("Complete a plan that is paused at the confirmation", "plan --apply"),
             ("List the blockers, or get the confirmation token", "kafka://c1:9093,c2:9093"),
             ("Finalize with that token", "kafka://c1:9093,c2:9093 --apply --confirm TOKEN"),
         ]),
     ]},
     CommandGroup { title: "Verify and clean up", commands: &[
         ("verify", &[
+            ("Verify the migration of a plan", "plan --html report.html"),
             ("Compare ZooKeeper with a controller's log directory",
              "--from server.properties --target c1.properties"),
             ("Compare every minute during an online migration",

@@ -24,7 +24,9 @@ fn examples_parse_as_printed() {
             .lines()
             .filter(|line| !line.is_empty() && !line.starts_with('#'))
         {
-            let words = line.split_whitespace().take_while(|word| *word != ">");
+            let words = line
+                .split_whitespace()
+                .take_while(|word| !["<", ">"].contains(word));
             if let Err(error) = Cli::try_parse_from(words) {
                 panic!("{line}\n{error}");
             }

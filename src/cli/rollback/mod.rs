@@ -3,20 +3,33 @@
 mod output;
 mod rehearsal;
 
+use anyhow::bail;
 use clap::Args;
+use itertools::Itertools;
+use kraft_bridge_migration::online::blocker::BlockerCode;
+use kraft_bridge_plan::sequencer::{Goal, Launch, position};
+use kraft_bridge_plan::{Plan, Stage};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
-use self::output::RehearsalOutput;
+use self::output::{RehearsalOutput, RehearsedChanges};
 use self::rehearsal::simulate_rollback;
 use super::Outcome;
-use super::migration_args::{ActionOutput, MigrationArgs};
+use super::apply::{ExecutorArgs, Preview};
+use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
-use crate::Source;
+use super::target::Target;
 use crate::output::Output;
+use crate::{Source, journal};
 
-/// Roll an online migration back to ZooKeeper.
+/// Roll a migration back to ZooKeeper.
 ///
-/// Without --apply, nothing is changed: the command reports whether rollback is possible, and what to do
+/// With a PLAN, the command lists the steps that revert what `apply` has done, and rehearses the rollback of an
+/// online migration. With --apply, it runs them, by default with the executor of the last run. This is possible
+/// from any step before the confirmation, and resumes if it is interrupted.
+///
+/// With a QUORUM, it returns the controller role of an online migration to the brokers. Without --apply, nothing is changed: the command reports whether rollback is possible, and what to do
 /// first if it is not. With --from, it also rehearses the rollback: the controllers' code rolls back an
 /// in-memory copy of ZooKeeper, which is then compared with the metadata log. This shows the znodes that would
 /// change, the partitions that would have no leader, and the order in which to restart the brokers.
@@ -36,28 +49,76 @@ pub(crate) struct Rollback {
     migration: MigrationArgs,
     #[command(flatten)]
     source: Option<SourceArgs>,
+    #[command(flatten)]
+    executor: ExecutorArgs,
 }
 
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let response = self.migration.send(MigrationAction::Rollback, None)?;
-        let is_reversible = matches!(
-            response.phase,
-            MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack
-        );
-        if self.migration.apply || !is_reversible {
-            return ActionOutput::for_rollback(response).print(out);
+        let apply = self.migration.apply;
+        match self.migration.target.resolve()? {
+            Target::Quorum(quorum) => {
+                self.executor.reject_for_quorum()?;
+                run_on_quorum(&quorum, apply, self.source.as_ref(), out)
+            }
+            Target::Plan(_) if self.source.is_some() => bail!("a plan names its own source; omit --from"),
+            Target::Plan(plan) if apply => self.executor.resume(&plan, Goal::RollBack, false, out),
+            Target::Plan(plan) => preview(&plan)?.print(out),
         }
-        let Some(source) = &self.source else {
-            let warning = "the rollback was not rehearsed; to run it on an in-memory copy of ZooKeeper, add \
-                 --from with a broker's ZooKeeper-mode server.properties";
-            return ActionOutput::for_rollback(response)
-                .with_warning(warning)
-                .print(out);
-        };
-        let simulation = simulate_rollback(&Source::from(source), &self.migration.quorum)?;
-        let output = RehearsalOutput::new(response, simulation);
-        out.print(&output)?;
-        Ok(Outcome::from_blockers(&output.status.assessment.blockers))
     }
+}
+
+fn run_on_quorum(
+    quorum: &QuorumArgs,
+    apply: bool,
+    source: Option<&SourceArgs>,
+    out: &mut Output,
+) -> anyhow::Result<Outcome> {
+    let response = send(quorum, MigrationAction::Rollback, apply, None)?;
+    let is_reversible = matches!(
+        response.phase,
+        MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack
+    );
+    if apply || !is_reversible {
+        return ActionOutput::for_rollback(response).print(out);
+    }
+    let Some(source) = source else {
+        let warning = "the rollback was not rehearsed; to run it on an in-memory copy of ZooKeeper, add \
+             --from with a broker's ZooKeeper-mode server.properties";
+        return ActionOutput::for_rollback(response)
+            .with_warning(warning)
+            .print(out);
+    };
+    let simulation = simulate_rollback(&Source::from(source), quorum)?;
+    let output = RehearsalOutput::new(response, simulation);
+    out.print(&output)?;
+    Ok(Outcome::from_blockers(&output.status.assessment.blockers))
+}
+
+/// Lists the steps, and rehearses the rollback if the controllers have taken over.
+fn preview(plan: &Plan) -> anyhow::Result<Preview<RehearsedChanges>> {
+    let preview = Preview::new(plan, Goal::RollBack)?;
+    let running = position(&plan.manifest, &journal::read(plan)?)?.running;
+    let is_registered = |id: &NodeId, launch: &Launch| {
+        let is_broker = plan.manifest.brokers().any(|node| node.id == *id);
+        is_broker && matches!(launch.stage, Stage::Migration | Stage::Kraft)
+    };
+    if !preview.is_pending() || !running.iter().any(|(id, launch)| is_registered(id, launch)) {
+        return Ok(preview);
+    }
+    let quorum = QuorumArgs::for_plan(plan)?;
+    let response = send(&quorum, MigrationAction::Rollback, false, None)?;
+    if response.phase == MigrationPhase::RolledBack {
+        return Ok(preview);
+    }
+    let output = RehearsalOutput::new(response, simulate_rollback(&Source::for_plan(plan), &quorum)?);
+    // The first step restarts those brokers.
+    let blockers = output.status.assessment.blockers.iter();
+    let blockers = blockers
+        .filter(|blocker| blocker.code != BlockerCode::KraftModeBrokers)
+        .join("\n");
+    Ok(preview.checked(
+        Some(RehearsedChanges(output)),
+        (!blockers.is_empty()).then_some(blockers),
+    ))
 }

@@ -46,6 +46,10 @@ pub(super) struct RehearsalOutput {
     pub(super) status: MigrationStatus,
 }
 
+/// A rehearsal whose text leaves out the steps, because a plan has its own.
+#[derive(Serialize)]
+pub(super) struct RehearsedChanges(pub(super) RehearsalOutput);
+
 /// A restart of a broker in another mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -140,13 +144,9 @@ fn next_steps(response: OnlineMigrationResponse) -> Vec<String> {
 }
 
 impl RehearsalOutput {
-    fn render(&self, terminal: Terminal) -> String {
+    fn changes(&self) -> [(&'static str, String); 6] {
         let list = |names: &[String]| or_none((!names.is_empty()).then(|| short_list(names)));
-        let restarts = |mode| {
-            let restarts = self.restarts.iter().filter(|restart| restart.mode == mode);
-            format_ids(&restarts.map(|restart| restart.broker).collect::<Vec<_>>())
-        };
-        let fields = [
+        [
             ("znodes created", list(&self.znodes.created)),
             ("znodes changed", list(&self.znodes.changed)),
             ("znodes deleted", list(&self.znodes.deleted)),
@@ -157,23 +157,42 @@ impl RehearsalOutput {
                     .map_or_else(|| "-".to_owned(), |verdict| verdict.to_string()),
             ),
             ("partitions without leader", list(&self.without_leader)),
+        ]
+    }
+
+    fn render(&self, terminal: Terminal) -> String {
+        let restarts = |mode| {
+            let restarts = self.restarts.iter().filter(|restart| restart.mode == mode);
+            format_ids(&restarts.map(|restart| restart.broker).collect::<Vec<_>>())
+        };
+        let fields = [
             ("restart in migration mode", restarts(BrokerMode::Migration)),
             ("then in ZooKeeper mode", restarts(BrokerMode::Zookeeper)),
         ];
         let success = "a rollback would succeed; nothing was changed";
-        terminal.fields(assessment::status_fields(&self.status).into_iter().chain(fields))
-            + &assessment::render(
-                terminal,
-                &self.status.assessment,
-                success,
-                "not ready to roll back",
-            )
+        terminal.fields(
+            assessment::status_fields(&self.status)
+                .into_iter()
+                .chain(self.changes())
+                .chain(fields),
+        ) + &assessment::render(
+            terminal,
+            &self.status.assessment,
+            success,
+            "not ready to roll back",
+        )
     }
 }
 
 impl fmt::Display for RehearsalOutput {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.render(Terminal::stdout()))
+    }
+}
+
+impl fmt::Display for RehearsedChanges {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&Terminal::stdout().fields(self.0.changes()))
     }
 }
 

@@ -7,7 +7,6 @@ mod quorum;
 
 use std::fmt;
 use std::io::{self, IsTerminal};
-use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -20,9 +19,8 @@ use serde::Serialize;
 use self::cluster::ClusterStatus;
 use self::condition::{Condition, WaitResult};
 use super::Outcome;
-use super::quorum::QuorumArgs;
+use super::target::{Target, TargetArgs};
 use super::verify::duration;
-use crate::admin::SCHEME;
 use crate::observe::Observer;
 use crate::output::Output;
 
@@ -50,12 +48,8 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 /// holds, 1 on timeout.
 #[derive(Debug, Args)]
 pub(crate) struct Status {
-    /// A plan directory, or the controller listeners of some or all controllers, as kafka://host:9093,host2:9093.
-    #[arg(value_name = "PLAN|QUORUM")]
-    target: String,
-    /// Kafka client properties file, for a QUORUM that requires TLS or SASL.
-    #[arg(long, value_name = "FILE")]
-    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    target: TargetArgs,
     /// Print the status every two seconds. On a terminal, each one replaces the previous one.
     #[arg(long, conflicts_with = "wait")]
     watch: bool,
@@ -81,31 +75,16 @@ pub(crate) struct Status {
 
 impl Status {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let path = Path::new(&self.target);
-        let mut subject = if self.target.starts_with(SCHEME) || (self.target.contains(':') && !path.is_dir())
-        {
-            let args = QuorumArgs {
-                quorum: self.target.parse()?,
-                command_config: self.command_config,
-            };
-            if !self.watch && self.wait.is_none() {
-                return quorum::run(&args, out);
-            }
-            Subject {
+        let mut subject = match self.target.resolve()? {
+            Target::Quorum(args) if !self.watch && self.wait.is_none() => return quorum::run(&args, out),
+            Target::Quorum(args) => Subject {
                 observer: Observer::for_quorum(&args.quorum, args.config()?)?,
                 plan: None,
-            }
-        } else {
-            let plan = Plan::load(path)?;
-            ensure!(
-                self.command_config.is_none(),
-                "--command-config cannot be used with a plan; edit {} instead",
-                plan.controller_client().display()
-            );
-            Subject {
+            },
+            Target::Plan(plan) => Subject {
                 observer: Observer::new(&plan)?,
                 plan: Some(plan),
-            }
+            },
         };
         match self.wait {
             Some(condition) => subject.wait(condition, self.timeout, out),

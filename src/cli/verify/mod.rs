@@ -5,18 +5,22 @@ mod watch;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
+use kraft_bridge_plan::sequencer::{Goal, position};
+use kraft_bridge_plan::{Method, Plan, Stage};
 use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
 use watch::Watch;
 
 use super::Outcome;
 use super::source::SourceArgs;
+use crate::apply::operations::verify_inputs;
 use crate::output::Output;
 use crate::report::ReportWriter;
-use crate::{DataCheckOptions, Source, VerifyOptions};
+use crate::{DataCheckOptions, Source, VerifyOptions, journal};
 
 /// Compare the metadata in ZooKeeper and KRaft.
 ///
@@ -27,11 +31,15 @@ use crate::{DataCheckOptions, Source, VerifyOptions};
 /// Exit status: 0 if they are equal or all differences are explained, 1 if they differ, 2 if they could not
 /// be compared.
 #[derive(Debug, Args)]
+#[command(mut_arg("from", |from| from.required(false).required_unless_present("plan")))]
 pub(crate) struct Verify {
+    /// A plan directory, instead of --from, --target and the options of the data check.
+    #[arg(conflicts_with_all = ["target", "command_config", "SourceArgs", "offsets"])]
+    plan: Option<PathBuf>,
     /// The KRaft metadata: a live quorum (kafka://host:9093,host2:9093), a metadata log directory, a snapshot
     /// or segment file, a controller's configuration file, or a directory created by `migrate --output`.
-    #[arg(long, alias = "with", value_name = "TARGET")]
-    target: String,
+    #[arg(long, alias = "with", value_name = "TARGET", required_unless_present = "plan")]
+    target: Option<String>,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
@@ -54,7 +62,7 @@ pub(crate) struct Verify {
     #[arg(long, value_name = "N", requires = "watch", value_parser = clap::value_parser!(u64).range(1..))]
     passes: Option<u64>,
     #[command(flatten)]
-    source: SourceArgs,
+    source: Option<SourceArgs>,
     #[command(flatten)]
     report: ReportArgs,
     #[command(flatten)]
@@ -92,20 +100,13 @@ struct DataCheckArgs {
 
 impl Verify {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let writer = ReportWriter::new(self.report.html, self.report.sign.as_deref(), out)?;
-        let source = Source::from(&self.source);
-        let data_check = (!self.data.offsets.is_empty()).then(|| DataCheckOptions {
-            offsets: self.data.offsets,
-            bootstrap_servers: self.data.bootstrap_server,
-            command_config: self.data.broker_command_config.or(self.command_config.clone()),
-        });
+        let writer = ReportWriter::new(self.report.html.clone(), self.report.sign.as_deref(), out)?;
+        let (source, inputs) = self.inputs()?;
         let options = VerifyOptions {
-            target: self.target,
-            command_config: self.command_config,
             only: self.only,
             ignore: self.ignore,
             settle: self.settle,
-            data_check,
+            ..inputs
         };
         if self.watch {
             let watch = Watch {
@@ -118,6 +119,49 @@ impl Verify {
         writer.write(&report, out)?;
         outcome(report.verdict, &report.not_compared)
     }
+
+    /// Returns what to compare, from the plan or from the options.
+    fn inputs(&self) -> anyhow::Result<(Source, VerifyOptions)> {
+        let (Some(source), Some(target)) = (&self.source, &self.target) else {
+            let plan = self
+                .plan
+                .as_ref()
+                .context("pass a plan, or --from and --target")?;
+            return plan_inputs(&Plan::load(plan)?, self.watch);
+        };
+        let data_check = (!self.data.offsets.is_empty()).then(|| DataCheckOptions {
+            offsets: self.data.offsets.clone(),
+            bootstrap_servers: self.data.bootstrap_server.clone(),
+            command_config: self
+                .data
+                .broker_command_config
+                .clone()
+                .or(self.command_config.clone()),
+        });
+        let options = VerifyOptions {
+            command_config: self.command_config.clone(),
+            data_check,
+            ..VerifyOptions::new(target)
+        };
+        Ok((source.into(), options))
+    }
+}
+
+/// Returns the inputs of a plan, with the data check once the brokers of an offline migration have started.
+fn plan_inputs(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOptions)> {
+    let position = position(&plan.manifest, &journal::read(plan)?)?;
+    let has_controllers = plan.manifest.controllers().any(|node| {
+        position
+            .running
+            .get(&node.id)
+            .is_some_and(|launch| launch.stage != Stage::Original)
+    });
+    ensure!(
+        has_controllers && (position.goal == Goal::Migrate || position.next.is_some()),
+        "the plan's controllers are not running, so there is nothing to compare; run `kraft-bridge apply` first"
+    );
+    let with_data = plan.manifest.method == Method::Offline && position.is_past_rollback && !watch;
+    Ok(verify_inputs(plan, with_data))
 }
 
 /// Converts a verdict to the command's outcome.

@@ -44,7 +44,7 @@ impl<'a> ReportDocument<'a> {
     /// # Errors
     ///
     /// Fails if the report cannot be serialized as JSON.
-    pub(super) fn new(
+    pub(crate) fn new(
         report: &'a ParityReport,
         key: Option<&PrivateKey>,
     ) -> Result<ReportDocument<'a>, serde_json::Error> {

@@ -1,0 +1,50 @@
+//! Upgrades the cluster's feature levels, like `kafka-features.sh upgrade` (KIP-584).
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, bail};
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_metadata::image::METADATA_VERSION;
+use kraft_bridge_metadata::release::MetadataVersion;
+use kraft_bridge_protocol::rpc::{ErrorCode, FeatureUpdate, UpdateFeaturesRequest};
+
+use super::migration::{call, leader_endpoint};
+use super::{QuorumUri, describe_quorum};
+
+/// Raises `metadata.version` and the other features in one request. Levels that are already set stay unchanged.
+///
+/// # Errors
+///
+/// Fails if the active controller cannot be reached, or rejects a level.
+pub(crate) fn upgrade_features(
+    uri: &QuorumUri,
+    config: &ClientConfig,
+    metadata_version: MetadataVersion,
+    features: BTreeMap<&str, i16>,
+) -> anyhow::Result<()> {
+    let levels = [(METADATA_VERSION, metadata_version.0)]
+        .into_iter()
+        .chain(features);
+    let updates = levels.map(|(feature, max_version_level)| FeatureUpdate {
+        feature: feature.to_owned(),
+        max_version_level,
+        ..Default::default()
+    });
+    let request = UpdateFeaturesRequest {
+        feature_updates: updates.collect(),
+        ..Default::default()
+    };
+    let leader = leader_endpoint(&describe_quorum(uri, config)?, uri);
+    let response = call(&leader, config, &request)?.with_context(|| leader.to_string())?;
+    let results = response.results.into_iter();
+    let mut results = results
+        .map(|result| (result.error_code, result.error_message))
+        .chain([(response.error_code, response.error_message)]);
+    match results.find(|(code, _)| *code != ErrorCode::None) {
+        Some((code, message)) => bail!(
+            "{leader} rejected the upgrade: {}",
+            message.unwrap_or(code.to_string())
+        ),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,90 @@
+//! What `apply` prints while it runs, and its one question.
+
+use std::fmt;
+use std::io::{self, BufRead, IsTerminal, Write};
+use std::path::PathBuf;
+
+use kraft_bridge_plan::Program;
+use kraft_bridge_plan::sequencer::Progress;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::span;
+use serde::Serialize;
+
+use crate::output::{LineWriter, Terminal};
+
+/// Columns before the text of a step, as in `[ 3/12] `.
+const INDENT: usize = 8;
+
+/// One line of progress. With `--json`, it is an object whose only key names the variant.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum Event {
+    /// An action that the operator must perform.
+    Instruction {
+        action: &'static str,
+        node: NodeId,
+        program: Option<Program>,
+        config: Option<PathBuf>,
+        text: String,
+    },
+    /// The question at the last point of rollback.
+    Question(String),
+    #[serde(untagged)]
+    Progress(Progress),
+}
+
+/// The terminal, or whatever stdin and stdout are.
+#[derive(Debug)]
+pub(super) struct Console {
+    pub(super) lines: LineWriter,
+    /// True if `--yes` answers the question.
+    pub(super) is_confirmed: bool,
+}
+
+impl Console {
+    /// Prints an event immediately.
+    pub(super) fn print(&mut self, event: &Event) -> io::Result<()> {
+        self.lines.line(event)?;
+        self.lines.flush()
+    }
+
+    /// Prints the question, and returns true if the answer is `yes`.
+    pub(super) fn confirm(&mut self, question: String) -> io::Result<bool> {
+        if self.is_confirmed {
+            return Ok(true);
+        }
+        self.print(&Event::Question(question))?;
+        if io::stdin().is_terminal() {
+            write!(
+                io::stderr(),
+                "{:INDENT$}Type yes to continue, or anything else to pause: ",
+                ""
+            )?;
+        }
+        let mut answer = String::new();
+        io::stdin().lock().read_line(&mut answer)?;
+        Ok(answer.trim().eq_ignore_ascii_case("yes"))
+    }
+}
+
+impl fmt::Display for Event {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (margin, text) = match self {
+            Event::Progress(Progress::Started { number, total, title }) => {
+                (format!("[{number:2}/{total}]"), title.clone())
+            }
+            Event::Progress(Progress::Waiting(reason)) => (String::new(), format!("waiting: {reason}")),
+            Event::Progress(Progress::Warning(text)) => (String::new(), format!("warning: {text}")),
+            Event::Progress(Progress::Finished { elapsed_ms }) => {
+                (String::new(), format!("done in {}", span(*elapsed_ms)))
+            }
+            Event::Instruction { text, .. } => ("to do:".to_owned(), text.clone()),
+            Event::Question(question) => (String::new(), question.clone()),
+        };
+        let lines = text
+            .lines()
+            .map(|line| Terminal::stdout().wrap(line, INDENT, INDENT));
+        let text = itertools::join(lines, &format!("\n{:INDENT$}", ""));
+        write!(f, "{margin:width$} {text}", width = INDENT - 1)
+    }
+}

@@ -1,0 +1,102 @@
+//! `--ansible`: runs the role in `packaging/ansible` once per action. The binary contains a copy of it.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use anyhow::ensure;
+use itertools::Itertools;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::programs;
+use kraft_bridge_raft::storage::atomic_file::FileError;
+use serde_json::{Value, json};
+
+use super::{Exchange, Service, Verb};
+use crate::apply::files::logs;
+use crate::apply::process::Job;
+
+macro_rules! embed {
+    ($($name:literal),* $(,)?) => {
+        [$(($name, include_str!(concat!("../../../packaging/ansible/", $name)))),*]
+    };
+}
+
+const PROGRAM: &str = "ansible-playbook";
+const PLAYBOOK: &str = "apply.yml";
+const FILES: &[(&str, &str)] = &embed![
+    "apply.yml",
+    "roles/kraft_bridge/defaults/main.yml",
+    "roles/kraft_bridge/meta/main.yml",
+    "roles/kraft_bridge/tasks/main.yml",
+    "roles/kraft_bridge/tasks/run.yml",
+    "roles/kraft_bridge/tasks/start.yml",
+    "roles/kraft_bridge/tasks/stop.yml",
+];
+
+/// Returns the job that stops or starts the nodes.
+pub(super) fn control(
+    plan: &Plan,
+    inventory: &Path,
+    verb: Verb,
+    services: &[Service<'_>],
+) -> anyhow::Result<Job> {
+    let nodes = services.iter().map(
+        |Service {
+             node,
+             program,
+             config,
+         }| { json!({"id": node.id, "host": node.host, "program": program, "config": config}) },
+    );
+    job(plan, inventory, verb.name(), nodes.collect())
+}
+
+/// Returns the job that runs the tasks.
+pub(super) fn deliver(plan: &Plan, inventory: &Path, exchanges: &[Exchange<'_>]) -> anyhow::Result<Job> {
+    let nodes = exchanges.iter().map(|Exchange { node, request, response, .. }| {
+        let programs = programs(&plan.manifest, node);
+        json!({"id": node.id, "host": node.host, "programs": programs, "request": request, "response": response})
+    });
+    job(plan, inventory, "run", nodes.collect())
+}
+
+fn job(plan: &Plan, inventory: &Path, action: &str, nodes: Vec<Value>) -> anyhow::Result<Job> {
+    let search_path = std::env::var_os("PATH").unwrap_or_default();
+    ensure!(
+        std::env::split_paths(&search_path).any(|directory| directory.join(PROGRAM).is_file()),
+        "{PROGRAM} is not in PATH; install ansible-core 2.14 or later on this host"
+    );
+    let title = format!(
+        "{PROGRAM}: {action} {}",
+        nodes.iter().map(|node| &node["id"]).join(" ")
+    );
+    let forks = nodes.len().to_string();
+    let variables = json!({
+        "kraft_bridge_action": action,
+        "kraft_bridge_local_binary": std::env::current_exe()?,
+        "kraft_bridge_zookeeper_jaas": Some(plan.zookeeper_jaas()).filter(|file| file.exists()),
+        "kraft_bridge_nodes": nodes,
+    });
+    let (directory, variables) = (plan.state().join("ansible"), variables.to_string());
+    for (name, content) in FILES.iter().copied().chain([("vars.json", variables.as_str())]) {
+        let path = directory.join(name);
+        let written =
+            fs::create_dir_all(path.parent().unwrap_or(&directory)).and_then(|()| fs::write(&path, content));
+        written.map_err(FileError::at(&path, "write"))?;
+    }
+    let mut command = Command::new(PROGRAM);
+    command
+        .arg("-i")
+        .arg(inventory)
+        .args(["--forks", &forks])
+        .arg(directory.join(PLAYBOOK));
+    command
+        .arg("-e")
+        .arg(format!("@{}", directory.join("vars.json").display()))
+        .stdin(Stdio::null());
+    Ok(Job {
+        title,
+        command,
+        log: logs(plan).join("ansible.log"),
+        output: None,
+    })
+}

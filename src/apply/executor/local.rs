@@ -1,0 +1,44 @@
+//! Tasks for nodes whose directories are on this host.
+
+use std::collections::BTreeSet;
+use std::net::TcpListener;
+use std::process::Command;
+
+use itertools::Itertools;
+use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_plan::{Node, Plan, Stage};
+use kraft_bridge_protocol::NodeId;
+
+use super::Exchange;
+use super::hook::task_job;
+use crate::apply::process::Job;
+
+/// Returns the nodes whose directories are on this host.
+///
+/// A path alone proves nothing, because hosts use the same paths. A node is local if its address is, or if the
+/// cluster runs in containers or network namespaces that share this host's file system. That is the case if every
+/// broker has directories of its own here, although some broker has another address.
+pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
+    let mut directories = Vec::new();
+    for broker in plan.manifest.brokers() {
+        directories.extend(log_dirs(&Properties::load(&plan.config(broker, Stage::Final))?)?);
+    }
+    let shares_file_system = directories.iter().all_unique()
+        && directories.iter().all(|path| path.is_dir())
+        && !plan.manifest.brokers().all(has_local_address);
+    let nodes = plan.manifest.nodes.iter();
+    let local = nodes.filter(|node| shares_file_system || has_local_address(node));
+    Ok(local.map(|node| node.id).collect())
+}
+
+fn has_local_address(node: &Node) -> bool {
+    TcpListener::bind((node.host.as_str(), 0)).is_ok()
+}
+
+/// Returns the job `kraft-bridge run-task`.
+pub(super) fn deliver(plan: &Plan, exchange: &Exchange<'_>) -> anyhow::Result<Job> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg("run-task");
+    let title = format!("kraft-bridge run-task for node {}", exchange.node.id);
+    task_job(plan, title, command, exchange)
+}

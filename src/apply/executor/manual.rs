@@ -1,0 +1,76 @@
+//! No executor: prints what the operator must do.
+
+use std::time::Duration;
+
+use kraft_bridge_network::clock::pause;
+use kraft_bridge_plan::{Plan, Program};
+
+use super::{Exchange, Service, Verb, quoted};
+use crate::apply::console::{Console, Event};
+use crate::apply::tasks::read_response;
+
+/// Prints one instruction for each node.
+pub(super) fn control(
+    plan: &Plan,
+    verb: Verb,
+    services: &[Service<'_>],
+    console: &mut Console,
+) -> anyhow::Result<()> {
+    for service in services {
+        let (id, host) = (service.node.id, &service.node.host);
+        let text = match verb {
+            Verb::Stop => format!("stop node {id} on {host} with SIGTERM"),
+            Verb::Start => format!(
+                "start node {id} on {host} with {} and {}",
+                software(plan, service.program),
+                service.config.display()
+            ),
+        };
+        console.print(&Event::Instruction {
+            action: verb.name(),
+            node: id,
+            program: Some(service.program),
+            config: Some(service.config.clone()),
+            text,
+        })?;
+    }
+    Ok(())
+}
+
+fn software(plan: &Plan, program: Program) -> String {
+    match program {
+        Program::KafkaOld => "its old Kafka release".to_owned(),
+        Program::KafkaBridge => "Kafka 3.9".to_owned(),
+        Program::KafkaNew => format!("Kafka {}", plan.manifest.release),
+        Program::KraftBridge if plan.zookeeper_jaas().exists() => {
+            format!(
+                "`kraft-bridge serve --zookeeper-jaas {}`",
+                quoted(&plan.zookeeper_jaas())
+            )
+        }
+        Program::KraftBridge => "`kraft-bridge serve`".to_owned(),
+    }
+}
+
+/// Prints the command for each node, and waits until all responses are complete.
+pub(super) fn deliver(exchanges: &[&Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
+    for exchange in exchanges {
+        let (request, response) = (quoted(&exchange.request), quoted(&exchange.response));
+        let (id, host) = (exchange.node.id, &exchange.node.host);
+        console.print(&Event::Instruction {
+            action: "run-task",
+            node: id,
+            program: None,
+            config: None,
+            text: format!(
+                "run the task of node {id} on {host} as Kafka's user or root, for example: `ssh {host} sudo \
+                 kraft-bridge run-task < {request} > {response}`"
+            ),
+        })?;
+    }
+    // A response that cannot be read yet is still being written.
+    while exchanges.iter().any(|exchange| read_response(exchange).is_err()) {
+        pause(Duration::from_millis(200));
+    }
+    Ok(())
+}

@@ -1,0 +1,208 @@
+//! Executors: the three ways to stop and start nodes and to run tasks on their hosts.
+
+mod ansible;
+mod hook;
+mod local;
+mod manual;
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use kraft_bridge_plan::{Node, Plan, Program};
+use kraft_bridge_protocol::text::shell_quoted;
+use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+use serde::{Deserialize, Serialize};
+
+use super::console::Console;
+use super::process::Supervisor;
+
+/// The executor options of the command line. With none of them, the operator performs the node actions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct ExecutorOptions {
+    /// Script that stops and starts nodes.
+    pub(crate) hook: Option<PathBuf>,
+    /// Script that runs a command on a node's host.
+    pub(crate) node_hook: Option<PathBuf>,
+    /// Ansible inventory.
+    pub(crate) ansible: Option<PathBuf>,
+}
+
+/// A change to a node's process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Verb {
+    Stop,
+    Start,
+}
+
+/// A node, and what it runs or is to run.
+#[derive(Debug)]
+pub(super) struct Service<'a> {
+    pub(super) node: &'a Node,
+    pub(super) program: Program,
+    pub(super) config: PathBuf,
+}
+
+/// The files through which one node receives a task and returns its result.
+#[derive(Debug)]
+pub(super) struct Exchange<'a> {
+    pub(super) node: &'a Node,
+    /// The id that the response must repeat.
+    pub(super) id: String,
+    pub(super) request: PathBuf,
+    pub(super) response: PathBuf,
+}
+
+/// Performs the node actions of a plan.
+#[derive(Debug)]
+pub(super) struct Executor<'a> {
+    plan: &'a Plan,
+    options: &'a ExecutorOptions,
+    pub(super) supervisor: Supervisor,
+}
+
+impl Verb {
+    fn name(self) -> &'static str {
+        match self {
+            Verb::Stop => "stop",
+            Verb::Start => "start",
+        }
+    }
+}
+
+impl ExecutorOptions {
+    /// Returns true if the operator stops and starts the nodes.
+    pub(crate) fn is_manual(&self) -> bool {
+        self.hook.is_none() && self.ansible.is_none()
+    }
+
+    /// Checks the files, and makes their paths absolute.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file is missing, or a script is not executable.
+    pub(crate) fn resolve(self) -> anyhow::Result<ExecutorOptions> {
+        let resolve = |option: &str, path: Option<PathBuf>| {
+            let Some(path) = path else { return Ok(None) };
+            let name = format!("{option} {}", path.display());
+            let metadata = fs::metadata(&path).with_context(|| name.clone())?;
+            let is_executable = metadata.is_file() && metadata.permissions().mode() & 0o111 != 0;
+            ensure!(
+                is_executable || option == "--ansible",
+                "{name} is not an executable file; run `chmod +x` on it"
+            );
+            Ok(Some(std::path::absolute(path)?))
+        };
+        Ok(ExecutorOptions {
+            hook: resolve("--hook", self.hook)?,
+            node_hook: resolve("--node-hook", self.node_hook)?,
+            ansible: resolve("--ansible", self.ansible)?,
+        })
+    }
+
+    /// Returns the options of the plan's last `apply`, or none if it was never applied.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the saved options cannot be read.
+    pub(crate) fn last_used(plan: &Plan) -> anyhow::Result<ExecutorOptions> {
+        let path = saved_options(plan);
+        match if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))? {
+            Some(bytes) => serde_json::from_slice(&bytes).with_context(|| path.display().to_string()),
+            None => Ok(ExecutorOptions::default()),
+        }
+    }
+
+    /// Returns the options as they are written on a command line, each with a leading space.
+    pub(crate) fn arguments(&self) -> String {
+        let options = [
+            ("hook", &self.hook),
+            ("node-hook", &self.node_hook),
+            ("ansible", &self.ansible),
+        ];
+        let given = options
+            .iter()
+            .filter_map(|(name, path)| Some((name, path.as_deref()?)));
+        given
+            .map(|(name, path)| format!(" --{name} {}", quoted(path)))
+            .collect()
+    }
+}
+
+impl<'a> Executor<'a> {
+    /// Creates an executor whose commands have `timeout` to exit, and saves its options in the plan.
+    pub(super) fn new(
+        plan: &'a Plan,
+        options: &'a ExecutorOptions,
+        timeout: Duration,
+    ) -> anyhow::Result<Self> {
+        atomic_file::replace(&saved_options(plan), &serde_json::to_vec_pretty(options)?)?;
+        Ok(Executor {
+            plan,
+            options,
+            supervisor: Supervisor::new(&plan.state(), timeout),
+        })
+    }
+
+    /// Stops or starts nodes. The caller must observe whether that had any effect.
+    pub(super) fn control(
+        &self,
+        verb: Verb,
+        services: &[Service<'_>],
+        console: &mut Console,
+    ) -> anyhow::Result<()> {
+        let jobs = match (&self.options.ansible, &self.options.hook) {
+            (Some(inventory), _) => vec![ansible::control(self.plan, inventory, verb, services)?],
+            (None, Some(script)) => {
+                let job = |service| hook::control(self.plan, script, verb, service);
+                services.iter().map(job).collect()
+            }
+            (None, None) => return manual::control(self.plan, verb, services, console),
+        };
+        self.supervisor.run(jobs)
+    }
+
+    /// Delivers each request to its node, and returns when all responses have been written.
+    pub(super) fn deliver(&self, exchanges: &[Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
+        if let Some(inventory) = &self.options.ansible {
+            return self
+                .supervisor
+                .run(vec![ansible::deliver(self.plan, inventory, exchanges)?]);
+        }
+        if let Some(script) = &self.options.node_hook {
+            let jobs = exchanges
+                .iter()
+                .map(|exchange| hook::deliver(self.plan, script, exchange));
+            return self.supervisor.run(jobs.collect::<anyhow::Result<_>>()?);
+        }
+        let local_nodes = local::nodes(self.plan)?;
+        let is_local = |exchange: &&Exchange<'_>| local_nodes.contains(&exchange.node.id);
+        let (here, elsewhere): (Vec<_>, Vec<_>) = exchanges.iter().partition(is_local);
+        if let Some(Exchange { node, .. }) = elsewhere.first() {
+            ensure!(
+                self.options.is_manual(),
+                "node {} is on {}, which is not this host; pass --node-hook with a script that runs commands \
+                 there, or use --ansible",
+                node.id,
+                node.host
+            );
+        }
+        let jobs = here
+            .into_iter()
+            .map(|exchange| local::deliver(self.plan, exchange));
+        self.supervisor.run(jobs.collect::<anyhow::Result<_>>()?)?;
+        manual::deliver(&elsewhere, console)
+    }
+}
+
+fn saved_options(plan: &Plan) -> PathBuf {
+    plan.state().join("executor.json")
+}
+
+/// Returns a path as one argument for a shell.
+pub(crate) fn quoted(path: &Path) -> String {
+    shell_quoted(&path.to_string_lossy())
+}

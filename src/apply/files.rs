@@ -1,0 +1,68 @@
+//! The files that `apply` keeps in `PLAN/state`, next to the journal.
+
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
+use sha2::{Digest, Sha256};
+
+use crate::journal::open_for_append;
+
+/// Returns the directory with the output of hooks, tasks and checks.
+pub(super) fn logs(plan: &Plan) -> PathBuf {
+    plan.state().join("logs")
+}
+
+/// Returns the log of a node's hooks and tasks.
+pub(super) fn node_log(plan: &Plan, node: &Node) -> PathBuf {
+    logs(plan).join(format!("node-{}.log", node.id))
+}
+
+/// Returns the directory with the offsets that the brokers had when they stopped.
+pub(super) fn offsets(plan: &Plan) -> PathBuf {
+    plan.state().join("offsets")
+}
+
+/// Returns the directory with the requests and responses of the current task.
+pub(super) fn tasks(plan: &Plan) -> PathBuf {
+    plan.state().join("tasks")
+}
+
+/// Returns the latest parity report.
+pub(super) fn report(plan: &Plan) -> PathBuf {
+    plan.state().join("parity-report.html")
+}
+
+/// Returns the file with the [`config_digest`] of the last `preflight` that passed.
+pub(super) fn checked_digest(plan: &Plan) -> PathBuf {
+    plan.state().join("checked.sha256")
+}
+
+/// Returns a digest of all configuration files in the plan.
+pub(super) fn config_digest(plan: &Plan) -> anyhow::Result<String> {
+    let mut digest = Sha256::new();
+    for node in &plan.manifest.nodes {
+        for stage in plan.manifest.stages(node) {
+            let path = plan.config(node, stage);
+            digest.update(Sha256::digest(
+                fs::read(&path).map_err(FileError::at(&path, "read"))?,
+            ));
+        }
+    }
+    Ok(hex::encode(digest.finalize()))
+}
+
+/// Creates a directory without the files that it had.
+pub(super) fn recreate(directory: &Path) -> Result<(), FileError> {
+    if_exists(fs::remove_dir_all(directory)).map_err(FileError::at(directory, "remove"))?;
+    fs::create_dir(directory).map_err(FileError::at(directory, "create"))
+}
+
+/// Appends text to a log.
+pub(super) fn append(log: &Path, text: &str) -> anyhow::Result<()> {
+    let written = open_for_append(log)?.write_all(text.as_bytes());
+    written.with_context(|| format!("cannot write {}", log.display()))
+}

@@ -1,0 +1,203 @@
+//! The I/O around the sequencer: performs its effects on a live cluster.
+//!
+//! ```text
+//!              ┌─ Record ──▶ journal
+//! Sequencer ───┼─ Observe ─▶ observer ─────────────────▶ ZooKeeper, controllers, brokers
+//!     ▲        ├─ Execute ─▶ operations ───────────────▶ ZooKeeper, controllers
+//!     │        │             executor ─▶ hook, Ansible or the operator ─▶ services, `run-task`
+//!     └─ Input ┴─ Report, Confirm ─▶ console
+//! ```
+
+mod console;
+mod executor;
+mod files;
+pub(crate) mod operations;
+mod process;
+mod summary;
+mod tasks;
+
+use std::fs;
+use std::time::Duration;
+
+use anyhow::Context;
+use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_plan::sequencer::{self, Action, Effect, Ending, Goal, Input, Launch, Progress, Sequencer};
+use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::text::short_list;
+use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_raft::storage::atomic_file::FileError;
+
+use self::console::{Console, Event};
+use self::executor::{Executor, Service, Verb};
+pub(crate) use self::executor::{ExecutorOptions, quoted};
+use self::summary::Summary;
+use crate::journal::Journal;
+use crate::observe::Observer;
+use crate::output::{Output, error_message};
+
+/// Options of [`run`].
+#[derive(Debug)]
+pub(crate) struct ApplyOptions {
+    /// Who stops and starts the nodes.
+    pub(crate) executor: ExecutorOptions,
+    /// True to pass the last point of rollback without asking.
+    pub(crate) is_confirmed: bool,
+    /// How long to wait at each gate. There is no limit if the operator stops and starts the nodes.
+    pub(crate) timeout: Duration,
+    /// How long a hook or task may run.
+    pub(crate) hook_timeout: Duration,
+}
+
+struct Driver<'a> {
+    plan: &'a Plan,
+    journal: Journal,
+    observer: Observer,
+    executor: Executor<'a>,
+    console: Console,
+}
+
+/// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
+///
+/// # Errors
+///
+/// Fails if the plan is locked, if its journal does not allow the goal or cannot be written, or if edited files
+/// have blockers. A step that fails is an [`Ending`].
+pub(crate) fn run(
+    plan: &Plan,
+    goal: Goal,
+    options: &ApplyOptions,
+    out: &mut Output,
+) -> anyhow::Result<Ending> {
+    let journal = Journal::open(plan)?;
+    let timeout = (!options.executor.is_manual()).then_some(options.timeout);
+    let mut sequencer = Sequencer::new(
+        &plan.manifest,
+        journal.entries(),
+        goal,
+        sequencer::Options { timeout },
+    )?;
+    let logs = files::logs(plan);
+    fs::create_dir_all(&logs).map_err(FileError::at(&logs, "create"))?;
+    if goal == Goal::Migrate {
+        operations::check_edits(plan)?;
+    }
+    let mut driver = Driver {
+        plan,
+        journal,
+        observer: Observer::new(plan)?,
+        executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
+        console: Console {
+            lines: out.lines(),
+            is_confirmed: options.is_confirmed,
+        },
+    };
+    driver.wait_for_orphans()?;
+    let ending = driver.drive(&mut sequencer)?;
+    driver.console.lines.line(&Summary {
+        ending: &ending,
+        plan,
+        goal,
+        executor: &options.executor,
+    })?;
+    driver.console.lines.flush()?;
+    Ok(ending)
+}
+
+impl<'a> Driver<'a> {
+    fn wait_for_orphans(&mut self) -> anyhow::Result<()> {
+        let orphans = self.executor.supervisor.orphans()?;
+        if !orphans.is_empty() {
+            self.report(Progress::Waiting(format!(
+                "hooks of an earlier run have not exited: {}",
+                short_list(orphans)
+            )))?;
+        }
+        self.executor.supervisor.wait_for_orphans()
+    }
+
+    fn drive(&mut self, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
+        // A step of the system clock must not expire a gate.
+        let (start, clock) = (wall(), Clock::start());
+        let mut input = Some(Input::Begin);
+        loop {
+            let next = input
+                .take()
+                .expect("the last effect of a step exits or has an input");
+            let now = Timestamp(start.0.saturating_add(clock.elapsed().as_millis().try_into()?));
+            for effect in sequencer.step(now, next) {
+                match effect {
+                    Effect::Record(entry) => self.journal.append(entry)?,
+                    Effect::Report(progress) => self.report(progress)?,
+                    Effect::Observe(scope) => input = Some(Input::Observed(self.observer.observe(scope))),
+                    Effect::Execute(action) => {
+                        let result = self.execute(action).map_err(|error| plain_text(&error));
+                        input = Some(Input::Executed(result));
+                    }
+                    Effect::Confirm(question) => {
+                        let is_confirmed = self.console.confirm(question)?;
+                        // The question can stay open for hours.
+                        operations::check_edits(self.plan)?;
+                        input = Some(Input::Answered(is_confirmed));
+                    }
+                    Effect::Sleep(duration) => {
+                        pause(duration);
+                        input = Some(Input::Elapsed);
+                    }
+                    Effect::Exit(ending) => return Ok(ending),
+                }
+            }
+        }
+    }
+
+    fn execute(&mut self, action: Action) -> anyhow::Result<()> {
+        match action {
+            Action::Stop(nodes) => {
+                let running = sequencer::position(&self.plan.manifest, self.journal.entries())?.running;
+                let launches: Vec<Launch> = nodes.iter().filter_map(|id| running.get(id).copied()).collect();
+                self.control(Verb::Stop, &launches)
+            }
+            Action::Start(launches) => self.control(Verb::Start, &launches),
+            Action::Run(task, nodes) => {
+                let nodes = nodes
+                    .into_iter()
+                    .map(|id| self.node(id))
+                    .collect::<anyhow::Result<Vec<_>>>()?;
+                tasks::run(self.plan, &self.executor, task, &nodes, &mut self.console)
+            }
+            Action::Cluster(operation) => match operations::run(self.plan, operation)? {
+                Some(warning) => self.report(Progress::Warning(warning)),
+                None => Ok(()),
+            },
+        }
+    }
+
+    fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {
+        let service = |launch: &Launch| {
+            let node = self.node(launch.node)?;
+            let (program, config) = (launch.program, self.plan.config(node, launch.stage));
+            Ok(Service {
+                node,
+                program,
+                config,
+            })
+        };
+        let services = launches.iter().map(service).collect::<anyhow::Result<Vec<_>>>()?;
+        self.executor.control(verb, &services, &mut self.console)
+    }
+
+    fn node(&self, id: NodeId) -> anyhow::Result<&'a Node> {
+        self.plan
+            .manifest
+            .node(id)
+            .with_context(|| format!("the plan has no node {id}"))
+    }
+
+    fn report(&mut self, progress: Progress) -> anyhow::Result<()> {
+        Ok(self.console.print(&Event::Progress(progress))?)
+    }
+}
+
+/// Returns an error's message without the colors of the reports that it quotes.
+pub(crate) fn plain_text(error: &anyhow::Error) -> String {
+    anstream::adapter::strip_str(&error_message(error)).to_string()
+}

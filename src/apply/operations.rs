@@ -1,0 +1,240 @@
+//! Operations on the cluster as a whole, which run on this host.
+
+use std::fs;
+use std::path::Path;
+
+use anstream::adapter::strip_str;
+use anyhow::{Context, bail, ensure};
+use itertools::Itertools;
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::online::blocker::Blocker;
+use kraft_bridge_migration::online::status::MigrationStatus;
+use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
+use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_plan::sequencer::Operation;
+use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_protocol::features::KRAFT_VERSION;
+use kraft_bridge_protocol::rpc::{
+    MigrationAction, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
+};
+use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+
+use super::files;
+use crate::accept::parse_accepted;
+use crate::admin::{QuorumUri, send_migration_request, upgrade_features};
+use crate::report::{ReportDocument, write_page};
+use crate::task::BuildingBlock;
+use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions};
+
+/// Runs an operation. Returns a warning for the operator, if there is one.
+///
+/// # Errors
+///
+/// Fails with the blockers or differences that were found, or if the cluster cannot be reached.
+pub(crate) fn run(plan: &Plan, operation: Operation) -> anyhow::Result<Option<String>> {
+    match operation {
+        Operation::VerifyMetadata => return verify(plan, false),
+        Operation::VerifyData => return verify(plan, true),
+        Operation::Preflight => preflight(plan)?,
+        Operation::Capture => {
+            files::recreate(&files::offsets(plan))?;
+            capture(plan, &plan.capture())?;
+        }
+        Operation::CheckShadow => check_shadow(plan)?,
+        Operation::CheckFinalize => {
+            if confirmation_token(plan)?.is_some() {
+                preflight(plan)?;
+            }
+        }
+        Operation::Finalize => finalize(plan)?,
+        Operation::Rollback => roll_back(plan)?,
+        Operation::UpgradeFeatures => upgrade(plan)?,
+    }
+    Ok(None)
+}
+
+/// Runs `preflight PLAN` if a file was edited since it last passed.
+///
+/// # Errors
+///
+/// Fails with the blockers.
+pub(super) fn check_edits(plan: &Plan) -> anyhow::Result<()> {
+    let path = files::checked_digest(plan);
+    match if_exists(fs::read_to_string(&path)).map_err(FileError::at(&path, "read"))? {
+        Some(checked) if checked != files::config_digest(plan)? => {
+            preflight(plan).context("files of the plan were edited")
+        }
+        _ => Ok(()),
+    }
+}
+
+fn preflight(plan: &Plan) -> anyhow::Result<()> {
+    let digest = files::config_digest(plan)?;
+    let report = crate::preflight(
+        &Source::for_plan(plan),
+        &MigrationMethod::Offline(plan.manifest.release),
+        &parse_accepted(&plan.manifest)?,
+    )?;
+    ensure!(
+        report.is_clear(),
+        "`preflight` found blockers:\n{}",
+        strip_str(&report.to_string())
+    );
+    Ok(atomic_file::replace(
+        &files::checked_digest(plan),
+        digest.as_bytes(),
+    )?)
+}
+
+/// Captures the live ensemble to `file`, replacing an earlier capture.
+pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
+    if_exists(fs::remove_file(file)).map_err(FileError::at(file, "remove"))?;
+    let command = BuildingBlock::new("capture")?.option("--from", plan.old_config());
+    command
+        .option("--output", file)
+        .zookeeper_jaas(plan)
+        .run()
+        .map(drop)
+}
+
+fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
+    let method = MigrationMethod::Online {
+        quorum: plan.quorum().parse()?,
+        command_config: Some(plan.controller_client()),
+    };
+    let output = crate::preflight(&Source::for_plan(plan), &method, &parse_accepted(&plan.manifest)?)?;
+    ensure!(
+        output.is_clear(),
+        "the controllers are not ready for the takeover:\n{output}"
+    );
+    Ok(())
+}
+
+/// Returns the inputs of `verify` for a plan. `with_data` adds the data check of an offline migration.
+pub(crate) fn verify_inputs(plan: &Plan, with_data: bool) -> (Source, VerifyOptions) {
+    let source = match plan.manifest.method {
+        Method::Online => Source::for_plan(plan),
+        Method::Offline => Source {
+            old_config: Some(plan.old_config()),
+            ..Source::new(plan.capture().to_string_lossy())
+        },
+    };
+    let data_check = with_data.then(|| DataCheckOptions {
+        offsets: vec![files::offsets(plan)],
+        bootstrap_servers: plan
+            .manifest
+            .nodes
+            .iter()
+            .filter_map(|node| node.broker.clone())
+            .collect(),
+        command_config: Some(plan.broker_client()),
+    });
+    let options = VerifyOptions {
+        command_config: Some(plan.controller_client()),
+        data_check,
+        ..VerifyOptions::new(plan.quorum())
+    };
+    (source, options)
+}
+
+fn verify(plan: &Plan, with_data: bool) -> anyhow::Result<Option<String>> {
+    let (source, options) = verify_inputs(plan, with_data);
+    let report = crate::verify(&source, &options)?;
+    let (document, page) = (ReportDocument::new(&report, None)?, files::report(plan));
+    write_page(&page, &document)?;
+    match report.verdict {
+        Verdict::Equal => Ok(None),
+        _ if plan.manifest.method == Method::Offline && has_only_additions(&report) => Ok(Some(format!(
+            "nothing is missing, but metadata was created after the brokers started; {} lists it",
+            page.display()
+        ))),
+        verdict => bail!(
+            "the verdict is {verdict}; the full report is {}\n{document}",
+            page.display()
+        ),
+    }
+}
+
+/// Returns true if running brokers explain all differences: clients reconnect at once, and may create topics.
+fn has_only_additions(report: &ParityReport) -> bool {
+    let mut totals = report.totals.values();
+    report.kraft.progress == KraftProgress::BrokersStarted
+        && totals.all(|totals| totals.unexplained() == totals.only_in_kraft)
+        && report.not_compared.is_empty()
+        && report.data.as_ref().is_none_or(|data| data.problems.is_empty())
+}
+
+/// Returns the token with which the migration can be finalized; `None` if it is finalized already.
+fn confirmation_token(plan: &Plan) -> anyhow::Result<Option<String>> {
+    let status = MigrationStatus::for_finalize(send(plan, MigrationAction::Describe, None)?);
+    if status.state == MigrationPhase::PostMigration {
+        return Ok(None);
+    }
+    let blockers = &status.assessment.blockers;
+    status
+        .confirmation_token
+        .with_context(|| describe(blockers))
+        .map(Some)
+}
+
+fn finalize(plan: &Plan) -> anyhow::Result<()> {
+    let Some(token) = confirmation_token(plan)? else {
+        return Ok(());
+    };
+    let status = MigrationStatus::for_finalize(send(plan, MigrationAction::Finalize, Some(token))?);
+    ensure!(
+        status.state == MigrationPhase::PostMigration,
+        describe(&status.assessment.blockers)
+    );
+    Ok(())
+}
+
+fn roll_back(plan: &Plan) -> anyhow::Result<()> {
+    let status = MigrationStatus::for_rollback(send(plan, MigrationAction::Rollback, None)?);
+    let blockers = &status.assessment.blockers;
+    ensure!(
+        status.state == MigrationPhase::RolledBack && blockers.is_empty(),
+        describe(blockers)
+    );
+    Ok(())
+}
+
+/// Enables the features that an offline migration to the same release would.
+fn upgrade(plan: &Plan) -> anyhow::Result<()> {
+    let target = Target {
+        release: plan.manifest.release,
+        min_insync_replicas: None,
+    };
+    let mut features = target.features();
+    if plan.manifest.has_dynamic_quorum {
+        features.insert(KRAFT_VERSION, 1);
+    }
+    let (quorum, client) = connection(plan)?;
+    upgrade_features(&quorum, &client, target.metadata_version(), features)
+}
+
+fn send(
+    plan: &Plan,
+    action: MigrationAction,
+    confirmation_token: Option<String>,
+) -> anyhow::Result<OnlineMigrationResponse> {
+    let request = OnlineMigrationRequest {
+        action,
+        confirmation_token,
+        ..Default::default()
+    };
+    let (quorum, client) = connection(plan)?;
+    Ok(send_migration_request(&quorum, &client, &request)?)
+}
+
+fn connection(plan: &Plan) -> anyhow::Result<(QuorumUri, ClientConfig)> {
+    let client = ClientConfig::load_or_default(Some(&plan.controller_client()))?;
+    Ok((plan.quorum().parse()?, client))
+}
+
+fn describe(blockers: &[Blocker]) -> String {
+    match blockers {
+        [] => "the active controller is not in the expected phase".to_owned(),
+        blockers => blockers.iter().join("\n"),
+    }
+}

@@ -1,0 +1,214 @@
+//! Sends a task to several nodes, and checks and stores their responses.
+
+use std::fs;
+
+use anyhow::{Context, bail, ensure};
+use itertools::Itertools;
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_raft::storage::atomic_file::{self, FileError};
+
+use super::console::Console;
+use super::executor::{Exchange, Executor};
+use super::{files, operations};
+use crate::data_check::offsets_file;
+use crate::task::{Request, Response};
+
+/// Runs `task` on the nodes' hosts.
+///
+/// # Errors
+///
+/// Fails if the task fails on any node, or if the nodes' results contradict each other.
+pub(super) fn run(
+    plan: &Plan,
+    executor: &Executor<'_>,
+    task: Task,
+    nodes: &[&Node],
+    console: &mut Console,
+) -> anyhow::Result<()> {
+    let directory = files::tasks(plan);
+    files::recreate(&directory)?;
+    let exchanges = write_requests(plan, task, nodes)?;
+    executor.deliver(&exchanges, console)?;
+    let mut responses = Vec::new();
+    for exchange in &exchanges {
+        let response = read_response(exchange)?;
+        files::append(&files::node_log(plan, exchange.node), &response.log)?;
+        responses.push((exchange.node, response));
+    }
+    // The requests contain copies of the capture.
+    files::recreate(&directory)?;
+    require_success(&responses)?;
+    match task {
+        Task::Check => check_owners(&responses),
+        Task::Prepare => check_digests(&responses).and_then(|()| store_offsets(plan, &responses)),
+        Task::CheckPrepared | Task::Format | Task::CheckKraft | Task::Undo => Ok(()),
+    }
+}
+
+fn write_requests<'a>(plan: &Plan, task: Task, nodes: &[&'a Node]) -> anyhow::Result<Vec<Exchange<'a>>> {
+    let directory = files::tasks(plan);
+    let capture = match task {
+        Task::Prepare | Task::CheckPrepared => Some(plan.capture()),
+        // One read of ZooKeeper serves all nodes.
+        Task::Check | Task::CheckKraft => {
+            let live = directory.join("live.capture");
+            operations::capture(plan, &live)?;
+            Some(live)
+        }
+        Task::Format | Task::Undo => None,
+    };
+    let exchange = |node: &&'a Node| {
+        let request = Request::new(plan, task, node, capture.as_deref())?;
+        let path = directory.join(format!("request-{}.json", node.id));
+        atomic_file::write_new(&path, &serde_json::to_vec(&request)?)?;
+        Ok(Exchange {
+            node,
+            id: request.id,
+            request: path,
+            response: directory.join(format!("response-{}.json", node.id)),
+        })
+    };
+    nodes.iter().map(exchange).collect()
+}
+
+/// Reads the response to a request. It is the last line of the file, because a login script may print others.
+pub(super) fn read_response(exchange: &Exchange<'_>) -> anyhow::Result<Response> {
+    let path = &exchange.response;
+    let text = fs::read_to_string(path).map_err(FileError::at(path, "read"))?;
+    let response = serde_json::from_str::<Response>(text.trim_end().lines().last().unwrap_or_default());
+    let response = response.ok().filter(|response| response.id == exchange.id);
+    response.with_context(|| {
+        format!(
+            "{} is not the response of node {}; the executor must pass its stdin to `kraft-bridge run-task` \
+             and print that command's stdout",
+            path.display(),
+            exchange.node.id
+        )
+    })
+}
+
+fn require_success(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    let failed = responses.iter().filter_map(|(node, response)| {
+        let problem = response.problem.as_ref()?;
+        Some(format!(
+            "node {} on {}: {}",
+            node.id,
+            node.host,
+            problem.trim_end()
+        ))
+    });
+    let failed = failed.collect_vec();
+    ensure!(failed.is_empty(), "{}", failed.join("\n"));
+    Ok(())
+}
+
+/// Fails if Kafka does not run as root, but a controller's files would belong to root.
+fn check_owners(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    let owned_by_root = |is_broker: bool| {
+        responses.iter().find(|(node, response)| {
+            node.broker.is_some() == is_broker && response.is_owned_by_root == Some(true)
+        })
+    };
+    match (owned_by_root(true), owned_by_root(false)) {
+        (None, Some((node, _))) => bail!(
+            "the log directory of controller {} on {} would belong to root, unlike those of the brokers, so the \
+             controller could not open it; create the directory there, owned by Kafka's user",
+            node.id,
+            node.host
+        ),
+        _ => Ok(()),
+    }
+}
+
+/// Fails unless all controllers wrote the same records.
+fn check_digests(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    let controllers = responses.iter().filter(|(node, _)| node.controller.is_some());
+    let digests = controllers.map(|(node, response)| (node.id, response.digest.as_deref().unwrap_or("none")));
+    ensure!(
+        digests.clone().map(|(_, digest)| digest).all_equal(),
+        "the controllers wrote different metadata ({}); install the same kraft-bridge build on all of them",
+        digests
+            .map(|(id, digest)| format!("node {id}: {digest}"))
+            .join(", ")
+    );
+    Ok(())
+}
+
+fn store_offsets(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    for (node, response) in responses.iter().filter(|(node, _)| node.broker.is_some()) {
+        let offsets = response.offsets.as_ref();
+        let offsets = offsets.with_context(|| format!("broker {} returned no offsets", node.id))?;
+        atomic_file::replace(&offsets_file(&files::offsets(plan), node.id), offsets.as_bytes())?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_plan::Form;
+    use kraft_bridge_protocol::NodeId;
+
+    use super::*;
+
+    fn node(id: i32, is_broker: bool) -> Node {
+        let endpoint = || "host:9092".parse().unwrap();
+        Node {
+            id: NodeId(id),
+            host: "host".to_owned(),
+            form: Form::Properties,
+            broker: is_broker.then(endpoint),
+            controller: (!is_broker).then(endpoint),
+            original: None,
+        }
+    }
+
+    #[test]
+    fn controller_directory_may_belong_to_root_only_if_a_broker_directory_does() {
+        let (broker, controller) = (node(1, true), node(9, false));
+        let owner = |is_root| Response {
+            is_owned_by_root: Some(is_root),
+            ..Response::default()
+        };
+        let check = |of_broker, of_controller| {
+            check_owners(&[(&broker, owner(of_broker)), (&controller, owner(of_controller))])
+        };
+        assert!(check(false, false).is_ok() && check(true, true).is_ok() && check(true, false).is_ok());
+        assert!(
+            check(false, true)
+                .unwrap_err()
+                .to_string()
+                .contains("controller 9")
+        );
+    }
+
+    #[test]
+    fn different_digests_are_rejected() {
+        let (first, second) = (node(8, false), node(9, false));
+        let wrote = |digest: &str| Response {
+            digest: Some(digest.to_owned()),
+            ..Response::default()
+        };
+        assert!(check_digests(&[(&first, wrote("a")), (&second, wrote("a"))]).is_ok());
+        assert!(check_digests(&[(&first, wrote("a")), (&second, wrote("b"))]).is_err());
+    }
+
+    #[test]
+    fn response_must_repeat_the_id_of_the_request() {
+        let (directory, node) = (tempfile::tempdir().unwrap(), node(1, true));
+        let exchange = Exchange {
+            node: &node,
+            id: "new".to_owned(),
+            request: directory.path().join("request"),
+            response: directory.path().join("response"),
+        };
+        for (id, is_accepted) in [("new", true), ("old", false)] {
+            fs::write(
+                &exchange.response,
+                format!("Welcome\n{{\"id\":\"{id}\",\"log\":\"\"}}\n"),
+            )
+            .unwrap();
+            assert_eq!(read_response(&exchange).is_ok(), is_accepted);
+        }
+    }
+}

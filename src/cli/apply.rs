@@ -1,0 +1,232 @@
+//! `kraft-bridge apply`, and the options that `finalize PLAN` and `rollback PLAN` share with it.
+
+use std::fmt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::{self, Ending, Goal, Sequencer};
+use serde::Serialize;
+
+use super::Outcome;
+use super::verify::duration;
+use crate::apply::{self, ApplyOptions, ExecutorOptions, quoted};
+use crate::journal;
+use crate::output::{Diagnostic, Output, Terminal};
+
+/// Migrate the cluster as a plan describes.
+///
+/// Stops, prepares, starts and verifies the nodes in a safe order, and asks for confirmation at the last point of
+/// rollback. Any other answer than `yes` pauses the migration there. After a pause, a failure or a crash, run the
+/// command again to resume, or run `rollback PLAN`.
+///
+/// Without --hook or --ansible, it prints each node to stop or start, and waits until you have done so.
+///
+/// Exit status: 0 if the migration is complete, 1 if it is paused or a step failed, 2 if it could not start.
+#[derive(Debug, Args)]
+pub(crate) struct Apply {
+    /// The directory that `plan` wrote.
+    plan: PathBuf,
+    /// Pass the last point of rollback without asking.
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    executor: ExecutorArgs,
+}
+
+/// Arguments that specify who performs the node actions of a plan.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Node actions of a plan")]
+pub(super) struct ExecutorArgs {
+    /// Run `SCRIPT stop|start NODE_ID` to control the nodes, with KRAFT_BRIDGE_HOST, KRAFT_BRIDGE_CONFIG and
+    /// KRAFT_BRIDGE_PROGRAM (kafka-old, kafka-bridge, kafka-new or kraft-bridge) in the environment.
+    #[arg(long, value_name = "SCRIPT")]
+    hook: Option<PathBuf>,
+    /// Run `SCRIPT NODE_ID COMMAND...` for steps on data directories; it must run the command on the node's host,
+    /// with the same stdin and stdout. Default: run them on this host.
+    #[arg(long, value_name = "SCRIPT")]
+    node_hook: Option<PathBuf>,
+    /// Control the nodes with the built-in Ansible role and this inventory.
+    #[arg(long, value_name = "INVENTORY", conflicts_with_all = ["hook", "node_hook"])]
+    ansible: Option<PathBuf>,
+    /// How long to wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "30m")]
+    timeout: Duration,
+    /// How long a script, a playbook or a step on data directories may run.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
+    hook_timeout: Duration,
+}
+
+/// The dry run of `finalize PLAN` or `rollback PLAN`.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Preview<T> {
+    /// The steps that `--apply` would run.
+    steps: Vec<String>,
+    /// Why they cannot run; `None` if they can.
+    problem: Option<String>,
+    /// The result of the checks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    checks: Option<T>,
+    #[serde(skip)]
+    command: String,
+}
+
+impl Apply {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let plan = Plan::load(&self.plan)?;
+        let executor = self.executor.given();
+        self.executor.drive(&plan, Goal::Migrate, executor, self.yes, out)
+    }
+}
+
+impl ExecutorArgs {
+    /// Fails if an executor was specified, because only a plan has node actions.
+    pub(super) fn reject_for_quorum(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            !self.is_given(),
+            "--hook, --node-hook and --ansible require a plan, not a quorum"
+        );
+        Ok(())
+    }
+
+    fn is_given(&self) -> bool {
+        self.given() != ExecutorOptions::default()
+    }
+
+    /// Continues a plan with the given executor, or else with that of its last run.
+    ///
+    /// # Errors
+    ///
+    /// Fails like `apply`.
+    pub(super) fn resume(
+        &self,
+        plan: &Plan,
+        goal: Goal,
+        is_confirmed: bool,
+        out: &mut Output,
+    ) -> anyhow::Result<Outcome> {
+        let executor = if self.is_given() {
+            self.given()
+        } else {
+            ExecutorOptions::last_used(plan)?
+        };
+        self.drive(plan, goal, executor, is_confirmed, out)
+    }
+
+    fn given(&self) -> ExecutorOptions {
+        ExecutorOptions {
+            hook: self.hook.clone(),
+            node_hook: self.node_hook.clone(),
+            ansible: self.ansible.clone(),
+        }
+    }
+
+    fn drive(
+        &self,
+        plan: &Plan,
+        goal: Goal,
+        executor: ExecutorOptions,
+        is_confirmed: bool,
+        out: &mut Output,
+    ) -> anyhow::Result<Outcome> {
+        let options = ApplyOptions {
+            executor: executor.resolve()?,
+            is_confirmed,
+            timeout: self.timeout,
+            hook_timeout: self.hook_timeout,
+        };
+        let ending = apply::run(plan, goal, &options, out)?;
+        Ok(Outcome::from_success(matches!(
+            ending,
+            Ending::Migrated { .. } | Ending::RolledBack
+        )))
+    }
+}
+
+impl<T: Serialize + fmt::Display> Preview<T> {
+    /// Lists the steps from the plan's journal to `goal`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the journal cannot be read.
+    pub(super) fn new(plan: &Plan, goal: Goal) -> anyhow::Result<Preview<T>> {
+        let options = sequencer::Options { timeout: None };
+        let steps = match Sequencer::new(&plan.manifest, &journal::read(plan)?, goal, options) {
+            Ok(sequencer) => sequencer.remaining(),
+            Err(rejection) => return Ok(Preview::blocked(rejection.to_string())),
+        };
+        let name = match goal {
+            Goal::Migrate => "finalize",
+            Goal::RollBack => "rollback",
+        };
+        let command = format!("kraft-bridge {name} {} --apply", quoted(&plan.path));
+        Ok(Preview {
+            steps,
+            problem: None,
+            checks: None,
+            command,
+        })
+    }
+
+    /// Creates a preview that has only a problem.
+    pub(super) fn blocked(problem: String) -> Preview<T> {
+        Preview {
+            steps: Vec::new(),
+            problem: Some(problem),
+            checks: None,
+            command: String::new(),
+        }
+    }
+
+    /// Returns true if there are steps, and nothing is known to block them.
+    pub(super) fn is_pending(&self) -> bool {
+        self.problem.is_none() && !self.steps.is_empty()
+    }
+
+    /// Adds the result of checks.
+    pub(super) fn checked(self, checks: Option<T>, problem: Option<String>) -> Preview<T> {
+        Preview {
+            checks,
+            problem,
+            ..self
+        }
+    }
+
+    /// Prints the preview and returns the command's outcome.
+    ///
+    /// # Errors
+    ///
+    /// Fails if stdout cannot be written.
+    pub(super) fn print(&self, out: &mut Output) -> anyhow::Result<Outcome> {
+        out.print(self)?;
+        Ok(Outcome::from_success(self.problem.is_none()))
+    }
+}
+
+impl<T: fmt::Display> fmt::Display for Preview<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(checks) = &self.checks {
+            writeln!(f, "{checks}")?;
+        }
+        for (number, step) in (1..).zip(&self.steps) {
+            writeln!(f, "{number:3}. {}", Terminal::stdout().wrap(step, 5, 5))?;
+        }
+        if !self.steps.is_empty() {
+            writeln!(f)?;
+        }
+        match &self.problem {
+            Some(problem) => {
+                let mut lines = problem.lines();
+                Diagnostic::error(lines.next().unwrap_or_default())
+                    .lines("", lines)
+                    .fmt(f)
+            }
+            None if self.steps.is_empty() => Diagnostic::ok("there is nothing to do").fmt(f),
+            None => Diagnostic::ok("these steps can run; nothing was changed")
+                .line("next", format!("`{}`", self.command))
+                .fmt(f),
+        }
+    }
+}

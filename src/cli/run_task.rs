@@ -1,0 +1,35 @@
+//! `kraft-bridge run-task`
+
+use std::io::{self, IsTerminal, Write};
+
+use anyhow::{Context, ensure};
+use clap::Args;
+
+use super::Outcome;
+use crate::task::Request;
+
+/// Run one step of `apply` on a node's host.
+///
+/// `apply` runs this command itself, through --node-hook or --ansible, or prints it for you. It reads a request
+/// from stdin, which contains all the files that it needs, and prints the response as one line of JSON. Run it as
+/// Kafka's user or as root.
+///
+/// Exit status: 0 if a response was printed, even if it reports a failure; 2 if the request is invalid.
+#[derive(Debug, Args)]
+pub(crate) struct RunTask {}
+
+impl RunTask {
+    pub(crate) fn run(self) -> anyhow::Result<Outcome> {
+        ensure!(
+            !io::stdin().is_terminal(),
+            "stdin is a terminal; redirect it from the request file that `kraft-bridge apply` names"
+        );
+        let request: Request = serde_json::from_reader(io::stdin().lock()).context(
+            "stdin is not a request of this kraft-bridge build; pass the file that `apply` wrote unchanged, and \
+             install the same build on all hosts",
+        )?;
+        let response = serde_json::to_string(&request.run()?)?;
+        writeln!(io::stdout(), "{response}")?;
+        Ok(Outcome::Done)
+    }
+}

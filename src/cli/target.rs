@@ -1,0 +1,52 @@
+//! The argument `PLAN|QUORUM` of `status`, `finalize` and `rollback`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::ensure;
+use clap::Args;
+use kraft_bridge_plan::Plan;
+
+use super::quorum::QuorumArgs;
+use crate::admin::SCHEME;
+
+/// Arguments that specify a plan or a live quorum.
+#[derive(Debug, Args)]
+pub(super) struct TargetArgs {
+    /// A plan directory, or the controller listeners of some or all controllers, as kafka://host:9093,host2:9093.
+    #[arg(value_name = "PLAN|QUORUM")]
+    target: String,
+    /// Kafka client properties file, for a QUORUM that requires TLS or SASL.
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
+}
+
+/// What a command works on.
+#[derive(Debug)]
+pub(super) enum Target {
+    Plan(Plan),
+    Quorum(QuorumArgs),
+}
+
+impl TargetArgs {
+    /// Loads the plan, or parses the address.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the argument is neither, or if a plan is combined with `--command-config`.
+    pub(super) fn resolve(self) -> anyhow::Result<Target> {
+        let path = Path::new(&self.target);
+        if self.target.starts_with(SCHEME) || (self.target.contains(':') && !path.is_dir()) {
+            return Ok(Target::Quorum(QuorumArgs {
+                quorum: self.target.parse()?,
+                command_config: self.command_config,
+            }));
+        }
+        let plan = Plan::load(path)?;
+        ensure!(
+            self.command_config.is_none(),
+            "--command-config cannot be used with a plan; edit {} instead",
+            plan.controller_client().display()
+        );
+        Ok(Target::Plan(plan))
+    }
+}

@@ -1,0 +1,65 @@
+//! Runs one of this binary's own commands, exactly as an operator would in a manual migration.
+
+use std::ffi::OsStr;
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, ensure};
+use kraft_bridge_plan::Plan;
+
+/// An invocation of `capture`, `format`, `prepare-broker` or `record-offsets`.
+#[derive(Debug)]
+pub(crate) struct BuildingBlock {
+    name: &'static str,
+    command: Command,
+}
+
+impl BuildingBlock {
+    /// Starts building an invocation of the command `name`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the path of this binary is unknown.
+    pub(crate) fn new(name: &'static str) -> anyhow::Result<BuildingBlock> {
+        let mut command = Command::new(std::env::current_exe().context("cannot locate kraft-bridge")?);
+        command.arg(name).stdin(Stdio::null());
+        Ok(BuildingBlock { name, command })
+    }
+
+    /// Adds an option without a value.
+    pub(crate) fn flag(mut self, name: &str) -> BuildingBlock {
+        self.command.arg(name);
+        self
+    }
+
+    /// Adds an option with a value.
+    pub(crate) fn option(mut self, name: &str, value: impl AsRef<OsStr>) -> BuildingBlock {
+        self.command.arg(name).arg(value);
+        self
+    }
+
+    /// Adds `--zookeeper-jaas` if the plan has such a file.
+    pub(crate) fn zookeeper_jaas(self, plan: &Plan) -> BuildingBlock {
+        match plan.zookeeper_jaas() {
+            file if file.exists() => self.option("--zookeeper-jaas", file),
+            _ => self,
+        }
+    }
+
+    /// Runs the command and returns what it printed.
+    ///
+    /// # Errors
+    ///
+    /// Fails with that output unless the command exits with 0.
+    pub(crate) fn run(mut self) -> anyhow::Result<String> {
+        let name = self.name;
+        let output = self.command.output();
+        let output = output.with_context(|| format!("cannot run `kraft-bridge {name}`"))?;
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        ensure!(
+            output.status.success(),
+            "`kraft-bridge {name}` failed ({}):\n{text}",
+            output.status
+        );
+        Ok(text)
+    }
+}

@@ -1,0 +1,214 @@
+//! Checks of a node's directories before a migration, and their cleanup in a rollback.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_raft::format::is_ignored_entry;
+use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
+use kraft_bridge_raft::storage::file_names::{
+    ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
+};
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
+use kraft_bridge_raft::storage::{DirLock, private};
+use rustix::fs::Access;
+
+use crate::broker_dir::LogDir;
+use crate::offline::log_dir_paths;
+
+/// Fails unless a controller's directories are absent or empty.
+pub(super) fn require_unused(config: &KafkaConfig) -> anyhow::Result<()> {
+    for path in log_dir_paths(config) {
+        let names = if_exists(list_names(&path)).map_err(FileError::at(&path, "list"))?;
+        if let Some(name) = names.into_iter().flatten().find(|name| !is_ignored_entry(name)) {
+            bail!(
+                "{} is not empty (it contains {name}); move it, or plan with another --controller-log-dir. If \
+                 brokers have run with a metadata log in it, keep it: it is the cluster's metadata",
+                path.display()
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Checks that this process can write or create the node's directories. Returns true if one of them belongs to
+/// root, or would inherit that owner.
+pub(super) fn check_access(config: &KafkaConfig) -> anyhow::Result<bool> {
+    let mut is_owned_by_root = false;
+    for path in log_dir_paths(config) {
+        let path = std::path::absolute(path)?;
+        let existing = path.ancestors().find(|path| path.exists()).unwrap_or(&path);
+        let metadata = fs::metadata(existing).map_err(FileError::at(existing, "stat"))?;
+        ensure!(
+            metadata.is_dir() && rustix::fs::access(existing, Access::WRITE_OK).is_ok(),
+            "{} cannot be written, because {} is not a writable directory; create it for Kafka's user, and \
+             run the tasks as that user or as root",
+            path.display(),
+            existing.display()
+        );
+        is_owned_by_root |= metadata.uid() == 0;
+    }
+    Ok(is_owned_by_root)
+}
+
+/// Moves the files of a stopped controller into a new subdirectory of each log directory, and returns those.
+/// They are kept because only the operator can know that no broker has depended on them.
+pub(super) fn set_aside_controller(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<Vec<PathBuf>> {
+    let mut moved = Vec::new();
+    for path in log_dir_paths(config) {
+        let Some(identity) = identity(config, &path)? else {
+            continue;
+        };
+        ensure!(
+            identity.cluster_id.as_deref() == Some(cluster_id),
+            "{} belongs to another cluster; check log.dirs",
+            path.display()
+        );
+        let _lock = lock(&path)?;
+        let mut names = (1_u32..).map(|attempt| path.join(format!("{ASIDE_PREFIX}attempt-{attempt}")));
+        let aside = names.find(|name| !name.exists()).context("too many attempts")?;
+        private::create_directory(&aside)?;
+        // meta.properties goes last, so that an interrupted run is repeated.
+        for name in [METADATA_PARTITION, BOOTSTRAP_CHECKPOINT, ".lock", META_PROPERTIES] {
+            if path.join(name).exists() {
+                atomic_file::rename(&path.join(name), &aside.join(name))?;
+            }
+        }
+        sync_directory(&path)?;
+        moved.push(aside);
+    }
+    Ok(moved)
+}
+
+/// Removes the metadata log that `migrate` wrote for a combined node. Fails if the node has run with it.
+pub(super) fn remove_unused_metadata_log(config: &KafkaConfig) -> anyhow::Result<()> {
+    let path = &config.metadata_log_dir;
+    let _lock = lock(path)?;
+    let mut directory = LogDir {
+        path: path.clone(),
+        ..LogDir::default()
+    };
+    directory.scan()?;
+    ensure!(
+        !directory.metadata_partition.is_some_and(|log| log.has_records),
+        "{}: the node has run in KRaft mode, so this log is the cluster's metadata; continue with the migration",
+        path.join(METADATA_PARTITION).display()
+    );
+    remove_metadata_log(path)?;
+    let bootstraps = log_dir_paths(config)
+        .into_iter()
+        .map(|path| path.join(BOOTSTRAP_CHECKPOINT));
+    let bootstraps: Vec<PathBuf> = bootstraps.filter(|file| file.exists()).collect();
+    Ok(atomic_file::remove_all(&bootstraps)?)
+}
+
+/// Makes a stopped broker's directories valid for ZooKeeper mode after an online migration. Its metadata log is
+/// only a replica, and Kafka 3.6 and 3.7.0 would not follow another quorum while they have it.
+pub(super) fn restore_zookeeper_mode(config: &KafkaConfig) -> anyhow::Result<()> {
+    for path in log_dir_paths(config) {
+        let Some(identity) = identity(config, &path)? else {
+            continue;
+        };
+        let _lock = lock(&path)?;
+        remove_metadata_log(&path)?;
+        if identity.version != 0 {
+            let restored = MetaProperties {
+                version: 0,
+                ..identity
+            };
+            atomic_file::replace(&path.join(META_PROPERTIES), restored.encode().as_bytes())?;
+        }
+    }
+    Ok(())
+}
+
+fn remove_metadata_log(log_dir: &Path) -> Result<(), FileError> {
+    let log = log_dir.join(METADATA_PARTITION);
+    if_exists(fs::remove_dir_all(&log)).map_err(FileError::at(&log, "remove"))?;
+    sync_directory(log_dir)
+}
+
+/// Reads a directory's `meta.properties`; `None` if it has none. Fails if it belongs to another node.
+fn identity(config: &KafkaConfig, log_dir: &Path) -> anyhow::Result<Option<MetaProperties>> {
+    let file = log_dir.join(META_PROPERTIES);
+    let Some(content) = if_exists(fs::read(&file)).map_err(FileError::at(&file, "read"))? else {
+        return Ok(None);
+    };
+    let identity = MetaProperties::decode(&content).with_context(|| file.display().to_string())?;
+    ensure!(
+        identity.node_id == Some(config.node_id),
+        "{} does not belong to node {}; check log.dirs, and that the task runs on that node's host",
+        file.display(),
+        config.node_id
+    );
+    Ok(Some(identity))
+}
+
+fn lock(log_dir: &Path) -> anyhow::Result<DirLock> {
+    let lock = DirLock::try_acquire(log_dir)?;
+    lock.with_context(|| {
+        format!(
+            "{} is locked by a running process; stop the node first",
+            log_dir.display()
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_config::Properties;
+    use kraft_bridge_protocol::{NodeId, Uuid};
+
+    use super::*;
+
+    /// Returns a formatted directory of node 7 in cluster `c`, and a configuration of `node` that uses it.
+    fn formatted(node: i32) -> (tempfile::TempDir, KafkaConfig) {
+        let directory = tempfile::tempdir().unwrap();
+        let identity = MetaProperties::new(NodeId(7), "c", Uuid::ZERO);
+        fs::write(directory.path().join(META_PROPERTIES), identity.encode()).unwrap();
+        fs::create_dir(directory.path().join(METADATA_PARTITION)).unwrap();
+        let text = format!(
+            "process.roles=controller\nnode.id={node}\ncontroller.listener.names=C\nlisteners=C://h:1\n\
+             controller.quorum.voters={node}@h:1\nlog.dirs={}",
+            directory.path().display()
+        );
+        let properties = Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap();
+        (directory, KafkaConfig::decode(properties).unwrap())
+    }
+
+    #[test]
+    fn directory_is_unused_again_after_its_files_are_set_aside() {
+        let (_directory, config) = formatted(7);
+        assert!(require_unused(&config).is_err());
+        let moved = set_aside_controller(&config, "c").unwrap();
+        assert!(moved[0].join(METADATA_PARTITION).is_dir());
+        require_unused(&config).unwrap();
+        assert!(set_aside_controller(&config, "c").unwrap().is_empty());
+    }
+
+    #[test]
+    fn directory_of_another_node_or_cluster_is_left_alone() {
+        for (node, cluster) in [(8, "c"), (7, "other")] {
+            let (directory, config) = formatted(node);
+            assert!(set_aside_controller(&config, cluster).is_err());
+            assert!(directory.path().join(METADATA_PARTITION).is_dir());
+        }
+        let (directory, config) = formatted(8);
+        assert!(restore_zookeeper_mode(&config).is_err());
+        assert!(directory.path().join(METADATA_PARTITION).is_dir());
+    }
+
+    #[test]
+    fn broker_directory_is_restored_to_version_0() {
+        let (directory, config) = formatted(7);
+        restore_zookeeper_mode(&config).unwrap();
+        let identity = fs::read_to_string(directory.path().join(META_PROPERTIES)).unwrap();
+        assert!(
+            identity.starts_with("version=0\ncluster.id=c\nbroker.id=7\n"),
+            "{identity}"
+        );
+        assert!(!directory.path().join(METADATA_PARTITION).exists());
+    }
+}

@@ -1,0 +1,161 @@
+//! Node tasks: the part of `apply` that runs on a node's host, as `kraft-bridge run-task`.
+//!
+//! ```text
+//! apply ─Request─▶ any transport for stdin and stdout ─▶ run-task ─▶ migrate, prepare-broker, format, …
+//!       ◀──────────────────────Response─────────────────────┘
+//! ```
+//!
+//! A request contains every file that its task needs, so the node needs nothing but the binary.
+
+mod command;
+mod directories;
+mod runner;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Manifest, Node, Plan};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_raft::storage::atomic_file::write_new;
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::command::BuildingBlock;
+use self::runner::Runner;
+use crate::output::error_message;
+
+/// A task for one node. It contains secrets.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Request {
+    /// A random value that the response repeats, so that an old response cannot pass for a new one.
+    pub(crate) id: String,
+    /// The version of kraft-bridge that wrote the request.
+    version: String,
+    task: Task,
+    node: NodeId,
+    /// The plan's directory on the host that runs `apply`, for messages.
+    plan: PathBuf,
+    manifest: Manifest,
+    /// Files of the plan in base64, by relative path.
+    files: BTreeMap<PathBuf, String>,
+}
+
+/// The result of a task.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Response {
+    /// The id of the request.
+    pub(crate) id: String,
+    /// Why the task failed; `None` if it succeeded.
+    pub(crate) problem: Option<String>,
+    /// What the commands printed.
+    pub(crate) log: String,
+    /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
+    pub(crate) is_owned_by_root: Option<bool>,
+    /// [`Task::Prepare`] on a controller: the digest of the records that were written.
+    pub(crate) digest: Option<String>,
+    /// [`Task::Prepare`] on a broker: the content of the file that `record-offsets` wrote.
+    pub(crate) offsets: Option<String>,
+}
+
+impl Request {
+    /// Creates a request with the files that the node needs, and with `capture` as the plan's capture.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file cannot be read.
+    pub(crate) fn new(
+        plan: &Plan,
+        task: Task,
+        node: &Node,
+        capture: Option<&Path>,
+    ) -> anyhow::Result<Request> {
+        let stages = plan.manifest.stages(node).into_iter();
+        let mut paths: Vec<PathBuf> = stages.map(|stage| plan.config(node, stage)).collect();
+        if node.controller.is_some() {
+            paths.extend(runner::controller_inputs(plan));
+        }
+        paths.extend(Some(plan.zookeeper_jaas()).filter(|path| path.exists()));
+        let copies = paths.iter().map(|path| (path.clone(), path.as_path()));
+        let mut files = BTreeMap::new();
+        for (name, path) in copies.chain(capture.map(|path| (plan.capture(), path))) {
+            let content = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+            files.insert(
+                name.strip_prefix(&plan.path)?.to_owned(),
+                STANDARD.encode(content),
+            );
+        }
+        Ok(Request {
+            id: format!("{:016x}", getrandom::u64()?),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            task,
+            node: node.id,
+            plan: plan.path.clone(),
+            manifest: plan.manifest.clone(),
+            files,
+        })
+    }
+
+    /// Runs the task on this host.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the request cannot be unpacked. A task that fails is reported in the response.
+    pub(crate) fn run(self) -> anyhow::Result<Response> {
+        let version = env!("CARGO_PKG_VERSION");
+        ensure!(
+            self.version == version,
+            "the request is from kraft-bridge {}, but this host has {version}; install the same version",
+            self.version
+        );
+        let node = self.manifest.node(self.node).cloned();
+        let node = node.with_context(|| format!("the request's plan has no node {}", self.node))?;
+        let directory = private_directory()?;
+        self.unpack(directory.path())?;
+        let plan = Plan {
+            path: directory.path().to_owned(),
+            manifest: self.manifest,
+        };
+        let mut response = Response::default();
+        let result = Runner::new(&plan, &node, &mut response).run(self.task);
+        // Messages name the files that the operator can edit, not the temporary copies.
+        let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
+        Ok(Response {
+            id: self.id,
+            problem: result
+                .err()
+                .map(|error| error_message(&error).replace(&*copy, &original)),
+            log: response.log.replace(&*copy, &original),
+            ..response
+        })
+    }
+
+    fn unpack(&self, directory: &Path) -> anyhow::Result<()> {
+        for (name, content) in &self.files {
+            let is_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
+            ensure!(
+                is_inside,
+                "the request names {}, which is outside the plan",
+                name.display()
+            );
+            let path = directory.join(name);
+            fs::create_dir_all(path.parent().unwrap_or(directory))?;
+            write_new(&path, &STANDARD.decode(content)?)?;
+        }
+        Ok(())
+    }
+}
+
+fn private_directory() -> anyhow::Result<tempfile::TempDir> {
+    let mode = std::os::unix::fs::PermissionsExt::from_mode(0o700);
+    let directory = tempfile::Builder::new()
+        .prefix("kraft-bridge-task-")
+        .permissions(mode)
+        .tempdir();
+    directory.context("cannot create a temporary directory; set TMPDIR to a writable one")
+}

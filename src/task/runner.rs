@@ -1,0 +1,239 @@
+//! What each task does on a broker, a controller or a combined node.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::PathBuf;
+
+use anyhow::{Context, ensure};
+use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Method, Node, Plan, Stage};
+use kraft_bridge_raft::storage::atomic_file::FileError;
+
+use super::{BuildingBlock, Response, directories};
+use crate::accept::{accept, count_blockers, parse_accepted};
+use crate::broker_dir::JOURNAL;
+use crate::offline::log_dir_paths;
+use crate::output::FindingsText;
+use crate::{Destination, MigrateOptions, Source};
+
+/// Runs tasks for one node, on its host.
+pub(super) struct Runner<'a> {
+    plan: &'a Plan,
+    node: &'a Node,
+    response: &'a mut Response,
+}
+
+/// Returns the files of other nodes that a controller's tasks read.
+pub(super) fn controller_inputs(plan: &Plan) -> Vec<PathBuf> {
+    let others = match plan.manifest.method {
+        Method::Offline => voter_configs(plan).collect(),
+        Method::Online => Vec::from_iter(migration_broker_config(plan)),
+    };
+    [vec![plan.old_config()], others].concat()
+}
+
+/// Returns the files of all controllers if the metadata log lists the voters.
+fn voter_configs(plan: &Plan) -> impl Iterator<Item = PathBuf> {
+    let voters = plan
+        .manifest
+        .controllers()
+        .filter(|_| plan.manifest.has_dynamic_quorum);
+    voters.map(|node| plan.config(node, Stage::Final))
+}
+
+fn migration_broker_config(plan: &Plan) -> Option<PathBuf> {
+    Some(plan.config(plan.manifest.brokers().next()?, Stage::Migration))
+}
+
+impl<'a> Runner<'a> {
+    pub(super) fn new(plan: &'a Plan, node: &'a Node, response: &'a mut Response) -> Runner<'a> {
+        Runner { plan, node, response }
+    }
+
+    /// Runs the task, and adds its output to the response.
+    pub(super) fn run(mut self, task: Task) -> anyhow::Result<()> {
+        match task {
+            Task::Check => self.check(),
+            Task::Prepare => self.prepare(),
+            Task::CheckPrepared => self.execute(self.prepare_broker(Stage::Final)?.flag("--check")),
+            Task::Format => self.format(),
+            Task::CheckKraft => self.execute(self.prepare_broker(Stage::Kraft)?.flag("--online")),
+            Task::Undo => self.undo(),
+        }
+    }
+
+    fn check(&mut self) -> anyhow::Result<()> {
+        let config = self.load(Stage::Final)?;
+        self.check_controller_port()?;
+        if self.node.broker.is_some() {
+            self.execute(self.prepare_broker(Stage::Final)?)?;
+        } else {
+            directories::require_unused(&config)?;
+        }
+        self.response.is_owned_by_root = Some(directories::check_access(&config)?);
+        if self.node.controller.is_some() && self.plan.manifest.method == Method::Offline {
+            self.migrate(true)?;
+        }
+        Ok(())
+    }
+
+    /// Fails if the controller's port is taken. Other errors are expected if NAT maps its address to this host.
+    fn check_controller_port(&self) -> anyhow::Result<()> {
+        let Some(endpoint) = &self.node.controller else {
+            return Ok(());
+        };
+        let bound = TcpListener::bind((endpoint.host.as_str(), endpoint.port));
+        ensure!(
+            !bound.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse),
+            "{endpoint} is in use; stop the process that listens there, or plan with another --controller port"
+        );
+        Ok(())
+    }
+
+    fn prepare(&mut self) -> anyhow::Result<()> {
+        // The broker comes first, so that its undo journal has the original meta.properties.
+        if self.node.broker.is_some() {
+            self.execute(self.prepare_broker(Stage::Final)?.flag("--apply"))?;
+            self.record_offsets()?;
+        }
+        if self.node.controller.is_some() {
+            self.clear_controller(&self.load(Stage::Final)?)?;
+            self.migrate(false)?;
+        }
+        Ok(())
+    }
+
+    fn record_offsets(&mut self) -> anyhow::Result<()> {
+        let directory = self.plan.path.join("offsets");
+        let command = BuildingBlock::new("record-offsets")?.option("--output", &directory);
+        self.execute(command.option("--config", self.config(Stage::Final)))?;
+        let file = fs::read_dir(&directory)?.next();
+        let file = file
+            .context("`kraft-bridge record-offsets` wrote no file")??
+            .path();
+        self.response.offsets = Some(fs::read_to_string(&file).map_err(FileError::at(&file, "read"))?);
+        Ok(())
+    }
+
+    fn migrate(&mut self, dry_run: bool) -> anyhow::Result<()> {
+        let own = self.config(Stage::Final);
+        let mut options = MigrateOptions {
+            release: self.plan.manifest.release,
+            accepted: parse_accepted(&self.plan.manifest)?,
+            dry_run,
+            other_voters: voter_configs(self.plan).filter(|file| *file != own).collect(),
+        };
+        if dry_run {
+            options
+                .accepted
+                .push(Code::BrokersRunning.name().parse().map_err(anyhow::Error::msg)?);
+        }
+        let source = Source {
+            old_config: Some(self.old_config()),
+            ..Source::new(self.plan.capture().to_string_lossy())
+        };
+        let output = crate::migrate(&source, &Destination::Controllers(vec![own]), &options)?;
+        self.require_no_blockers(output.findings)?;
+        self.response.digest = output.records.map(|records| records.digest);
+        Ok(())
+    }
+
+    fn format(&mut self) -> anyhow::Result<()> {
+        self.clear_controller(&self.load(Stage::Migration)?)?;
+        let mut command = BuildingBlock::new("format")?
+            .option("--config", self.config(Stage::Migration))
+            .option("--cluster-id", &self.plan.manifest.cluster_id)
+            .zookeeper_jaas(self.plan);
+        let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
+        if let Some(version) = Properties::load(&broker)?.non_empty("inter.broker.protocol.version") {
+            command = command.option("--release-version", version);
+        }
+        self.execute(command)
+    }
+
+    fn undo(&mut self) -> anyhow::Result<()> {
+        let config = self.load(self.first_kraft_stage())?;
+        match (self.plan.manifest.method, self.node.broker.is_some()) {
+            (Method::Online, true) => directories::restore_zookeeper_mode(&config)?,
+            (Method::Offline, true)
+                if log_dir_paths(&config)
+                    .iter()
+                    .any(|path| path.join(JOURNAL).exists()) =>
+            {
+                let command = BuildingBlock::new("prepare-broker")?.flag("--undo");
+                self.execute(command.option("--config", self.config(Stage::Final)))?;
+            }
+            _ => {}
+        }
+        match self.node.controller {
+            Some(_) => self.clear_controller(&config),
+            None => Ok(()),
+        }
+    }
+
+    /// Removes what an earlier `Prepare` or `Format` of this node wrote.
+    fn clear_controller(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
+        if self.node.broker.is_some() {
+            return directories::remove_unused_metadata_log(config);
+        }
+        for path in directories::set_aside_controller(config, &self.plan.manifest.cluster_id)? {
+            self.response.log += &format!("moved the controller's files to {}\n", path.display());
+        }
+        Ok(())
+    }
+
+    fn prepare_broker(&self, stage: Stage) -> anyhow::Result<BuildingBlock> {
+        let mut command = BuildingBlock::new("prepare-broker")?
+            .option("--config", self.config(stage))
+            .option("--from", self.plan.capture())
+            .option("--old-config", self.old_config());
+        if stage == Stage::Final {
+            command = command.option("--release-version", self.plan.manifest.release.name());
+        }
+        let accepted = self.plan.manifest.accepted.iter();
+        Ok(accepted.fold(command, |command, code| command.option("--accept", code)))
+    }
+
+    fn execute(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
+        self.response.log += &command.run()?;
+        Ok(())
+    }
+
+    fn require_no_blockers(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
+        findings.sort();
+        findings.dedup();
+        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+        let text = FindingsText::new(&findings).to_string();
+        ensure!(count_blockers(&findings) == 0, "blockers were found:\n{text}");
+        self.response.log += &text;
+        Ok(())
+    }
+
+    /// Returns the first stage in which the node runs in KRaft mode.
+    fn first_kraft_stage(&self) -> Stage {
+        match (self.plan.manifest.method, self.node.broker.is_some()) {
+            (Method::Offline, _) => Stage::Final,
+            (Method::Online, true) => Stage::Kraft,
+            (Method::Online, false) => Stage::Migration,
+        }
+    }
+
+    fn old_config(&self) -> PathBuf {
+        match self.node.broker {
+            Some(_) => self.config(Stage::Original),
+            None => self.plan.old_config(),
+        }
+    }
+
+    fn config(&self, stage: Stage) -> PathBuf {
+        self.plan.config(self.node, stage)
+    }
+
+    fn load(&self, stage: Stage) -> anyhow::Result<KafkaConfig> {
+        let jaas = Some(self.plan.zookeeper_jaas()).filter(|file| file.exists());
+        let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
+        Ok(KafkaConfig::decode(properties)?)
+    }
+}
