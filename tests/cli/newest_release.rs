@@ -10,6 +10,7 @@ use regex::Regex;
 use crate::support::tree;
 
 const MIGRATION: &str = include_str!("../../MIGRATION.md");
+const MANUAL_STEPS: &str = include_str!("../../docs/manual-migration.md");
 
 #[test]
 fn kafka_tests_run_against_the_newest_release() {
@@ -37,7 +38,7 @@ fn migration_guide_targets_the_newest_release() {
         format!("The steps target Kafka {release}."),
         format!("no blockers for Kafka {release} (metadata.version {version})"),
     ] {
-        assert!(MIGRATION.contains(&text), "MIGRATION.md must contain {text:?}");
+        assert!(MANUAL_STEPS.contains(&text), "docs/manual-migration.md must contain {text:?}");
     }
 }
 

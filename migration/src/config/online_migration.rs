@@ -53,7 +53,7 @@ impl OnlineMigrationConfig {
                 "authorizer.zookeeper.url",
                 "an online migration does not support a separate ACL store; copy the ACLs to the ensemble \
                  in zookeeper.connect and remove this key from all files, or use an offline migration \
-                 (MIGRATION.md)",
+                 (docs/manual-migration.md)",
             ));
         }
         zookeeper.credentials = credentials;
