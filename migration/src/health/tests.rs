@@ -6,8 +6,8 @@ use kraft_bridge_metadata::records::{
     ConfigRecord, ConfigResource, FeatureRangeRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord,
     TopicRecord,
 };
-use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::rpc::{ApiVersion, ApiVersionsResponse};
+use kraft_bridge_protocol::{PartitionId, Uuid};
 
 use super::*;
 use crate::testing::Znodes;
@@ -112,7 +112,7 @@ fn next_broker_is_chosen_by_mode_with_the_controller_last() {
 
 #[test]
 fn zookeeper_health_uses_topic_then_broker_then_static_configs() {
-    let (cluster, _) = Znodes::parse(
+    let (mut cluster, _) = Znodes::parse(
         r#"
 /brokers/ids/1 {"version":1,"host":"b1","port":9092}
 /brokers/topics/a {"partitions":{"0":[1],"1":[1,2]}}
@@ -126,6 +126,8 @@ fn zookeeper_health_uses_topic_then_broker_then_static_configs() {
 "#,
     )
     .decode();
+    // The text format has no ephemeral znodes.
+    cluster.persistent_znodes.clear();
     let config = StaticConfig {
         min_isr: 2,
         allows_unclean_election: false,
@@ -162,6 +164,7 @@ fn image_health_omits_fenced_and_stopping_brokers() {
     };
     let partition = PartitionRecord {
         topic_id,
+        partition_id: PartitionId(0),
         replicas: ids(&[1, 2]).into_iter().collect(),
         ..Default::default()
     };

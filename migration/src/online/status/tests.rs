@@ -63,6 +63,7 @@ fn json_has_blockers_as_objects() {
         ..in_kraft_mode()
     });
     let expected = json!({
+        "phase": "dual-write",
         "state": "Migration", "committedOffset": 420, "zookeeperOffset": 419, "zookeeperLag": 1,
         "brokersInZookeeperMode": [], "brokersPendingAck": [], "brokersInKraftMode": [1, 2, 3],
         "fencedBrokers": [2], "parityAgeSeconds": 40, "warnings": [], "nextSteps": [],
