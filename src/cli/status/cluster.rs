@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use kraft_bridge_migration::health::Phase;
+use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{ControllerState, MigrationState, Observation};
-use kraft_bridge_plan::{Manifest, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
 use super::or_dash;
+use super::progress::Progress;
 use crate::observe::NO_LEADER;
 use crate::output::{Column, Diagnostic, Terminal};
 
@@ -34,6 +35,8 @@ pub(super) struct ClusterStatus {
     migration: Option<MigrationState>,
     /// The reasons why parts are missing.
     problems: Vec<String>,
+    /// `None` without a plan.
+    progress: Option<Progress>,
 }
 
 #[derive(Serialize)]
@@ -49,16 +52,11 @@ struct ControllerStatus {
 }
 
 impl ClusterStatus {
-    /// Combines an observation with the plan's journal.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the journal cannot be read.
-    pub(super) fn new(seen: Observation, plan: Option<&Plan>) -> anyhow::Result<ClusterStatus> {
-        Ok(ClusterStatus::observed(seen, plan.map(|plan| &plan.manifest)))
-    }
-
-    fn observed(mut seen: Observation, manifest: Option<&Manifest>) -> ClusterStatus {
+    pub(super) fn new(
+        mut seen: Observation,
+        manifest: Option<&Manifest>,
+        progress: Option<Progress>,
+    ) -> ClusterStatus {
         let voters = seen.controllers.take().unwrap_or_default();
         let planned = manifest.into_iter().flat_map(Manifest::controllers);
         let ids: BTreeSet<NodeId> = voters
@@ -82,6 +80,7 @@ impl ClusterStatus {
             phase: seen.phase,
             migration: seen.migration,
             problems: seen.problems,
+            progress,
         }
     }
 
@@ -100,6 +99,7 @@ impl ClusterStatus {
         let problems = self.problems.iter();
         let problems = problems.filter(|problem| !(needs_no_quorum && problem.starts_with(NO_LEADER)));
         sections.extend(problems.map(|problem| Diagnostic::warning(problem).render(terminal)));
+        sections.extend(self.progress.iter().map(|progress| progress.render(terminal)));
         sections.join("\n")
     }
 
@@ -240,7 +240,8 @@ pub(super) mod tests {
     }
 
     fn status(seen: Observation) -> ClusterStatus {
-        ClusterStatus::observed(seen, Some(&manifest()))
+        let position = kraft_bridge_plan::sequencer::position(&manifest(), &[]).unwrap();
+        ClusterStatus::new(seen, Some(&manifest()), Some(Progress::new(position, "plan")))
     }
 
     #[test]

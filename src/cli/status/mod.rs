@@ -3,6 +3,7 @@
 mod brokers;
 mod cluster;
 mod condition;
+mod progress;
 mod quorum;
 
 use std::fmt;
@@ -12,15 +13,19 @@ use std::time::{Duration, Instant};
 
 use anyhow::ensure;
 use clap::Args;
-use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Observation, Scope};
+use kraft_bridge_migration::health::Phase;
+use kraft_bridge_plan::sequencer::{Observation, Position, Scope, position};
+use kraft_bridge_plan::{Manifest, Plan};
+use kraft_bridge_protocol::text::shell_quoted;
 use serde::Serialize;
 
 use self::cluster::ClusterStatus;
 use self::condition::{Condition, WaitResult};
+use self::progress::Progress;
 use super::Outcome;
 use super::target::{Target, TargetArgs};
 use super::verify::duration;
+use crate::journal;
 use crate::observe::Observer;
 use crate::output::Output;
 
@@ -102,30 +107,33 @@ struct Subject {
 
 #[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
 impl Subject {
-    fn observe(&mut self, scope: Scope) -> Observation {
-        let mut seen = self.observer.observe(scope);
-        if let (Some(plan), Some(health)) = (&self.plan, &mut seen.health) {
-            // A broker that crashed stays registered until its session expires.
-            let has_stopped = |id| plan.manifest.node(id).is_some() && !seen.listening.contains(&id);
-            health.brokers.retain(|id, _| !has_stopped(*id));
-        }
-        if let (Some(plan), Some(found)) = (&self.plan, &seen.cluster_id)
-            && *found != plan.manifest.cluster_id
-        {
-            let expected = &plan.manifest.cluster_id;
-            return Observation {
-                problems: vec![format!(
-                    "found cluster {found}, but the plan is for cluster {expected}"
-                )],
-                ..Observation::default()
-            };
-        }
-        seen
+    /// Returns an observation, and the position in the plan's journal.
+    fn observe(&mut self, scope: Scope) -> anyhow::Result<(Observation, Option<Position>)> {
+        let seen = self.observer.observe(scope);
+        let Some(plan) = &self.plan else {
+            return Ok((seen, None));
+        };
+        let position = position(&plan.manifest, &journal::read(plan)?)?;
+        Ok((
+            reconcile(seen, &plan.manifest, position.is_past_rollback),
+            Some(position),
+        ))
+    }
+
+    fn manifest(&self) -> Option<&Manifest> {
+        self.plan.as_ref().map(|plan| &plan.manifest)
     }
 
     fn status(&mut self) -> anyhow::Result<ClusterStatus> {
-        let seen = self.observe(Scope::Partitions);
-        ClusterStatus::new(seen, self.plan.as_ref())
+        let (seen, position) = self.observe(Scope::Partitions)?;
+        let path = self
+            .plan
+            .as_ref()
+            .map(|plan| shell_quoted(&plan.path.to_string_lossy()));
+        let progress = position
+            .zip(path)
+            .map(|(position, path)| Progress::new(position, &path));
+        Ok(ClusterStatus::new(seen, self.manifest(), progress))
     }
 
     fn print(&mut self, out: &mut Output) -> anyhow::Result<Outcome> {
@@ -157,8 +165,8 @@ impl Subject {
         let start = Instant::now();
         loop {
             let started = Instant::now();
-            let seen = self.observe(condition.scope());
-            let result = WaitResult::new(condition, &seen, self.plan.as_ref().map(|plan| &plan.manifest));
+            let (seen, _) = self.observe(condition.scope())?;
+            let result = WaitResult::new(condition, &seen, self.manifest());
             let remaining = timeout.saturating_sub(start.elapsed());
             if result.holds || remaining.is_zero() {
                 out.print(&result)?;
@@ -168,6 +176,26 @@ impl Subject {
             sleep(pause(started, WAIT_INTERVAL).min(remaining));
         }
     }
+}
+
+/// Removes what the plan, its journal or the ports show to be wrong.
+fn reconcile(mut seen: Observation, manifest: &Manifest, is_past_rollback: bool) -> Observation {
+    let expected = &manifest.cluster_id;
+    if let Some(found) = seen.cluster_id.as_ref().filter(|found| *found != expected) {
+        let problem = format!("found cluster {found}, but the plan is for cluster {expected}");
+        seen.problems.push(problem);
+        (seen.phase, seen.health, seen.controllers, seen.migration) = (None, None, None, None);
+    }
+    // An offline migration leaves no mark in ZooKeeper.
+    if is_past_rollback && seen.controllers.is_none() && seen.phase == Some(Phase::Zookeeper) {
+        (seen.phase, seen.health) = (None, None);
+    }
+    if let Some(health) = &mut seen.health {
+        // A broker that crashed stays registered until its session expires.
+        let has_stopped = |id| manifest.node(id).is_some() && !seen.listening.contains(&id);
+        health.brokers.retain(|id, _| !has_stopped(*id));
+    }
+    seen
 }
 
 /// Returns the time to sleep after an observation, so that a large cluster is read at most half of the time.
@@ -196,4 +224,30 @@ impl fmt::Display for Frame {
 
 fn or_dash(value: Option<impl fmt::Display>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_protocol::NodeId;
+
+    use super::cluster::tests::{dual_write, manifest};
+    use super::*;
+
+    #[test]
+    fn registered_broker_with_a_closed_port_is_not_live() {
+        let mut seen = dual_write(&[1, 2, 3], &[1, 2, 3]);
+        seen.listening.remove(&NodeId(2));
+        let health = reconcile(seen, &manifest(), false).health.unwrap();
+        itertools::assert_equal(health.brokers.into_keys(), [NodeId(1), NodeId(3)]);
+    }
+
+    #[test]
+    fn phase_is_unknown_if_it_contradicts_the_plan() {
+        let mut seen = dual_write(&[], &[]);
+        (seen.phase, seen.controllers) = (Some(Phase::Zookeeper), None);
+        assert_eq!(reconcile(seen.clone(), &manifest(), false).phase, seen.phase);
+        assert_eq!(reconcile(seen.clone(), &manifest(), true).phase, None);
+        seen.cluster_id = Some("other".to_owned());
+        assert_eq!(reconcile(seen, &manifest(), false).phase, None);
+    }
 }

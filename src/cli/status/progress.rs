@@ -1,0 +1,94 @@
+//! The progress of `apply` according to the journal, and the command that continues it.
+
+use kraft_bridge_plan::sequencer::{Goal, Position};
+use serde::Serialize;
+
+use crate::output::{Diagnostic, Terminal};
+
+/// How far a plan has been applied or rolled back.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Progress {
+    goal: Goal,
+    finished_steps: usize,
+    total_steps: usize,
+    /// `None` if the goal is reached.
+    next_step: Option<String>,
+    is_at_confirmation: bool,
+    is_past_rollback: bool,
+    /// `None` if the migration is complete.
+    next_command: Option<String>,
+}
+
+impl Progress {
+    /// `plan` is the plan directory, quoted for a shell.
+    pub(super) fn new(position: Position, plan: &str) -> Progress {
+        let next_command = match (position.goal, &position.next) {
+            (Goal::Migrate, None) => None,
+            (Goal::RollBack, Some(_)) => Some(format!("kraft-bridge rollback {plan} --apply")),
+            (Goal::Migrate, Some(_)) | (Goal::RollBack, None) => Some(format!("kraft-bridge apply {plan}")),
+        };
+        Progress {
+            goal: position.goal,
+            finished_steps: position.finished,
+            total_steps: position.total,
+            next_step: position.next,
+            is_at_confirmation: position.is_at_confirmation,
+            is_past_rollback: position.is_past_rollback,
+            next_command,
+        }
+    }
+
+    pub(super) fn render(&self, terminal: Terminal) -> String {
+        let goal = match self.goal {
+            Goal::Migrate => "migration",
+            Goal::RollBack => "rollback",
+        };
+        let (finished, total) = (self.finished_steps, self.total_steps);
+        let headline = match &self.next_step {
+            None => format!("the {goal} is complete"),
+            Some(_) if self.is_at_confirmation => "the migration is at the last point of rollback".to_owned(),
+            Some(step) => format!("{finished} of {total} steps of the {goal} are done; next step: {step}"),
+        };
+        let purpose = match self.next_step {
+            Some(_) => "unless it is already running",
+            None => "for another attempt",
+        };
+        let next = self
+            .next_command
+            .iter()
+            .map(|command| format!("run `{command}` {purpose}"));
+        Diagnostic::ok(headline)
+            .title("journal")
+            .lines("next", next)
+            .render(terminal)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn next_command_follows_the_goal() {
+        let command = |goal, next: Option<&str>| {
+            let position = Position {
+                finished: 1,
+                total: 2,
+                next: next.map(str::to_owned),
+                goal,
+                is_at_confirmation: false,
+                is_past_rollback: false,
+                running: [].into(),
+            };
+            Progress::new(position, "p").next_command.unwrap_or_default()
+        };
+        assert_eq!(command(Goal::Migrate, Some("step")), "kraft-bridge apply p");
+        assert_eq!(command(Goal::Migrate, None), "");
+        assert_eq!(
+            command(Goal::RollBack, Some("step")),
+            "kraft-bridge rollback p --apply"
+        );
+        assert_eq!(command(Goal::RollBack, None), "kraft-bridge apply p");
+    }
+}
