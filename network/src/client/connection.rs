@@ -208,11 +208,12 @@ impl ClientConnection {
     }
 
     async fn send_api_versions(&mut self, version: i16) -> Result<ApiVersionsResponse, ConnectionError> {
-        let request = ApiVersionsRequest {
-            client_software_name: env!("CARGO_PKG_NAME").to_owned(),
-            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-            ..Default::default()
-        };
+        let mut request = ApiVersionsRequest::default();
+        // Older versions do not have these fields.
+        if version >= API_VERSIONS_MIN {
+            request.client_software_name = env!("CARGO_PKG_NAME").to_owned();
+            request.client_software_version = env!("CARGO_PKG_VERSION").to_owned();
+        }
         let id = self.next_id();
         let frame = request_frame(&request, version, id, Some(&self.client_id))?;
         let payload = self.exchange(&frame).await?;
