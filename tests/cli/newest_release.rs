@@ -38,7 +38,10 @@ fn migration_guide_targets_the_newest_release() {
         format!("The steps target Kafka {release}."),
         format!("no blockers for Kafka {release} (metadata.version {version})"),
     ] {
-        assert!(MANUAL_STEPS.contains(&text), "docs/manual-migration.md must contain {text:?}");
+        assert!(
+            MANUAL_STEPS.contains(&text),
+            "docs/manual-migration.md must contain {text:?}"
+        );
     }
 }
 

@@ -82,7 +82,7 @@ fn metrics_and_status_report_the_leader() {
         let status = get(metrics, "/status").unwrap();
         let expected = format!(r#"{{"node":{node_id},"leader":{node_id},"epoch":1,"#);
         assert!(
-            status.contains(&expected) && status.contains(r#""finalize":{"state":"None""#),
+            status.contains(&expected) && status.contains(r#""finalize":{"phase":null,"state":"None""#),
             "{status}"
         );
         let not_found = get(metrics, "/elsewhere").unwrap();
