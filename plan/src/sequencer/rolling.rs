@@ -41,7 +41,7 @@ impl Situation<'_> {
         };
         let is_serving = self.are_serving(&[broker], setup.stage);
         match self.next_part(broker, setup, is_serving.is_err()) {
-            Part::Stop => self.stop(broker, self.can_stop_broker(broker)?),
+            Part::Stop => Ok(self.stop(broker, self.can_stop_broker(broker)?)),
             Part::Start => self.start_broker(broker, setup),
             Part::Await => {
                 is_serving?;
@@ -75,7 +75,7 @@ impl Situation<'_> {
     fn can_stop_broker(&self, broker: NodeId) -> Gate<Option<String>> {
         let health = self.health()?;
         if !health.brokers.contains_key(&broker) && (self.is_rollback() || !self.is_listening(broker)) {
-            return Ok(None);
+            return self.degraded_warning(broker);
         }
         let mut others = Group::Brokers.ids(self.manifest);
         others.retain(|&other| other != broker);
@@ -93,12 +93,34 @@ impl Situation<'_> {
         let risk = health.restart_risk(broker).unwrap_or_default();
         require(risk.lagging.is_empty(), || {
             let partitions = partition_list(&risk.lagging);
-            format!("stopping broker {broker} would take {partitions} below min.insync.replicas, because other replicas are out of sync")
+            format!(
+                "stopping broker {broker} would take {partitions} below min.insync.replicas, because other \
+                 replicas are out of sync"
+            )
         })
         .map_err(Wait::for_partitions)?;
         Ok((!risk.unavoidable.is_empty()).then(|| {
             let partitions = partition_list(&risk.unavoidable);
-            format!("stopping broker {broker} takes {partitions} below min.insync.replicas until it is back, because there are too few replicas")
+            format!(
+                "stopping broker {broker} takes {partitions} below min.insync.replicas until it is back, \
+                 because there are too few replicas"
+            )
+        }))
+    }
+
+    /// Returns a warning for the partitions that need a broker which is not live. If it is booting, it can
+    /// rejoin their ISRs before its stop takes effect.
+    fn degraded_warning(&self, broker: NodeId) -> Gate<Option<String>> {
+        let health = self.health()?;
+        let hosted = self
+            .partitions()?
+            .iter()
+            .filter(|partition| partition.replicas.contains(&broker));
+        let degraded = hosted.filter(|partition| health.live_isr(partition) < partition.min_isr.max(1));
+        let names: Vec<&String> = degraded.map(|partition| &partition.name).collect();
+        Ok((!names.is_empty()).then(|| {
+            let partitions = partition_list(&names);
+            format!("broker {broker} is not live, which leaves {partitions} below min.insync.replicas")
         }))
     }
 
@@ -107,7 +129,7 @@ impl Situation<'_> {
         // Until its session has expired, the ISRs still list a broker that died.
         let is_live = self.health()?.brokers.contains_key(&broker);
         none_are("broker", is_live.then_some(broker), "still registered")?;
-        if setup.stage < Stage::Kraft || setup.stage == Stage::Rollback {
+        if !matches!(setup.stage, Stage::Kraft | Stage::Final) {
             // A broker exits if the znode of its previous session still exists.
             self.have_left_zookeeper(&[broker])?;
         }
@@ -132,7 +154,7 @@ impl Situation<'_> {
             setup,
             !self.is_listening(node) || self.runs_other_software(node),
         ) {
-            Part::Stop => self.stop(node, self.can_stop_controller(node)?),
+            Part::Stop => Ok(self.stop(node, self.can_stop_controller(node)?)),
             Part::Start => {
                 self.are_closed("controller", &[node])?;
                 Ok(Decision::Execute(
@@ -195,11 +217,11 @@ impl Situation<'_> {
         }
     }
 
-    fn stop(&self, node: NodeId, warning: Option<String>) -> Gate<Decision> {
+    fn stop(&self, node: NodeId, warning: Option<String>) -> Decision {
         let is_starting = matches!(self.history.process(node), Process::Starting { .. });
         let repeat =
             is_starting.then(|| format!("node {node} has not been ready since its last start; stopping it"));
         let warnings = repeat.into_iter().chain(warning).collect();
-        Ok(Decision::Execute(Action::Stop(vec![node]), warnings))
+        Decision::Execute(Action::Stop(vec![node]), warnings)
     }
 }
