@@ -20,6 +20,8 @@ mod mismatch;
 mod observation;
 mod outage;
 mod rolling;
+#[cfg(test)]
+mod simulation;
 mod situation;
 pub(crate) mod step;
 #[cfg(test)]

@@ -1,0 +1,313 @@
+//! A model of a cluster: processes that take time to boot, sessions that outlive them, and ISRs that follow.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase};
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::actions::Violation;
+use crate::sequencer::step::{Group, Setup};
+use crate::sequencer::{ControllerState, Launch, MigrationState, Observation, Scope};
+use crate::{Manifest, Method, Program, Stage};
+
+/// A topic with one partition.
+#[derive(Clone, Debug)]
+pub(super) struct Topic {
+    pub(super) replicas: Vec<NodeId>,
+    pub(super) min_isr: usize,
+    pub(super) allows_unclean_election: bool,
+}
+
+impl Topic {
+    pub(super) fn new(replicas: &[i32], min_isr: usize) -> Topic {
+        Topic {
+            replicas: replicas.iter().copied().map(NodeId).collect(),
+            min_isr,
+            allows_unclean_election: false,
+        }
+    }
+}
+
+/// A process. All times are milliseconds of the virtual clock.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Process {
+    pub(super) launch: Launch,
+    pub(super) listens_at: i64,
+    pub(super) registers_at: i64,
+    pub(super) catches_up_at: i64,
+    /// When a process that has closed its port exits.
+    pub(super) exits_at: Option<i64>,
+}
+
+/// The registration of a live broker.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Session {
+    pub(super) mode: BrokerMode,
+    /// `None` while the process runs.
+    pub(super) expires_at: Option<i64>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Cluster {
+    pub(super) manifest: Manifest,
+    pub(super) rng: fastrand::Rng,
+    pub(super) now: i64,
+    pub(super) phase: Phase,
+    pub(super) processes: BTreeMap<NodeId, Process>,
+    pub(super) sessions: BTreeMap<NodeId, Session>,
+    pub(super) partitions: Vec<PartitionHealth>,
+    pub(super) zookeeper_controller: Option<NodeId>,
+    pub(super) leader: Option<NodeId>,
+    /// When the next parity check passes. Each election of a controller delays it.
+    pub(super) parity_at: i64,
+    /// True if no broker has run in ZooKeeper mode since the last capture.
+    pub(super) has_valid_capture: bool,
+    /// The nodes that were prepared from the valid capture, or formatted.
+    pub(super) prepared: BTreeSet<NodeId>,
+    /// The nodes whose directories are not valid for ZooKeeper mode, or for another attempt.
+    pub(super) written: BTreeSet<NodeId>,
+    pub(super) has_new_features: bool,
+    /// True if the operator has confirmed the point of no return in this attempt.
+    pub(super) is_confirmed: bool,
+    /// A node that exits when it is started with this stage.
+    pub(super) broken: Option<(NodeId, Stage)>,
+    /// The first invariant that was violated.
+    pub(super) violation: Option<Violation>,
+}
+
+pub(super) fn mode(stage: Stage) -> BrokerMode {
+    match stage {
+        Stage::Original | Stage::Upgrade | Stage::Rollback => BrokerMode::Zookeeper,
+        Stage::Migration => BrokerMode::Migration,
+        Stage::Kraft | Stage::Final => BrokerMode::Kraft,
+    }
+}
+
+impl Cluster {
+    pub(super) fn new(scenario: &Scenario, seed: u64) -> Cluster {
+        let process = |id| Process {
+            launch: Setup::ORIGINAL.launch(id),
+            listens_at: 0,
+            registers_at: 0,
+            catches_up_at: 0,
+            exits_at: None,
+        };
+        let partition = |(index, topic): (usize, &Topic)| PartitionHealth {
+            name: format!("topic{index}-0"),
+            replicas: topic.replicas.clone(),
+            isr: topic.replicas.clone(),
+            leader: None,
+            min_isr: topic.min_isr,
+            allows_unclean_election: topic.allows_unclean_election,
+        };
+        let brokers = Group::Brokers.ids(&scenario.manifest);
+        let mut cluster = Cluster {
+            manifest: scenario.manifest.clone(),
+            rng: fastrand::Rng::with_seed(seed),
+            now: 0,
+            phase: Phase::Zookeeper,
+            processes: brokers.into_iter().map(|id| (id, process(id))).collect(),
+            sessions: BTreeMap::new(),
+            partitions: scenario.topics.iter().enumerate().map(partition).collect(),
+            zookeeper_controller: None,
+            leader: None,
+            parity_at: 0,
+            has_valid_capture: false,
+            prepared: BTreeSet::new(),
+            written: BTreeSet::new(),
+            has_new_features: false,
+            is_confirmed: false,
+            broken: None,
+            violation: None,
+        };
+        cluster.advance(0);
+        cluster
+    }
+
+    pub(super) fn is_broker(&self, id: NodeId) -> bool {
+        self.manifest.node(id).is_some_and(|node| node.broker.is_some())
+    }
+
+    pub(super) fn is_listening(&self, id: NodeId) -> bool {
+        let process = self.processes.get(&id);
+        process.is_some_and(|process| process.listens_at <= self.now && process.exits_at.is_none())
+    }
+
+    /// Returns true if a broker is live and its process runs.
+    pub(super) fn is_serving(&self, id: NodeId) -> bool {
+        self.sessions
+            .get(&id)
+            .is_some_and(|session| session.expires_at.is_none())
+    }
+
+    pub(super) fn are_all_brokers_in(&self, mode: BrokerMode) -> bool {
+        let mut brokers = self.manifest.brokers();
+        brokers.all(|node| self.is_serving(node.id) && self.sessions[&node.id].mode == mode)
+    }
+
+    /// Returns the controllers that can vote.
+    pub(super) fn voters(&self) -> Vec<NodeId> {
+        let ids = self.manifest.controllers().map(|node| node.id);
+        let can_vote =
+            |id: &NodeId| self.is_listening(*id) && self.processes[id].launch.stage != Stage::Original;
+        ids.filter(can_vote).collect()
+    }
+
+    pub(super) fn has_majority(&self) -> bool {
+        self.voters().len() > self.manifest.controllers().count() / 2
+    }
+
+    /// Lets `millis` pass.
+    pub(super) fn advance(&mut self, millis: i64) {
+        self.now += millis;
+        let now = self.now;
+        self.processes
+            .retain(|_, process| process.exits_at.is_none_or(|at| at > now));
+        self.sessions
+            .retain(|_, session| session.expires_at.is_none_or(|at| at > now));
+        self.elect_controllers();
+        let mut booted: Vec<Process> = self.processes.values().copied().collect();
+        booted.retain(|process| self.can_register(process));
+        booted.sort_by_key(|process| process.registers_at);
+        for Process { launch, .. } in booted {
+            let (mode, expires_at) = (mode(launch.stage), None);
+            self.sessions.insert(launch.node, Session { mode, expires_at });
+            if self.manifest.method == Method::Offline && mode == BrokerMode::Kraft {
+                self.phase = Phase::Finalized;
+            }
+            // At first all brokers are live at once.
+            if now > 0 {
+                self.update_partitions();
+            }
+        }
+        if self.phase == Phase::Shadow
+            && self.leader.is_some()
+            && self.are_all_brokers_in(BrokerMode::Migration)
+        {
+            self.phase = Phase::DualWrite;
+            self.parity_at = now + self.rng.i64(0..3000);
+        }
+        self.elect_controllers();
+        self.update_partitions();
+    }
+
+    fn elect_controllers(&mut self) {
+        if !self.has_majority() {
+            self.leader = None;
+        } else if self.leader.is_none_or(|id| !self.is_listening(id)) {
+            let voters = self.voters();
+            self.leader = self.rng.choice(voters);
+            self.parity_at = self.now + self.rng.i64(0..3000);
+            if self.manifest.method == Method::Online && self.phase == Phase::Zookeeper {
+                self.phase = Phase::Shadow;
+            }
+        }
+        if matches!(self.phase, Phase::DualWrite | Phase::Finalized) {
+            self.zookeeper_controller = None;
+        } else if self
+            .zookeeper_controller
+            .is_none_or(|id| !self.sessions.contains_key(&id))
+        {
+            self.zookeeper_controller = self.rng.choice(self.sessions.keys()).copied();
+        }
+    }
+
+    fn can_register(&self, process: &Process) -> bool {
+        let Launch { node, stage, .. } = process.launch;
+        let is_booted = process.registers_at <= self.now && process.exits_at.is_none();
+        is_booted
+            && !self.sessions.contains_key(&node)
+            && self.is_broker(node)
+            && (mode(stage) != BrokerMode::Kraft || self.leader.is_some())
+    }
+
+    fn update_partitions(&mut self) {
+        let mut partitions = std::mem::take(&mut self.partitions);
+        for partition in &mut partitions {
+            let is_live = |id: &NodeId| self.sessions.contains_key(id);
+            // The last member of an ISR stays in it.
+            while let (Some(index), 2..) = (
+                partition.isr.iter().position(|id| !is_live(id)),
+                partition.isr.len(),
+            ) {
+                partition.isr.remove(index);
+            }
+            partition.leader = partition.isr.iter().copied().find(is_live);
+            let has_live_replica = partition.replicas.iter().any(is_live);
+            if partition.leader.is_none() && partition.allows_unclean_election && has_live_replica {
+                // In a rolling restart, the operator's own setting causes this after a warning.
+                if self.manifest.method == Method::Offline {
+                    self.violation.get_or_insert(Violation::UncleanElection);
+                }
+            }
+            if partition.leader.is_some_and(|id| self.is_serving(id)) {
+                for &id in &partition.replicas {
+                    let can_join = self.is_serving(id) && self.processes[&id].catches_up_at <= self.now;
+                    if can_join && !partition.isr.contains(&id) {
+                        partition.isr.push(id);
+                    }
+                }
+            }
+        }
+        self.partitions = partitions;
+    }
+
+    pub(super) fn observe(&self, scope: Scope) -> Observation {
+        let phase = match (self.leader, self.phase) {
+            (Some(_), phase) => Some(phase),
+            (None, Phase::DualWrite | Phase::Finalized) => None,
+            (None, _) => Some(Phase::Zookeeper),
+        };
+        let broker = |session: &Session| LiveBroker {
+            host: String::new(),
+            mode: session.mode,
+            version: None,
+        };
+        let controller = |id: NodeId| {
+            let process = self.processes.get(&id).filter(|_| self.is_listening(id));
+            let is_leader = self.leader == Some(id);
+            ControllerState {
+                is_leader,
+                is_caught_up: is_leader || process.is_some_and(|process| process.catches_up_at <= self.now),
+                is_kraft_bridge: process.map(|process| process.launch.program == Program::KraftBridge),
+            }
+        };
+        let in_zookeeper = self
+            .sessions
+            .iter()
+            .filter(|(_, session)| session.mode != BrokerMode::Kraft);
+        let is_parity_pending = self.phase == Phase::DualWrite && self.now < self.parity_at;
+        let controllers = self
+            .manifest
+            .controllers()
+            .map(|node| (node.id, controller(node.id)));
+        Observation {
+            cluster_id: phase.map(|_| self.manifest.cluster_id.clone()),
+            phase,
+            listening: self
+                .processes
+                .keys()
+                .copied()
+                .filter(|&id| self.is_listening(id))
+                .collect(),
+            zookeeper_brokers: (self.phase != Phase::Finalized)
+                .then(|| in_zookeeper.map(|(id, _)| *id).collect()),
+            zookeeper_controller: self.zookeeper_controller,
+            health: phase.map(|_| ClusterHealth {
+                brokers: self
+                    .sessions
+                    .iter()
+                    .map(|(id, session)| (*id, broker(session)))
+                    .collect(),
+                partitions: (scope == Scope::Partitions).then(|| self.partitions.clone()),
+            }),
+            controllers: self.leader.map(|_| controllers.collect()),
+            migration: self.leader.map(|_| MigrationState {
+                parity_problem: is_parity_pending.then(|| "no check has passed yet".to_owned()),
+                ..MigrationState::default()
+            }),
+            ..Observation::default()
+        }
+    }
+}

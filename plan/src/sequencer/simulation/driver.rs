@@ -1,0 +1,293 @@
+//! Plays `apply`, its hooks and its operator, and injects faults.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use kraft_bridge_protocol::Timestamp;
+
+use super::Scenario;
+use super::actions::{Context, Violation};
+use super::cluster::{Cluster, Process};
+use crate::sequencer::situation::LATE_EFFECT_PERIOD;
+use crate::sequencer::{
+    Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope, Sequencer,
+};
+
+const TIMEOUT: Duration = Duration::from_secs(30);
+const RUNS_MAX: usize = 40;
+const EFFECTS_MAX: usize = 100_000;
+
+/// A fault of an action.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fault {
+    FailBefore,
+    /// Fail after acting on the first node only.
+    FailPartly,
+    /// Fail after acting. A process that was stopped has closed its port, but exits much later.
+    FailAfter,
+    /// Time out, and take effect afterwards.
+    Hang,
+    /// The driver is killed, and the action takes effect afterwards.
+    Orphan,
+    /// A hook succeeds without doing anything.
+    Ignore,
+}
+
+impl Fault {
+    pub(super) const ALL: [Fault; 6] = [
+        Fault::FailBefore,
+        Fault::FailPartly,
+        Fault::FailAfter,
+        Fault::Hang,
+        Fault::Orphan,
+        Fault::Ignore,
+    ];
+}
+
+/// A defect between the sequencer and the cluster, with which an invariant must fail.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Mutant {
+    pub(super) effects: Option<fn(Effect) -> Vec<Effect>>,
+    pub(super) observations: Option<fn(&mut Observation)>,
+}
+
+#[derive(Clone)]
+pub(super) struct Driver {
+    pub(super) cluster: Cluster,
+    pub(super) journal: Vec<Entry>,
+    /// The effects of all runs.
+    pub(super) effects: Vec<Effect>,
+    /// The indexes in `effects` before which the driver is killed.
+    pub(super) kills: Vec<usize>,
+    /// The driver is killed before the first effect that matches.
+    pub(super) kill_before: Option<fn(&Effect) -> bool>,
+    /// Faults by the number of the action, from 0.
+    pub(super) faults: BTreeMap<usize, Fault>,
+    pub(super) actions: usize,
+    pub(super) mutant: Mutant,
+    /// The operator's answer at the point of no return.
+    pub(super) answer: bool,
+    /// True if stops and starts return at once, and an operator performs them later.
+    pub(super) is_manual: bool,
+    /// Actions that take effect later, in order.
+    delayed: VecDeque<(i64, Action, Context)>,
+    context: Context,
+    has_injected_fault: bool,
+}
+
+impl Driver {
+    pub(super) fn new(scenario: &Scenario, seed: u64) -> Driver {
+        Driver {
+            cluster: Cluster::new(scenario, seed),
+            journal: Vec::new(),
+            effects: Vec::new(),
+            kills: Vec::new(),
+            kill_before: None,
+            faults: BTreeMap::new(),
+            actions: 0,
+            mutant: Mutant::default(),
+            answer: true,
+            is_manual: false,
+            delayed: VecDeque::new(),
+            context: Context::default(),
+            has_injected_fault: false,
+        }
+    }
+
+    /// Runs until a goal is reached: first `Migrate`, and `recovery` after each interruption, if possible.
+    pub(super) fn complete(&mut self, recovery: Goal) -> Result<Ending, Violation> {
+        let mut goal = Goal::Migrate;
+        for _ in 0..RUNS_MAX {
+            let ending = self.run(goal);
+            if let Some(violation) = self.cluster.violation.clone() {
+                return Err(violation);
+            }
+            let is_rollback = goal == Goal::RollBack;
+            goal = match ending {
+                Ok(Some(ending @ (Ending::Migrated { .. } | Ending::RolledBack))) => return Ok(ending),
+                Err(Rejection::PastRollback) => Goal::Migrate,
+                Ok(Some(Ending::Failed {
+                    can_roll_back: false, ..
+                })) if is_rollback => Goal::Migrate,
+                Ok(Some(failed @ Ending::Failed { .. })) if !self.has_injected_fault => {
+                    return Err(Violation::Stuck(format!("{failed:?}")));
+                }
+                Ok(_) => recovery,
+                Err(rejection) => return Err(Violation::Stuck(rejection.to_string())),
+            };
+        }
+        Err(Violation::Stuck("too many runs".to_owned()))
+    }
+
+    /// Performs one run. Returns `None` if the driver was killed.
+    pub(super) fn run(&mut self, goal: Goal) -> Result<Option<Ending>, Rejection> {
+        let timeout = (!self.is_manual).then_some(TIMEOUT);
+        let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, Options { timeout })?;
+        self.has_injected_fault = false;
+        self.context = Context {
+            is_rollback: goal == Goal::RollBack,
+            ..Context::default()
+        };
+        let mut input = Some(Input::Begin);
+        while let Some(next) = input.take() {
+            let mut effects = sequencer.step(Timestamp(self.cluster.now), next);
+            let is_last = |effect: &Effect| !matches!(effect, Effect::Record(_) | Effect::Report(_));
+            assert_eq!(effects.iter().position(is_last), Some(effects.len() - 1));
+            assert!(
+                self.effects.len() < EFFECTS_MAX,
+                "the run does not end: {effects:?}"
+            );
+            if let Some(mutate) = self.mutant.effects {
+                effects = effects.into_iter().flat_map(mutate).collect();
+            }
+            for effect in effects {
+                if self.is_killed(&effect) {
+                    return Ok(None);
+                }
+                self.effects.push(effect.clone());
+                if let Effect::Exit(ending) = effect {
+                    self.cluster.check_ending(&ending);
+                    self.cluster.is_confirmed &= ending != Ending::RolledBack;
+                    return Ok(Some(ending));
+                }
+                input = self.perform(effect);
+            }
+        }
+        Ok(None)
+    }
+
+    fn is_killed(&mut self, effect: &Effect) -> bool {
+        let count = self.kills.len();
+        self.kills.retain(|&index| index != self.effects.len());
+        self.kill_before.take_if(|matches| matches(effect)).is_some() || self.kills.len() < count
+    }
+
+    fn perform(&mut self, effect: Effect) -> Option<Input> {
+        match effect {
+            Effect::Record(entry) => self.journal.push(entry),
+            Effect::Report(Progress::Warning(warning)) => self.context.warnings.push(warning),
+            Effect::Report(Progress::Started { .. }) => self.context.warnings.clear(),
+            Effect::Report(_) | Effect::Exit(_) => {}
+            Effect::Observe(scope) => return Some(Input::Observed(self.observe(scope))),
+            Effect::Execute(action) => return self.execute(action).map(Input::Executed),
+            Effect::Confirm(question) => {
+                self.cluster.is_confirmed |= self.answer && question.contains("cannot be rolled back");
+                return Some(Input::Answered(self.answer));
+            }
+            Effect::Sleep(duration) => {
+                // Sleeping longer than requested saves polls, and skips intermediate states.
+                let extra = self.cluster.rng.i64(0..1500);
+                self.advance(i64::try_from(duration.as_millis()).unwrap() + extra);
+                return Some(Input::Elapsed);
+            }
+        }
+        None
+    }
+
+    pub(super) fn advance(&mut self, millis: i64) {
+        self.cluster.advance(millis);
+        while let Some((_, action, context)) = self.delayed.pop_front_if(|(at, ..)| *at <= self.cluster.now) {
+            // No run receives the result of a late action.
+            self.cluster.apply(&action, &context).unwrap_or(());
+        }
+    }
+
+    fn observe(&mut self, scope: Scope) -> Observation {
+        self.advance(5);
+        let mut observation = self.cluster.observe(scope);
+        match self.cluster.rng.u8(..60) {
+            0 => observation.health = None,
+            1 => observation
+                .health
+                .iter_mut()
+                .for_each(|health| health.partitions = None),
+            2 => (observation.zookeeper_brokers, observation.zookeeper_controller) = (None, None),
+            3 => (observation.controllers, observation.migration) = (None, None),
+            4 => observation.migration = None,
+            5 => {
+                let listening = observation.listening;
+                observation = Observation {
+                    listening,
+                    ..Observation::default()
+                };
+            }
+            _ => {}
+        }
+        if let Some(mutate) = self.mutant.observations {
+            mutate(&mut observation);
+        }
+        observation
+    }
+
+    /// Executes an action. Returns `None` if the driver was killed.
+    fn execute(&mut self, action: Action) -> Option<Result<(), String>> {
+        let brokers = self.cluster.manifest.brokers().map(|node| node.id);
+        self.context.down = brokers.filter(|&id| !self.cluster.is_serving(id)).collect();
+        let context = self.context.clone();
+        let is_hook = matches!(action, Action::Stop(_) | Action::Start(_));
+        let fault = self.faults.remove(&self.actions);
+        let fault = fault.filter(|&fault| fault != Fault::Ignore || (is_hook && self.is_detectable(&action)));
+        self.actions += 1;
+        self.has_injected_fault |= fault.is_some();
+        let result = match fault {
+            None if is_hook && self.is_manual => {
+                self.delay(action);
+                Ok(())
+            }
+            None => self.cluster.apply(&action, &context),
+            Some(Fault::Ignore) => Ok(()),
+            Some(Fault::FailBefore) => Err("failed before acting".to_owned()),
+            Some(Fault::FailPartly) => {
+                let result = self.cluster.apply(&first_node(action), &context);
+                result.and(Err("failed on the second node".to_owned()))
+            }
+            Some(Fault::FailAfter) => self
+                .apply_slowly(&action)
+                .and(Err("failed after acting".to_owned())),
+            Some(Fault::Hang) => {
+                self.delay(action);
+                Err("timed out".to_owned())
+            }
+            Some(Fault::Orphan) => {
+                self.delay(action);
+                return None;
+            }
+        };
+        self.advance(20);
+        Some(result)
+    }
+
+    /// Returns false for the stop of a process whose port is closed. No observation shows whether it took effect.
+    fn is_detectable(&self, action: &Action) -> bool {
+        let is_hidden = |node| self.cluster.processes.contains_key(node) && !self.cluster.is_listening(*node);
+        !matches!(action, Action::Stop(nodes) if nodes.iter().any(is_hidden))
+    }
+
+    fn delay(&mut self, action: Action) {
+        let period = i64::try_from(LATE_EFFECT_PERIOD.as_millis()).unwrap();
+        let at = self.cluster.now + self.cluster.rng.i64(0..period);
+        self.delayed.push_back((at, action, self.context.clone()));
+    }
+
+    fn apply_slowly(&mut self, action: &Action) -> Result<(), String> {
+        let before = self.cluster.processes.clone();
+        let result = self.cluster.apply(action, &self.context);
+        let exits_at = Some(self.cluster.now + 25_000);
+        for (node, process) in before {
+            self.cluster
+                .processes
+                .entry(node)
+                .or_insert(Process { exits_at, ..process });
+        }
+        result
+    }
+}
+
+fn first_node(mut action: Action) -> Action {
+    match &mut action {
+        Action::Stop(nodes) | Action::Run(_, nodes) => nodes.truncate(1),
+        Action::Start(launches) => launches.truncate(1),
+        Action::Cluster(_) => {}
+    }
+    action
+}

@@ -1,0 +1,151 @@
+//! Clusters that were changed without the plan, and journals that do not fit it.
+
+use kraft_bridge_migration::health::{BrokerMode, Phase};
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::cluster::Session;
+use super::driver::{Driver, Fault};
+use crate::sequencer::step::Setup;
+use crate::sequencer::{Effect, Ending, Goal, Launch, Rejection, position};
+use crate::{Method, Program, Stage};
+
+/// Asserts that a run fails with `expected` before any action. Returns whether a rollback is possible.
+fn assert_rejected(driver: &mut Driver, goal: Goal, expected: &str) -> bool {
+    driver.effects.clear();
+    let (problem, can_roll_back) = driver.fail(goal);
+    assert!(problem.contains(expected), "{problem}");
+    assert!(
+        !driver
+            .effects
+            .iter()
+            .any(|effect| matches!(effect, Effect::Execute(_)))
+    );
+    can_roll_back
+}
+
+#[test]
+fn other_clusters_are_rejected() {
+    let driver = Driver::new(&Scenario::standard(Method::Online), 1);
+
+    let mut other = driver.clone();
+    other.mutant.observations = Some(|observation| observation.cluster_id = Some("cluster-b".to_owned()));
+    assert_rejected(&mut other, Goal::Migrate, "the cluster id is cluster-b");
+
+    let mut grown = driver.clone();
+    let (mode, expires_at) = (BrokerMode::Zookeeper, None);
+    grown
+        .cluster
+        .sessions
+        .insert(NodeId(7), Session { mode, expires_at });
+    assert_rejected(&mut grown, Goal::Migrate, "not in the plan (broker 7)");
+
+    let mut migrating = Driver::paused(&Scenario::standard(Method::Online));
+    migrating.journal.clear();
+    assert_rejected(
+        &mut migrating,
+        Goal::Migrate,
+        "this plan has started no controller",
+    );
+}
+
+#[test]
+fn manual_finalization_is_rejected_for_both_goals() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Online));
+    driver.cluster.phase = Phase::Finalized;
+    let journal = driver.journal.clone();
+    for goal in [Goal::RollBack, Goal::Migrate] {
+        assert!(!assert_rejected(&mut driver, goal, "finalized without this plan"));
+    }
+    assert_eq!(driver.journal, journal);
+}
+
+#[test]
+fn manual_rollback_can_only_be_completed() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Online));
+    for node in [1, 2, 3].map(NodeId) {
+        let (program, stage) = (Program::KafkaOld, Stage::Migration);
+        driver.cluster.kill(node);
+        driver.cluster.boot(Launch { node, program, stage });
+    }
+    driver.cluster.phase = Phase::RolledBack;
+    driver.advance(60_000);
+    assert!(assert_rejected(
+        &mut driver,
+        Goal::Migrate,
+        "rolled back without this plan"
+    ));
+    assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
+}
+
+#[test]
+fn broker_in_zookeeper_mode_invalidates_the_capture_permanently() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
+    driver.cluster.boot(Setup::ORIGINAL.launch(NodeId(2)));
+    driver.advance(60_000);
+    assert!(assert_rejected(&mut driver, Goal::Migrate, "broker 2 ran again"));
+
+    let mut stopped = driver.clone();
+    stopped.cluster.kill(NodeId(2));
+    assert!(matches!(
+        stopped.run(Goal::Migrate),
+        Err(Rejection::CaptureInvalid(_))
+    ));
+
+    assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+}
+
+#[test]
+fn broker_in_kraft_mode_rules_out_an_offline_rollback() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
+    let (node, program, stage) = (NodeId(2), Program::KafkaNew, Stage::Final);
+    driver.cluster.boot(Launch { node, program, stage });
+    driver.advance(60_000);
+    assert!(!assert_rejected(
+        &mut driver,
+        Goal::RollBack,
+        "started in KRaft mode without this plan"
+    ));
+}
+
+#[test]
+fn journal_rules_out_goals() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
+    let mut rolling_back = driver.clone();
+    rolling_back.faults.insert(driver.actions, Fault::FailBefore);
+    rolling_back.fail(Goal::RollBack);
+    assert_eq!(
+        rolling_back.run(Goal::Migrate),
+        Err(Rejection::RollbackInProgress)
+    );
+
+    driver.finish(Goal::Migrate);
+    assert_eq!(driver.run(Goal::RollBack), Err(Rejection::PastRollback));
+}
+
+#[test]
+fn journal_must_fit_the_manifest() {
+    let Driver { cluster, journal, .. } = Driver::paused(&Scenario::standard(Method::Offline));
+    let line = |manifest, journal| match position(manifest, journal) {
+        Err(Rejection::Journal { line, .. }) => Some(line),
+        _ => None,
+    };
+    let online = Scenario::standard(Method::Online).manifest;
+    let without_preflight = [&journal[..1], &journal[4..]].concat();
+    assert_eq!(line(&cluster.manifest, &journal), None);
+    assert_eq!(line(&online, &journal), Some(1));
+    assert_eq!(line(&cluster.manifest, &journal[1..]), Some(1));
+    assert_eq!(line(&cluster.manifest, &without_preflight), Some(4));
+}
+
+#[test]
+fn broker_with_a_lost_replica_is_not_started_automatically() {
+    let mut scenario = Scenario::standard(Method::Offline);
+    scenario
+        .manifest
+        .accepted
+        .push("replica-in-sync-missing".to_owned());
+    let rejection = Driver::new(&scenario, 1).run(Goal::Migrate);
+    assert!(matches!(rejection, Err(Rejection::Unsupported(_))));
+}
