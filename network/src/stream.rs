@@ -1,7 +1,7 @@
 //! The transport of a connection: TCP, optional TLS, and size-prefixed frames.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -33,20 +33,24 @@ pub(crate) fn plaintext(socket: TcpStream) -> BoxedStream {
     Box::new(BufReader::with_capacity(BUFFER_BYTES, socket))
 }
 
-/// Opens a connection, with TLS if a connector is given.
+/// Opens a connection, with TLS if a connector is given. An `address` replaces the lookup of the server's host.
 ///
 /// # Errors
 ///
 /// [`ConnectionError`] if name resolution, the connect or the TLS handshake fails.
 pub(super) async fn open_stream(
     server: &Endpoint,
+    address: Option<IpAddr>,
     tls: Option<&TlsConnector>,
     limit: Duration,
 ) -> Result<BoxedStream, ConnectionError> {
-    let addresses: Vec<_> = lookup_host((server.host.as_str(), server.port))
-        .await
-        .map_err(ConnectionError::Resolve)?
-        .collect();
+    let addresses: Vec<_> = match address {
+        Some(address) => vec![SocketAddr::new(address, server.port)],
+        None => lookup_host((server.host.as_str(), server.port))
+            .await
+            .map_err(ConnectionError::Resolve)?
+            .collect(),
+    };
     let socket = connect(&addresses, limit).await?;
     socket.set_nodelay(true)?;
     let Some(connector) = tls else {

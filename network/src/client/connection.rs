@@ -9,6 +9,7 @@
 //!
 //! Source: the protocol guide; KIP-511 (ApiVersions and its fallback).
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -51,6 +52,8 @@ pub struct ConnectionSettings {
     pub request_timeout: Duration,
     /// Whether to reject a server that is not a controller.
     pub requires_controller: bool,
+    /// The address to connect to, whatever the server's host; `None` to resolve the host. TLS still verifies the host.
+    pub address: Option<IpAddr>,
     tls: Option<watch::Receiver<TlsConnector>>,
     credentials: Option<SaslCredentials>,
 }
@@ -92,6 +95,7 @@ impl ConnectionSettings {
             client_id: config.client_id.clone(),
             request_timeout: config.request_timeout,
             requires_controller: true,
+            address: None,
             tls: config.tls.as_ref().map(connector).transpose()?,
             credentials: config.credentials.clone(),
         })
@@ -167,7 +171,7 @@ impl ClientConnection {
         let limit = settings.request_timeout.min(CONNECT_TIMEOUT);
         let connector = settings.tls.as_ref().map(|tls| tls.borrow().clone());
         Ok(ClientConnection {
-            stream: open_stream(server, connector.as_ref(), limit).await?,
+            stream: open_stream(server, settings.address, connector.as_ref(), limit).await?,
             host: server.host.clone(),
             client_id: settings.client_id.clone(),
             correlation_id: 0,
