@@ -153,6 +153,21 @@ pub fn compare_decisions(
     }
 }
 
+/// Returns up to `requests_max` requests that `acls` distinguish: all of them, or else an equal share for each ACL.
+pub fn sample_requests(acls: &Acls, requests_max: u64) -> Vec<AccessRequest<'static>> {
+    let options = DecisionOptions {
+        requests_max,
+        ..DecisionOptions::default()
+    };
+    let none = Acls::new();
+    let matrix = Matrix::new(acls, &none);
+    let (indices, _) = selection::select(&matrix, acls, (&none, HostMatching::Text), &options);
+    indices
+        .into_iter()
+        .map(|index| matrix.request(index).into_owned())
+        .collect()
+}
+
 fn authorizer(mode: AuthorizerMode, acls: &Acls, options: &DecisionOptions) -> Authorizer {
     let entries = acls
         .iter()
