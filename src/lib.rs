@@ -46,6 +46,7 @@ mod journal;
 mod observe;
 mod offline;
 mod output;
+mod rehearsal;
 mod report;
 mod task;
 mod verify;

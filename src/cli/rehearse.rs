@@ -1,8 +1,49 @@
 //! `kraft-bridge rehearse`
 
 use std::ffi::OsString;
+use std::path::PathBuf;
 
 use anyhow::bail;
+use clap::Args;
+use kraft_bridge_plan::Plan;
+
+use super::Outcome;
+use crate::output::Output;
+use crate::rehearsal::{Installation, rehearse};
+
+/// Boot the target Kafka on this host with a plan's files, and check it.
+///
+/// Reads the live cluster's metadata, and starts the controllers and the brokers on loopback with the final
+/// configuration files and empty replicas. Checks that the quorum forms, that the brokers register and open their
+/// listeners, that ACL decisions are unchanged, and that a new topic gets the old defaults. In a large cluster, one
+/// broker per distinct configuration is started.
+///
+/// The nodes cannot reach the cluster's addresses or directories, and the cluster is not changed. Each node needs up
+/// to 1 GB of memory, and its key stores must be on this host. JAVA_HOME, CLASSPATH and KAFKA_OPTS apply as in
+/// Kafka's scripts, except for agents and JMX.
+///
+/// Exit status: 0 if no check failed, 1 if one did or the plan has blockers, 2 if the rehearsal could not be run.
+#[derive(Debug, Args)]
+pub(crate) struct Rehearse {
+    /// The directory that `plan` wrote.
+    #[arg(value_name = "PLAN")]
+    plan: PathBuf,
+    /// Installation of the target Kafka release. Only its libs directory is used.
+    #[arg(long, value_name = "DIR")]
+    kafka_home: PathBuf,
+}
+
+impl Rehearse {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let plan = Plan::load(&self.plan)?;
+        let kafka = Installation::find(&self.kafka_home, plan.manifest.release)?;
+        let report = rehearse(&plan, &kafka, &mut |check| {
+            if out.is_json() { Ok(()) } else { out.print(check) }
+        })?;
+        out.print(&report)?;
+        Ok(Outcome::from_success(report.is_success()))
+    }
+}
 
 /// Rejects `rehearse kafka://…`, which is now the dry run of `rollback`. It runs before clap, which would only
 /// report the first unknown option.

@@ -27,6 +27,7 @@ mod network;
 mod offline;
 mod online;
 mod pages;
+mod rehearse;
 mod tables;
 mod verify;
 mod zookeeper;

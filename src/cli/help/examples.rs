@@ -20,6 +20,7 @@ pub(super) const GROUPS: &[CommandGroup] = &[
             ("Plan an offline migration of one container, which also becomes the controller",
              "--broker-config kafka.env --controller 1@kafka:9093 --method offline --output plan"),
         ]),
+        ("rehearse", &[("Boot the new cluster on this host", "plan --kafka-home /opt/kafka-4.4")]),
     ]},
     CommandGroup { title: "Prepare a migration", commands: &[
         ("preflight", &[

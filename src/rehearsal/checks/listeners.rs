@@ -1,0 +1,227 @@
+//! Checks that each listener is open, with a TLS handshake and SASL authentication where there are credentials.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use itertools::Itertools;
+use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, SaslCredentials, SaslMechanism};
+use kraft_bridge_metadata::records::SecurityProtocol;
+use kraft_bridge_network::ConnectionError;
+use kraft_bridge_protocol::NodeId;
+use tokio::net::TcpStream;
+
+use super::Cluster;
+use crate::rehearsal::client::Connection;
+use crate::rehearsal::report::{Check, Status};
+use crate::rehearsal::sandbox::{LOOPBACK, SandboxNode, advertised_host};
+
+pub(super) const NAME: &str = "listeners";
+
+/// The status of a listener, and the words that follow its name.
+type Outcome = (Status, String);
+
+impl Cluster<'_> {
+    /// Returns one check for each listener name and outcome.
+    pub(super) async fn check_listeners(&self) -> anyhow::Result<Vec<Check>> {
+        let (mut checks, mut groups) = (Vec::new(), BTreeMap::<_, Vec<NodeId>>::new());
+        for node in self.nodes {
+            let (id, config) = (node.planned.id(), node.planned.effective_config()?);
+            for listener in config.listeners.listeners.iter().map(|listener| &listener.name) {
+                match self.check_listener(node, &config, listener).await {
+                    (Status::Failed, text) => {
+                        checks.push(self.failure(NAME, node, format!("{listener} of node {id} {text}"))?);
+                    }
+                    outcome => groups.entry((listener.clone(), outcome)).or_default().push(id),
+                }
+            }
+        }
+        for ((listener, (status, text)), ids) in groups {
+            let nodes = if ids.len() == 1 { "node" } else { "nodes" };
+            let message = format!("{listener} of {nodes} {} {text}", ids.iter().join(", "));
+            checks.push(Check::new(NAME, status, message));
+        }
+        checks.extend(self.check_plan_clients().await?);
+        Ok(checks)
+    }
+
+    async fn check_listener(&self, node: &SandboxNode<'_>, config: &KafkaConfig, listener: &str) -> Outcome {
+        let port = self.sandbox.port(config.node_id, listener);
+        if let Err(error) = TcpStream::connect((LOOPBACK, port)).await {
+            return (Status::Failed, format!("is not open: {error}"));
+        }
+        let is_inter_broker = config
+            .inter_broker_listener()
+            .is_ok_and(|found| found.name == listener);
+        let client = if config.listeners.controller_names[0] == listener {
+            config.quorum_client()
+        } else if is_inter_broker {
+            config.broker_client().map(|(_, client)| client)
+        } else {
+            return self.check_client_listener(node, config, listener).await;
+        };
+        match client {
+            Ok(client) => self
+                .handshake(node, listener, &client)
+                .await
+                .unwrap_or_else(failed),
+            Err(error) => (
+                Status::NotChecked,
+                format!("is open, but its credentials are unusable here: {error}"),
+            ),
+        }
+    }
+
+    /// Checks a listener for which the plan has no client settings, with the broker's own stores and SCRAM user.
+    async fn check_client_listener(
+        &self,
+        node: &SandboxNode<'_>,
+        config: &KafkaConfig,
+        listener: &str,
+    ) -> Outcome {
+        let protocol = config.listeners.security[listener];
+        let is_tls = matches!(protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl);
+        let is_sasl = matches!(
+            protocol,
+            SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl
+        );
+        let file = config.properties.for_listener(listener);
+        let enabled = file.get("sasl.enabled.mechanisms").unwrap_or_default();
+        // Unlike other credentials, those of SCRAM are valid on every listener.
+        let credentials = config
+            .broker_client()
+            .ok()
+            .and_then(|(_, client)| client.credentials);
+        let credentials = credentials.filter(|credentials| {
+            let mechanism = credentials.mechanism();
+            let is_scram = matches!(mechanism, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512);
+            is_sasl && is_scram && enabled.contains(mechanism.name())
+        });
+        let tls = match is_tls.then(|| ClientTls::decode(&file)).transpose() {
+            Ok(tls) => tls,
+            Err(error) => {
+                return (
+                    Status::NotChecked,
+                    format!("is open, but its stores are unusable here: {error}"),
+                );
+            }
+        };
+        let client = ClientConfig {
+            tls,
+            credentials,
+            ..ClientConfig::default()
+        };
+        match self.handshake(node, listener, &client).await {
+            Ok((Status::Passed, text)) if is_sasl && client.credentials.is_none() => (
+                Status::NotChecked,
+                format!("{text}, but the plan has no SASL credentials for it"),
+            ),
+            Ok(outcome) => outcome,
+            // Clients can trust other CAs than the broker, and need not verify host names.
+            Err(error) if is_tls_error(&error) => (
+                Status::NotChecked,
+                format!("is open, but with the broker's own stores it {error}"),
+            ),
+            Err(error) => failed(error),
+        }
+    }
+
+    /// Checks the settings with which `apply` connects to the brokers and the controllers.
+    async fn check_plan_clients(&self) -> anyhow::Result<Vec<Check>> {
+        let mut targets: Vec<(_, &SandboxNode<'_>, String)> = Vec::new();
+        if let Some(node) = self.brokers().next() {
+            targets.push((
+                self.plan.broker_client(),
+                node,
+                node.planned.config.inter_broker_listener()?.name,
+            ));
+        }
+        if let Some(node) = self.controllers().next() {
+            let listener = node.planned.config.listeners.controller_names[0].clone();
+            targets.push((self.plan.controller_client(), node, listener));
+        }
+        let mut checks = Vec::new();
+        for (file, node, listener) in targets {
+            let client = ClientConfig::load(&file)?;
+            let (status, text) = self
+                .handshake(node, &listener, &client)
+                .await
+                .unwrap_or_else(failed);
+            let name = Path::new(file.file_name().unwrap_or_default()).display();
+            let message = format!("with {name}, {listener} of node {} {text}", node.planned.id());
+            checks.push(match status {
+                Status::Failed => Check::failed(NAME, message, &file),
+                _ => Check::new(NAME, status, message),
+            });
+        }
+        Ok(checks)
+    }
+
+    /// Connects to a listener, and verifies its certificate for the production host.
+    async fn handshake(
+        &self,
+        node: &SandboxNode<'_>,
+        listener: &str,
+        client: &ClientConfig,
+    ) -> anyhow::Result<Outcome> {
+        let mut steps = Vec::new();
+        let host = advertised_host(node.planned, listener);
+        let port = self.sandbox.port(node.planned.id(), listener);
+        steps.extend(client.tls.as_ref().map(|tls| {
+            if tls.verify_host_name {
+                "TLS for its host"
+            } else {
+                "TLS without host name verification"
+            }
+            .to_owned()
+        }));
+        match &client.credentials {
+            Some(SaslCredentials::Password(login)) => {
+                steps.push(format!("{} as {}", login.mechanism.name(), login.user))
+            }
+            Some(_) => {
+                return Ok((
+                    Status::NotChecked,
+                    "is open, but authentication needs another system".to_owned(),
+                ));
+            }
+            None => {}
+        }
+        let Err(error) = Connection::open(&host, port, client).await else {
+            let steps = if steps.is_empty() {
+                "connections".to_owned()
+            } else {
+                steps.join(" and ")
+            };
+            return Ok((Status::Passed, format!("accepts {steps}")));
+        };
+        let store = node.planned.effective_config()?.properties.for_listener(listener);
+        let is_shared = store
+            .get("ssl.keystore.location")
+            .is_some_and(|path| self.sandbox.is_shared_store(path));
+        let mut lenient = client.clone();
+        match &mut lenient.tls {
+            Some(tls) if is_shared && is_tls_error(&error) => tls.verify_host_name = false,
+            _ => return Err(error),
+        }
+        Connection::open(&host, port, &lenient).await?;
+        let text = "completes the handshake, but the key store at its path on this host is not for its host";
+        Ok((Status::NotChecked, text.to_owned()))
+    }
+}
+
+fn failed(error: anyhow::Error) -> Outcome {
+    match error.downcast_ref::<ConnectionError>() {
+        Some(error) => (Status::Failed, error.to_string()),
+        None => (
+            Status::NotChecked,
+            format!("is open, but kraft-bridge cannot connect: {error}"),
+        ),
+    }
+}
+
+fn is_tls_error(error: &anyhow::Error) -> bool {
+    matches!(
+        error.downcast_ref(),
+        Some(ConnectionError::Tls(_) | ConnectionError::ClosedInHandshake)
+    )
+}

@@ -1,0 +1,122 @@
+//! Starts the nodes of a rehearsal and runs the checks on them.
+
+mod acls;
+mod listeners;
+mod probes;
+mod startup;
+mod topic;
+
+use std::collections::BTreeMap;
+
+use anyhow::Context;
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_plan::{Plan, Stage};
+use kraft_bridge_protocol::NodeId;
+
+pub(super) use self::probes::Probes;
+use super::client::Connection;
+use super::java::Launcher;
+use super::process::{Process, excerpt};
+use super::report::{Check, Status};
+use super::sandbox::{ADMIN_USER, BROKER_ADMIN, LOOPBACK, Sandbox, SandboxNode};
+use super::scratch::Scratch;
+
+/// The names of the checks, in order. Each of the first two is a precondition of those after it.
+const CHECKS: [&str; 5] = [
+    startup::QUORUM,
+    startup::BROKERS,
+    listeners::NAME,
+    acls::NAME,
+    topic::NAME,
+];
+
+/// The cluster of a rehearsal. Dropping it kills its nodes.
+pub(super) struct Cluster<'a> {
+    pub(super) plan: &'a Plan,
+    /// The metadata that the nodes start with.
+    pub(super) legacy: &'a LegacyCluster,
+    pub(super) probes: &'a Probes,
+    pub(super) sandbox: &'a Sandbox,
+    pub(super) nodes: &'a [SandboxNode<'a>],
+    pub(super) launcher: &'a Launcher,
+    pub(super) scratch: &'a Scratch,
+    pub(super) processes: BTreeMap<NodeId, Process>,
+    /// The active controller; `None` until the quorum has formed.
+    pub(super) leader: Option<&'a SandboxNode<'a>>,
+}
+
+impl<'a> Cluster<'a> {
+    /// Runs all checks, and passes each to `on_check` when it completes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a node cannot be launched, a file cannot be read, or `on_check` fails.
+    pub(super) async fn check(
+        mut self,
+        on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
+    ) -> anyhow::Result<Vec<Check>> {
+        let (mut checks, mut is_running) = (Vec::new(), true);
+        for name in CHECKS {
+            let results = match name {
+                _ if !is_running => vec![Check::new(name, Status::NotChecked, "the cluster did not start")],
+                startup::QUORUM => vec![self.start_quorum().await?],
+                startup::BROKERS => vec![self.start_brokers().await?],
+                listeners::NAME => self.check_listeners().await?,
+                acls::NAME => vec![self.check_acls().await?],
+                _ => vec![self.check_new_topic().await?],
+            };
+            for check in results {
+                is_running &= check.status == Status::Passed || !CHECKS[..2].contains(&name);
+                on_check(&check)?;
+                checks.push(check);
+            }
+        }
+        Ok(checks)
+    }
+
+    fn brokers(&self) -> impl Iterator<Item = &'a SandboxNode<'a>> + use<'a> {
+        self.nodes.iter().filter(|node| node.planned.config.roles.broker)
+    }
+
+    fn controllers(&self) -> impl Iterator<Item = &'a SandboxNode<'a>> + use<'a> {
+        self.nodes
+            .iter()
+            .filter(|node| node.planned.config.roles.controller)
+    }
+
+    /// Connects to one of the added listeners.
+    async fn connect(
+        &self,
+        node: &SandboxNode<'_>,
+        listener: &str,
+        user: &str,
+    ) -> anyhow::Result<Connection> {
+        let (id, client) = (node.planned.id(), self.sandbox.client(user));
+        let connection = Connection::open(LOOPBACK, self.sandbox.port(id, listener), &client).await;
+        connection.map_err(|error| anyhow::anyhow!("node {id} {error}"))
+    }
+
+    /// Connects to a broker as a super user.
+    async fn admin(&self, broker: &SandboxNode<'_>) -> anyhow::Result<Connection> {
+        self.connect(broker, BROKER_ADMIN, ADMIN_USER).await
+    }
+
+    /// Reads the ZooKeeper-mode configuration of a broker.
+    fn original(&self, broker: &SandboxNode<'_>) -> anyhow::Result<ZkBrokerConfig> {
+        let id = broker.planned.id();
+        let node = self.plan.manifest.node(id);
+        let node =
+            node.with_context(|| format!("{}: the plan has no node {id}", broker.planned.file().display()))?;
+        Ok(ZkBrokerConfig::load(&self.plan.config(node, Stage::Original))?)
+    }
+
+    /// Returns a failed check with the node's file and an excerpt of its log.
+    fn failure(&self, name: &'static str, node: &SandboxNode<'_>, message: String) -> anyhow::Result<Check> {
+        let output = self.processes[&node.planned.id()].output()?;
+        Ok(Check {
+            log: excerpt(&output, &node.settings),
+            ..Check::failed(name, message, node.planned.file())
+        })
+    }
+}

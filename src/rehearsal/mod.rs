@@ -1,0 +1,171 @@
+//! Rehearses a plan: boots the target Kafka on loopback with the cluster's metadata and the plan's files.
+//!
+//! ```text
+//! PLAN ─nodes─▶ planned nodes ─┬─sandbox─▶ rewritten configs ─guard─▶ scratch directory ─▶ JVMs ◀─ checks
+//! ZooKeeper ─▶ LegacyCluster ──┴─metadata─▶ snapshot ───────────────────┘
+//! ```
+//!
+//! The checks connect only to 127.0.0.1, never to an address that a node reports.
+
+mod checks;
+mod client;
+mod java;
+mod metadata;
+mod nodes;
+mod process;
+mod report;
+mod sandbox;
+mod scratch;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, TcpListener};
+use std::process::Command;
+
+use anyhow::{Context, bail};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_plan::{Manifest, Method, Plan};
+use kraft_bridge_protocol::{Secret, Timestamp};
+use tokio::signal::unix::{SignalKind, signal};
+
+use self::checks::{Cluster, Probes};
+pub(crate) use self::java::Installation;
+pub(crate) use self::report::{Check, Report};
+use self::sandbox::{Sandbox, SandboxNode};
+use self::scratch::Scratch;
+use crate::Source;
+
+/// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
+/// runtime.
+///
+/// # Errors
+///
+/// Fails if the rehearsal cannot be set up or is interrupted by a signal. Failed checks are part of the result.
+pub(crate) fn rehearse(
+    plan: &Plan,
+    kafka: &Installation,
+    on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
+) -> anyhow::Result<Report> {
+    let captured = Source::for_plan(plan).read()?;
+    let mut cluster = captured.cluster;
+    let mut omitted = unrehearsed_steps(&plan.manifest);
+    let all = nodes::load(plan, &cluster)?;
+    let started = nodes::select(&all, &mut omitted);
+    started.iter().try_for_each(|node| node.require_stores())?;
+    omitted.extend(metadata::limit_partitions(&mut cluster));
+    let super_users = captured
+        .legacy_broker
+        .map(|broker| broker.decision_options().super_users);
+    let probes = Probes::new(&cluster.acls, super_users.unwrap_or_default());
+
+    // From here on, a signal must not prevent the cleanup.
+    let runtime = crate::admin::runtime()?;
+    let interrupted = runtime.block_on(async { interruption() })?;
+    let scratch = Scratch::create(&plan.path)?;
+    let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;
+    let sandbox = sandbox.with_local_name(&local_name()?);
+    let options = sandbox.jvm_options(&std::env::var("KAFKA_OPTS").unwrap_or_default(), &mut omitted);
+    let nodes = sandbox.rewrite(&started, &probes.users(), &mut cluster, &mut omitted);
+    sandbox.guard(&nodes, &cluster, &options)?;
+    write_nodes(plan, &scratch, &nodes, &cluster, captured.last_modified)?;
+    let launcher = kafka.launcher(&scratch.work(), &sandbox.hosts_file(), options)?;
+
+    let running = Cluster {
+        plan,
+        legacy: &cluster,
+        probes: &probes,
+        sandbox: &sandbox,
+        nodes: &nodes,
+        launcher: &launcher,
+        scratch: &scratch,
+        processes: BTreeMap::new(),
+        leader: None,
+    };
+    let checks = runtime.block_on(async {
+        tokio::select! {
+            checks = running.check(on_check) => checks,
+            () = interrupted => bail!("the rehearsal was interrupted; its nodes were stopped"),
+        }
+    })?;
+    let mut report = Report {
+        kafka_version: kafka.version.clone(),
+        checks,
+        not_rehearsed: omitted,
+        logs: None,
+    };
+    report.logs = scratch.finish(!report.is_success())?;
+    Ok(report)
+}
+
+/// Returns the parts of the plan that no rehearsal covers.
+fn unrehearsed_steps(manifest: &Manifest) -> BTreeSet<String> {
+    let steps = [
+        (
+            manifest.method == Method::Online,
+            "the rolling restarts and their intermediate files; only the final files were started",
+        ),
+        (
+            manifest.keeps_controllers,
+            "kraft-bridge controllers; Apache Kafka's ran with their files",
+        ),
+    ];
+    let steps = steps.into_iter().filter(|(applies, _)| *applies);
+    steps.map(|(_, step)| step.to_owned()).collect()
+}
+
+/// Writes each node's configuration file, and formats its directories.
+fn write_nodes(
+    plan: &Plan,
+    scratch: &Scratch,
+    nodes: &[SandboxNode<'_>],
+    cluster: &LegacyCluster,
+    last_modified: Timestamp,
+) -> anyhow::Result<()> {
+    let mut configs = Vec::new();
+    for node in nodes {
+        let file = scratch.config(node.planned.id());
+        std::fs::write(&file, nodes::encode(&node.settings))
+            .with_context(|| format!("cannot write {}", file.display()))?;
+        configs.push(KafkaConfig::load(&file)?);
+    }
+    metadata::format(&plan.manifest, &configs, cluster, last_modified)
+}
+
+/// Installs signal handlers, and returns a future that completes at the first signal.
+fn interruption() -> anyhow::Result<impl Future<Output = ()> + use<>> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut hangup = signal(SignalKind::hangup())?;
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+            _ = hangup.recv() => {}
+        }
+    })
+}
+
+fn local_name() -> anyhow::Result<String> {
+    let output = Command::new("uname")
+        .arg("-n")
+        .output()
+        .context("cannot run `uname -n`")?;
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+fn random_password() -> anyhow::Result<Secret<String>> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).context("cannot generate a password")?;
+    Ok(Secret(hex::encode(bytes)))
+}
+
+/// Returns a source of distinct free ports, which stay reserved until it is dropped.
+fn free_ports() -> impl FnMut() -> std::io::Result<u16> {
+    let mut reserved = Vec::new();
+    move || {
+        let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let port = socket.local_addr()?.port();
+        reserved.push(socket);
+        Ok(port)
+    }
+}

@@ -1,0 +1,226 @@
+//! Adds the listeners for the checks, and replaces authentication that needs another system.
+
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
+use kraft_bridge_config::{
+    ClientConfig, PasswordCredentials, SaslCredentials, SaslMechanism, listener_prefix,
+};
+use kraft_bridge_metadata::records::SecurityProtocol;
+
+use super::{BROKER_ADMIN, CONTROLLER_ADMIN, Sandbox};
+use crate::rehearsal::nodes::{PlannedNode, Settings};
+
+/// The super user that the rehearsal adds.
+pub(in crate::rehearsal) const ADMIN_USER: &str = "kraft-bridge-rehearsal";
+
+/// Mechanisms that need a KDC or an identity provider.
+const EXTERNAL_MECHANISMS: [&str; 2] = ["GSSAPI", "OAUTHBEARER"];
+const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
+const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
+const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
+const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
+const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+const DEFAULT_PRINCIPAL_BUILDER: &str =
+    "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
+
+impl Sandbox {
+    /// Returns the settings with which the checks authenticate as `user` on an added listener.
+    pub(in crate::rehearsal) fn client(&self, user: &str) -> ClientConfig {
+        ClientConfig {
+            credentials: Some(SaslCredentials::Password(PasswordCredentials {
+                mechanism: SaslMechanism::Plain,
+                user: user.to_owned(),
+                password: self.password.clone(),
+            })),
+            ..ClientConfig::default()
+        }
+    }
+
+    /// Rewrites the security settings of a node's file. The added listeners also accept `users`.
+    pub(super) fn rewrite_security(
+        &self,
+        node: &PlannedNode,
+        users: &BTreeSet<String>,
+        settings: &mut Settings,
+        omitted: &mut BTreeSet<String>,
+    ) {
+        if settings.get(PROTOCOL_MAP).is_none_or(String::is_empty) {
+            settings.insert(PROTOCOL_MAP.to_owned(), default_protocol_map(node));
+        }
+        for listener in external_listeners(node) {
+            omitted.insert(format!(
+                "Kerberos or OAUTHBEARER on listener {listener}, because it needs another system"
+            ));
+            self.remove_external_mechanisms(node, &listener, settings);
+        }
+        for listener in admin_listeners(node) {
+            self.use_plain(listener, users, settings);
+        }
+        if node.config.roles.controller {
+            append(settings, "controller.listener.names", ",", CONTROLLER_ADMIN);
+        }
+        append(settings, "super.users", ";", &format!("User:{ADMIN_USER}"));
+        if !self.verifies_host_names {
+            settings.retain(|key, _| !key.ends_with(HOST_VERIFICATION));
+            settings.insert(HOST_VERIFICATION.to_owned(), String::new());
+            if settings.keys().any(|key| key.contains("ssl.keystore.")) {
+                omitted.insert(
+                    "Kafka's verification of host names, because nodes have IP addresses or share a key store path; \
+                     the check `listeners` verifies the certificates instead"
+                        .to_owned(),
+                );
+            }
+        }
+    }
+
+    /// Removes the dynamic configs that would undo [`Sandbox::rewrite_security`].
+    pub(super) fn rewrite_dynamic_security(&self, started: &[&PlannedNode], configs: &mut Settings) {
+        for listener in started.iter().flat_map(|node| external_listeners(node)) {
+            remove_sasl_keys(&listener, configs);
+            configs.retain(|key, _| key != ENABLED_MECHANISMS && key != INTER_BROKER_MECHANISM);
+        }
+        configs.retain(|key, _| self.verifies_host_names || !key.ends_with(HOST_VERIFICATION));
+    }
+
+    /// Keeps a listener's other mechanisms, or switches it to PLAIN if nodes would have none to connect with.
+    fn remove_external_mechanisms(&self, node: &PlannedNode, listener: &str, settings: &mut Settings) {
+        let mut remaining = mechanisms(node, listener);
+        remaining.retain(|mechanism| !is_external(mechanism));
+        let outgoing = outgoing_key(node, listener);
+        let outgoing =
+            outgoing.filter(|key| settings.get(*key).is_none_or(|mechanism| is_external(mechanism)));
+        if let Some(key) = outgoing {
+            settings.insert(key.to_owned(), "PLAIN".to_owned());
+        }
+        if outgoing.is_some() || remaining.is_empty() {
+            self.use_plain(listener, &BTreeSet::new(), settings);
+        } else {
+            settings.insert(
+                listener_prefix(listener) + ENABLED_MECHANISMS,
+                remaining.join(","),
+            );
+        }
+    }
+
+    /// Makes a listener accept only PLAIN, for [`ADMIN_USER`] and `users`.
+    fn use_plain(&self, listener: &str, users: &BTreeSet<String>, settings: &mut Settings) {
+        let password = &self.password.0;
+        let users = users.iter().map(String::as_str).chain([ADMIN_USER]).map(|user| {
+            let user = user.replace('\\', "\\\\").replace('"', "\\\"");
+            format!(r#""user_{user}"="{password}""#)
+        });
+        let jaas = format!(
+            r#"{} required username="{ADMIN_USER}" password="{password}" {};"#,
+            SaslMechanism::Plain.login_module(),
+            users.format(" ")
+        );
+        remove_sasl_keys(listener, settings);
+        let prefix = listener_prefix(listener);
+        for (key, value) in [
+            (ENABLED_MECHANISMS, "PLAIN"),
+            ("plain.sasl.jaas.config", &jaas),
+            ("principal.builder.class", DEFAULT_PRINCIPAL_BUILDER),
+        ] {
+            settings.insert(format!("{prefix}{key}"), value.to_owned());
+        }
+    }
+}
+
+/// Returns the listeners that are added to a node.
+pub(super) fn admin_listeners(node: &PlannedNode) -> Vec<&'static str> {
+    let roles = node.config.roles;
+    let listeners = [(roles.broker, BROKER_ADMIN), (roles.controller, CONTROLLER_ADMIN)];
+    listeners
+        .into_iter()
+        .filter_map(|(has_role, name)| has_role.then_some(name))
+        .collect()
+}
+
+/// Returns the SASL listeners that a node opens or connects to with an external mechanism.
+fn external_listeners(node: &PlannedNode) -> Vec<String> {
+    let listeners = &node.config.listeners;
+    let opened = listeners.listeners.iter().map(|listener| &listener.name);
+    let names = opened
+        .chain(listeners.controller_names.first())
+        .unique()
+        .filter(|name| {
+            let protocol = listeners.security.get(*name);
+            let is_sasl = matches!(
+                protocol,
+                Some(SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
+            );
+            is_sasl
+                && mechanisms(node, name)
+                    .iter()
+                    .any(|mechanism| is_external(mechanism))
+        });
+    names.cloned().collect()
+}
+
+/// Returns the mechanisms that a node enables on a listener, or the one that it connects with if it does not open it.
+fn mechanisms(node: &PlannedNode, listener: &str) -> Vec<String> {
+    let settings = node.effective();
+    let value = if node
+        .config
+        .listeners
+        .listeners
+        .iter()
+        .any(|opened| opened.name == listener)
+    {
+        let own = settings.get(&(listener_prefix(listener) + ENABLED_MECHANISMS));
+        own.or_else(|| settings.get(ENABLED_MECHANISMS))
+    } else {
+        settings.get(CONTROLLER_MECHANISM)
+    };
+    let value = value.map_or(SaslMechanism::DEFAULT.name(), String::as_str);
+    value
+        .split(',')
+        .map(|mechanism| mechanism.trim().to_owned())
+        .collect()
+}
+
+/// Returns the key of the mechanism with which a node connects to a listener; `None` if it never does.
+fn outgoing_key(node: &PlannedNode, listener: &str) -> Option<&'static str> {
+    let inter_broker = node.config.inter_broker_listener().ok();
+    if node.config.listeners.controller_names[0] == listener {
+        Some(CONTROLLER_MECHANISM)
+    } else {
+        inter_broker
+            .filter(|found| found.name == listener)
+            .map(|_| INTER_BROKER_MECHANISM)
+    }
+}
+
+fn is_external(mechanism: &str) -> bool {
+    EXTERNAL_MECHANISMS.contains(&mechanism)
+}
+
+fn remove_sasl_keys(listener: &str, settings: &mut Settings) {
+    let prefix = listener_prefix(listener);
+    settings.retain(|key, _| !key.strip_prefix(&prefix).is_some_and(|key| key.contains("sasl.")));
+}
+
+/// Returns Kafka's default map, which no longer applies once a listener is added.
+fn default_protocol_map(node: &PlannedNode) -> String {
+    let controllers = node.config.listeners.controller_names.iter();
+    let controllers = controllers.map(|name| (name.as_str(), "PLAINTEXT"));
+    let named = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"].map(|name| (name, name));
+    let added = [BROKER_ADMIN, CONTROLLER_ADMIN].map(|name| (name, "SASL_PLAINTEXT"));
+    let entries = named
+        .into_iter()
+        .chain(controllers)
+        .chain(added)
+        .unique_by(|(name, _)| *name);
+    entries
+        .map(|(name, protocol)| format!("{name}:{protocol}"))
+        .join(",")
+}
+
+fn append(settings: &mut Settings, key: &str, separator: &str, element: &str) {
+    let value = settings.entry(key.to_owned()).or_default();
+    if !value.is_empty() {
+        value.push_str(separator);
+    }
+    value.push_str(element);
+}

@@ -1,0 +1,3 @@
+//! `rehearse PLAN` with a live, secured cluster.
+
+mod soak;
