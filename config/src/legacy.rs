@@ -6,7 +6,8 @@ use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use crate::kerberos::static_section;
-use crate::listeners::{ADVERTISED, LISTENERS, SECURITY_MAP, listener_list};
+use crate::keys::{ADVERTISED, LISTENERS, SECURITY_MAP};
+use crate::listeners::listener_list;
 use crate::{ConfigError, Properties, SaslMechanism, protocol_for_listener_name};
 
 /// The listener of a broker that sets none.

@@ -6,12 +6,10 @@ use std::fmt;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+use crate::keys::{ADVERTISED, LISTENERS, SECURITY_MAP};
 use crate::{ConfigError, Properties};
 
-pub(super) const LISTENERS: &str = "listeners";
-pub(super) const ADVERTISED: &str = "advertised.listeners";
 const CONTROLLER_NAMES: &str = "controller.listener.names";
-pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
 
 /// One listener, `NAME://host:port`.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -11,17 +11,13 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
 use crate::environment::Image;
+use crate::keys::listener_prefix;
 use crate::providers::PROVIDERS;
 use crate::{ConfigError, SaslMechanism, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
 pub(super) const UNRESOLVED_REFERENCE: &str = "no supported config provider (file, directory, environment variable) resolves this value; set the \
      value directly";
-
-/// Returns the prefix of a listener's own keys.
-pub fn listener_prefix(listener: &str) -> String {
-    format!("listener.name.{}.", listener.to_lowercase())
-}
 
 /// Trims like Java's `String.trim`, which removes fewer characters than [`str::trim`].
 fn trimmed(value: &str) -> &str {

@@ -3,10 +3,10 @@
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
+use crate::keys::{LISTENERS, SECURITY_MAP};
 use crate::keystore::{KeyMaterialError, load_key_store, load_trust_store};
 use crate::listeners::{
-    LISTENERS, Listener, SECURITY_MAP, listener_list, parse_protocol, protocol_for_listener_name,
-    uses_tls_and_sasl,
+    Listener, listener_list, parse_protocol, protocol_for_listener_name, uses_tls_and_sasl,
 };
 use crate::ssl::{key_store, trust_store};
 use crate::{KafkaConfig, Properties};

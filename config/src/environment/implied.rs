@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::listeners::{ADVERTISED, LISTENERS, SECURITY_MAP};
+use crate::keys::{ADVERTISED, LISTENERS, SECURITY_MAP};
 use crate::providers::PROVIDERS;
 use crate::sasl::{CONTROLLER_MECHANISM, ENABLED_MECHANISMS};
 use crate::{SaslMechanism, listener_prefix};
