@@ -642,6 +642,15 @@ codes! {
         summary: "a broker did not report its release",
         impact: "the defaults that changed before Kafka 2.0 are not kept",
         fix: "if the brokers are older than that, create a new plan with --source-release";
+    ControllerPasswordUnencrypted = "controller-password-unencrypted", Warning,
+        summary: "the controller listener uses PLAIN without TLS, unlike the brokers",
+        impact: "the password of a super user can be read on the network between the nodes",
+        fix: "restrict access to that network, or edit the files to use TLS or Kerberos on the controller listener";
+    PrincipalBuilderNotCopied = "principal-builder-not-copied", Warning,
+        summary: "the brokers have a custom principal builder, and the controllers use Kafka's default",
+        impact: "forwarded requests fail if the class serializes principals (KafkaPrincipalSerde) in its own format",
+        fix: "in that case, migrate offline and set the class on the controllers. It must return the controller \
+            listener's user unchanged";
     ControllerFilesRequired = "controller-files-required", Warning,
         summary: "a controller's configuration refers to files on a broker's host",
         impact: "the controller does not start without these files and config provider values",

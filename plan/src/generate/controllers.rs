@@ -4,7 +4,6 @@ use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 
 use super::broker::{Broker, INTER_BROKER, INTER_BROKER_MECHANISM};
-use super::quorum::SUPER_USERS;
 use super::translate::{self, CONTROL_PLANE, LISTENERS, SECURITY_MAP};
 use super::{Context, clients};
 use crate::document::Document;
@@ -40,10 +39,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     }
 
     let runs_kafka = stage == Stage::Final && !context.options.keeps_controllers;
-    context.shared.add_to(&mut document, broker.id, runs_kafka);
-    if let Some(users) = broker.written.non_empty(SUPER_USERS) {
-        document.set(SUPER_USERS, users);
-    }
+    context.shared.add_to(&mut document, node.id, runs_kafka);
     quorum.add_super_users(&mut document, broker);
     quorum.disable_unused_acls(&mut document);
     if stage == Stage::Migration {

@@ -10,6 +10,7 @@ use kraft_bridge_protocol::text::short_list;
 
 use super::broker::Broker;
 use super::clients::{JAAS, sasl_settings};
+use super::translate::PRINCIPAL_BUILDER;
 use super::{Context, Generator};
 use crate::document::Document;
 use crate::{Method, Node, Stage};
@@ -35,6 +36,8 @@ pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Co
         findings.extend(required_files(node, broker, configs));
     }
     findings.extend(credentials);
+    findings.extend(unencrypted_password(first));
+    findings.extend(generator.brokers.iter().find_map(custom_principal_builder));
     let unknown: Vec<NodeId> = context.releases.unknown().collect();
     if !unknown.is_empty() {
         let (ids, oldest) = (short_list(unknown), context.releases.oldest());
@@ -72,6 +75,25 @@ fn missing_credentials(broker: &Broker, listener: &str) -> Option<Finding> {
         broker.mechanism()
     );
     Some(Code::BrokerCredentialsUnknown.at(broker.file.path().display().to_string(), problem))
+}
+
+/// Reports brokers that authenticate without TLS, but with a mechanism that does not send a password.
+fn unencrypted_password(broker: &Broker) -> Option<Finding> {
+    let mechanism = broker.mechanism();
+    let is_weaker = broker.protocol(&broker.listener) == "SASL_PLAINTEXT"
+        && !["PLAIN", "OAUTHBEARER"].contains(&mechanism);
+    let problem =
+        format!("the brokers use {mechanism} without TLS, so the controller listener has no TLS either");
+    is_weaker
+        .then(|| Code::ControllerPasswordUnencrypted.at(broker.file.path().display().to_string(), problem))
+}
+
+fn custom_principal_builder(broker: &Broker) -> Option<Finding> {
+    let is_custom = |class: &str| !class.is_empty() && !class.starts_with("org.apache.kafka.");
+    let mut settings = broker.written.with_prefix("");
+    let (key, class) = settings.find(|(key, class)| key.ends_with(PRINCIPAL_BUILDER) && is_custom(class))?;
+    let path = broker.file.path().display().to_string();
+    Some(Code::PrincipalBuilderNotCopied.at(path, format!("{key} is {class}")))
 }
 
 /// Reports the keys that refer to files on the host of `broker`, if the controller runs on another host.

@@ -152,7 +152,7 @@ impl<'a> Generator<'a> {
         let context = Context {
             options,
             manifest: self.manifest(options, &releases)?,
-            quorum: Quorum::new(&self.brokers, self.cluster, options, random),
+            quorum: Quorum::new(self, options, random),
             shared: SharedSettings::new(&self.brokers, self.cluster, &releases),
             releases,
         };

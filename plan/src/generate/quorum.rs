@@ -11,7 +11,7 @@ use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyClu
 use kraft_bridge_protocol::Secret;
 
 use super::broker::Broker;
-use super::{Options, clients};
+use super::{Generator, Options, clients};
 use crate::document::Document;
 use crate::{Method, Stage};
 
@@ -33,12 +33,8 @@ pub(super) struct Quorum {
 }
 
 impl Quorum {
-    pub(super) fn new(
-        brokers: &[Broker],
-        cluster: &LegacyCluster,
-        options: &Options,
-        random: [u8; 32],
-    ) -> Quorum {
+    pub(super) fn new(generator: &Generator<'_>, options: &Options, random: [u8; 32]) -> Quorum {
+        let (brokers, cluster) = (&generator.brokers, generator.cluster);
         let has_authorizer = brokers
             .iter()
             .any(|broker| broker.resolved.non_empty(AUTHORIZER_CLASS).is_some());
@@ -53,11 +49,11 @@ impl Quorum {
         let mut principals = vec![format!("User:{user}")];
         if options.method == Method::Online {
             // The controllers send control requests with a broker's credentials, but from other hosts.
-            let own = brokers
+            let templates = options
+                .controllers
                 .iter()
-                .filter_map(clients::control_principal)
-                .sorted()
-                .dedup();
+                .map(|(id, endpoint)| generator.template(*id, &endpoint.host));
+            let own = templates.filter_map(clients::control_principal).sorted().dedup();
             principals.extend(own.filter(|principal| !has_cluster_action(cluster, principal)));
         }
         Quorum {
@@ -133,7 +129,9 @@ impl Quorum {
 
     /// Adds the nodes' principals to the super users of a document that has those of `broker`.
     pub(super) fn add_super_users(&self, document: &mut Document, broker: &Broker) {
-        let existing = super_users(broker.resolved.get(SUPER_USERS).unwrap_or_default());
+        let lists =
+            [document.values(), &broker.resolved].map(|file| file.get(SUPER_USERS).unwrap_or_default());
+        let existing = super_users(&lists.join(";"));
         for principal in &self.principals {
             if self.has_authorizer && !existing.contains(principal) {
                 document.push(SUPER_USERS, ';', principal);

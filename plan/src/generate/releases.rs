@@ -39,8 +39,8 @@ pub struct ReportedVersions {
 pub(super) struct BrokerRelease {
     /// The oldest release that the broker can be running.
     pub(super) earliest: Version,
-    /// The newest release that the broker can be running.
-    pub(super) latest: Version,
+    /// True if the broker runs that release line.
+    pub(super) is_known: bool,
     /// The broker's `inter.broker.protocol.version`.
     pub(super) protocol: Version,
 }
@@ -75,8 +75,8 @@ impl Releases {
         // An upgrade with a guessed protocol version could lower it, which Kafka does not support.
         if let Some(id) = releases.unknown().next().filter(|_| is_online) {
             return Err(invalid(format!(
-                "the release of broker {id} is unknown, because it did not respond; start the broker, or pass \
-                 --source-release"
+                "the release of broker {id} is unknown, because it did not respond; check that it runs and \
+                 that this host can connect to it, or pass --source-release"
             )));
         }
         let newest = releases.brokers.values().map(|release| release.earliest.line());
@@ -98,18 +98,16 @@ impl Releases {
 
     /// Returns the brokers whose release line is not known.
     pub(super) fn unknown(&self) -> impl Iterator<Item = NodeId> {
-        let unknown = self
-            .brokers
-            .iter()
-            .filter(|(_, release)| release.earliest != release.latest);
+        let unknown = self.brokers.iter().filter(|(_, release)| !release.is_known);
         unknown.map(|(id, _)| *id)
     }
 }
 
 impl BrokerRelease {
     fn new(broker: &Broker, cluster: &LegacyCluster, reported: ReportedVersions) -> BrokerRelease {
-        let configured = || broker.resolved.get(PROTOCOL_VERSION)?.parse().ok();
-        let protocol = reported.protocol.or_else(configured);
+        let protocol = reported
+            .protocol
+            .or_else(|| broker.resolved.get(PROTOCOL_VERSION)?.parse().ok());
         let payload = cluster
             .brokers
             .get(&broker.id)
@@ -126,16 +124,11 @@ impl BrokerRelease {
             has_topic_ids.then_some(Version(2, 8, 0)),
             cluster.cluster_id.as_ref().map(|_| Version(0, 10, 1)),
         ];
-        // The protocol version defaults to the release, and only Kafka 0.8 writes payload version 1.
-        let default_protocol = reported.protocol.filter(|_| configured().is_none());
-        let known = reported
-            .release
-            .or(default_protocol)
-            .or((payload == Some(1)).then_some(registered));
+        let known = reported.release.or((payload == Some(1)).then_some(registered));
         let earliest = known.unwrap_or_else(|| bounds.into_iter().flatten().fold(registered, Version::max));
         BrokerRelease {
             earliest,
-            latest: known.unwrap_or(BRIDGE.into()),
+            is_known: known.is_some(),
             protocol: protocol.unwrap_or(earliest),
         }
     }

@@ -92,12 +92,16 @@ impl SharedSettings {
         }
     }
 
-    /// Writes a broker's values, except for the super users, into the file of a node with the controller role.
-    pub(super) fn add_to(&self, document: &mut Document, broker: NodeId, has_policies: bool) {
+    /// Writes the values into the file of a node with the controller role: its own if it is a broker, and otherwise
+    /// the first broker's, so that all such files are equal.
+    pub(super) fn add_to(&self, document: &mut Document, node: NodeId, has_policies: bool) {
         document.heading("The brokers' settings that the controllers now apply");
-        for (key, _) in KEYS {
-            let is_skipped = key == SUPER_USERS || POLICIES.contains(&key) && !has_policies;
-            if let Some(value) = self.brokers[&broker].get(key).filter(|_| !is_skipped) {
+        let values = self.brokers.get(&node).or(self.brokers.values().next());
+        for (key, _) in KEYS
+            .iter()
+            .filter(|(key, _)| has_policies || !POLICIES.contains(key))
+        {
+            if let Some(value) = values.and_then(|values| values.get(key)) {
                 document.set(key, &value.written);
             }
         }

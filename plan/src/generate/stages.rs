@@ -115,4 +115,5 @@ fn add_controller_role(document: &mut Document, context: &Context<'_>, broker: &
         document.set(&key, &format!("{PACKAGE}.DefaultKafkaPrincipalBuilder"));
     }
     context.shared.add_to(document, broker.id, true);
+    quorum.add_super_users(document, broker);
 }

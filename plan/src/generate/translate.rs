@@ -104,7 +104,8 @@ pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
         .values()
         .any(|protocol| protocol.ends_with("SSL"));
     for (key, changed, value) in CHANGED_DEFAULTS {
-        if release.latest < changed && file.get(key).is_none() && (uses_tls || !key.starts_with("ssl.")) {
+        let is_older = release.is_known && release.earliest < changed;
+        if is_older && file.get(key).is_none() && (uses_tls || !key.starts_with("ssl.")) {
             document.heading(format!("The default before Kafka {changed}"));
             document.set(key, value);
         }

@@ -1,0 +1,275 @@
+use super::*;
+use crate::Stage::{Final, Kraft, Migration, Original, Rollback, Upgrade};
+
+#[test]
+fn final_file_keeps_comments_and_order() {
+    let original = format!("# Broker 1\n{PLAIN}# The end\n");
+    let mut setup = Setup::new(&[&original]);
+    setup.options.release = Release::V3_9;
+
+    let generated = setup.generate();
+
+    assert_eq!(generated.text(1, Original), original);
+    assert_eq!(
+        generated.text(1, Final),
+        "# Broker 1\nnode.id=1\nlisteners=PLAINTEXT://b1:9092\nlog.dirs=/data\n# The end\n\n# KRaft mode\n\
+         process.roles=broker\ncontroller.quorum.voters=3000@c1:9093\ncontroller.listener.names=CONTROLLER\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT\n"
+    );
+}
+
+#[test]
+fn keys_and_defaults_of_kafka_0_8_are_translated() {
+    let file = "broker.id=1\nzookeeper.connect=zk\nport=9000\nadvertised.host.name=b1\nquota.producer.default=5\n\
+                delegation.token.master.key=k\n";
+
+    let generated = Setup::new(&[file]).release("0.8").generate();
+
+    let shared = [
+        "delete.topic.enable=false",
+        "delegation.token.secret.key=k",
+        "delegation.token.master.key",
+    ];
+    generated.assert(1, Final, &shared);
+    generated.assert(3000, Final, &shared);
+    generated.assert(
+        1,
+        Final,
+        &[
+            "listeners=PLAINTEXT://:9000",
+            "advertised.listeners=PLAINTEXT://b1:9000",
+            "port",
+            "quota.producer.default",
+            "log.cleaner.enable=false",
+            "log.dirs=/tmp/kafka-logs",
+            "ssl.endpoint.identification.algorithm",
+        ],
+    );
+}
+
+#[test]
+fn host_name_verification_is_disabled_only_for_a_known_old_release() {
+    for (release, expected) in [("1.1", Some("")), ("2.0", None), ("unknown", None)] {
+        let generated = Setup::new(&[SECURED]).release(release).generate();
+
+        let clients = [&generated.broker_client, &generated.controller_client].map(read);
+        for file in [generated.file(1, Final), generated.file(3000, Final)]
+            .iter()
+            .chain(&clients)
+        {
+            assert_eq!(
+                file.get("ssl.endpoint.identification.algorithm"),
+                expected,
+                "{release}"
+            );
+        }
+        assert_eq!(
+            generated.problems(Code::SourceReleaseUnknown).len(),
+            usize::from(release == "unknown")
+        );
+    }
+}
+
+#[test]
+fn changes_for_kafka_4_are_only_in_the_final_file() {
+    let handler = "listener.name.a.oauthbearer.sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer";
+    let file = format!(
+        "{PLAIN}log.message.timestamp.difference.max.ms=7\nmetric.reporters=a.B\n{handler}.secured.H\n"
+    );
+
+    let generated = Setup::new(&[&file]).online().generate();
+
+    generated.assert(
+        1,
+        Kraft,
+        &[
+            "log.message.timestamp.difference.max.ms=7",
+            "metric.reporters=a.B",
+        ],
+    );
+    generated.assert(
+        1,
+        Final,
+        &[
+            "log.message.timestamp.difference.max.ms",
+            "log.message.timestamp.before.max.ms=7",
+            "log.message.timestamp.after.max.ms=7",
+            &format!("{handler}.H"),
+            "metric.reporters=a.B,org.apache.kafka.common.metrics.JmxReporter",
+        ],
+    );
+    let unlimited = format!("log.message.timestamp.after.max.ms={}", i64::MAX);
+    Setup::new(&[PLAIN]).generate().assert(1, Final, &[&unlimited]);
+}
+
+#[test]
+fn dynamic_listener_settings_and_thread_counts_become_static() {
+    let generated = Setup::new(&[SECURED])
+        .dynamic(None, "num.io.threads", "20")
+        .dynamic(Some(1), "num.io.threads", "40")
+        .dynamic(Some(2), "num.replica.fetchers", "4")
+        .dynamic(
+            Some(1),
+            "listener.name.internal.ssl.keystore.location",
+            "/new.jks",
+        )
+        .dynamic(Some(1), "leader.replication.throttled.rate", "1")
+        .generate();
+
+    generated.assert(
+        1,
+        Final,
+        &[
+            "num.io.threads=40",
+            "num.replica.fetchers",
+            "leader.replication.throttled.rate",
+            "listener.name.internal.ssl.keystore.location=/new.jks",
+            "listener.name.controller.ssl.keystore.location=/new.jks",
+        ],
+    );
+    generated.assert(3000, Final, &["ssl.keystore.location=/new.jks"]);
+}
+
+#[test]
+fn old_brokers_are_upgraded_with_their_protocol_version() {
+    let file = SECURED.replace("authorizer.AclAuthorizer", "auth.SimpleAclAuthorizer");
+
+    let generated = Setup::new(&[&file]).online().release("0.10.2").generate();
+
+    assert!(generated.manifest.upgrades_brokers && generated.manifest.source_release == "0.10.2");
+    let authorizer = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer";
+    generated.assert(
+        1,
+        Upgrade,
+        &[
+            "inter.broker.protocol.version=0.10.2",
+            "log.message.format.version=0.10.2",
+            authorizer,
+        ],
+    );
+    generated.assert(
+        1,
+        Migration,
+        &[
+            "inter.broker.protocol.version=3.9",
+            "zookeeper.metadata.migration.enable=true",
+            authorizer,
+        ],
+    );
+    generated.assert(
+        1,
+        Rollback,
+        &[
+            "inter.broker.protocol.version=3.9",
+            "controller.quorum.voters",
+            authorizer,
+        ],
+    );
+    generated.assert(
+        1,
+        Kraft,
+        &[
+            "inter.broker.protocol.version",
+            "zookeeper.connect",
+            "password.encoder.secret",
+        ],
+    );
+}
+
+#[test]
+fn upgrade_depends_on_release_protocol_and_directories() {
+    for (release, lines, upgrades, protocol) in [
+        ("3.9", "", false, "3.9"),
+        ("3.9", "inter.broker.protocol.version=3.7-IV4", false, "3.7"),
+        ("3.9", "inter.broker.protocol.version=2.8", true, "3.9"),
+        ("3.6", "", true, "3.9"),
+        ("3.6.2", "", false, "3.6"),
+        ("3.6.2", "log.dirs=/a,/b", true, "3.9"),
+        ("3.7", "log.dirs=/a,/b", false, "3.7"),
+    ] {
+        let generated = Setup::new(&[&format!("{PLAIN}{lines}")])
+            .online()
+            .release(release)
+            .generate();
+
+        assert_eq!(generated.manifest.upgrades_brokers, upgrades, "{release} {lines}");
+        generated.assert(
+            1,
+            Migration,
+            &[&format!("inter.broker.protocol.version={protocol}")],
+        );
+    }
+}
+
+#[test]
+fn combined_node_overrides_generic_security_keys() {
+    let file = format!("{SECURED}principal.builder.class=a.B\nsasl.client.callback.handler.class=a.C\n");
+
+    let generated = Setup::new(&[&file]).controllers(&[(1, "b1:9093")]).generate();
+
+    assert_eq!(generated.manifest.nodes.len(), 1);
+    assert_eq!(
+        generated.problems(Code::PrincipalBuilderNotCopied),
+        ["principal.builder.class is a.B"]
+    );
+    generated.assert(1, Final, &[
+        "process.roles=broker,controller", "listeners=INTERNAL://b1:9092,CONTROLLER://b1:9093", "metadata.log.dir=/meta",
+        "principal.builder.class=a.B", &format!("super.users=User:admin;{USER}"),
+        "listener.name.controller.sasl.client.callback.handler.class=org.apache.kafka.common.security.authenticator.SaslClientCallbackHandler",
+    ]);
+    let listeners = KafkaConfig::decode(generated.file(1, Final))
+        .unwrap()
+        .controller_listeners()
+        .unwrap();
+    assert_eq!(listeners[0].sasl.as_ref().unwrap().plain_users.len(), 1);
+}
+
+#[test]
+fn confluent_environment_keeps_its_directory_and_secret_files() {
+    let file = "KAFKA_BROKER_ID=1\nKAFKA_ZOOKEEPER_CONNECT=zk\nKAFKA_ADVERTISED_LISTENERS=SSL://b1:9092\nKAFKA_HEAP_OPTS=-Xmx1g\n\
+                KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL\nKAFKA_SSL_KEYSTORE_FILENAME=b1.jks\nKAFKA_SSL_KEYSTORE_CREDENTIALS=pw\n";
+
+    let generated = Setup::new(&[file]).online().generate();
+
+    for line in [
+        "KAFKA_NODE_ID=1\n",
+        "KAFKA_HEAP_OPTS=-Xmx1g\n",
+        "\nCLUSTER_ID=id\n",
+        "KAFKA_LOG_DIRS=/var/lib/kafka/data\n",
+    ] {
+        assert!(generated.text(1, Final).contains(line), "{line}");
+    }
+    assert!(generated.text(3000, Final).contains("\nCLUSTER_ID=id\n"));
+    generated.assert(
+        3000,
+        Final,
+        &[
+            "ssl.keystore.password=${secrets:/etc/kafka/secrets:pw}",
+            "config.providers=secrets",
+        ],
+    );
+}
+
+#[test]
+fn bitnami_environment_sets_credentials_with_its_own_variables() {
+    let file = "KAFKA_CFG_BROKER_ID=1\nKAFKA_CFG_ZOOKEEPER_CONNECT=zk\nKAFKA_CFG_LISTENERS=INTERNAL://b1:9092\n\
+                KAFKA_CFG_INTER_BROKER_LISTENER_NAME=INTERNAL\nKAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_SSL\n\
+                KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-256\nKAFKA_INTER_BROKER_USER=b\nKAFKA_CERTIFICATE_PASSWORD=s\n";
+
+    let generated = Setup::new(&[file]).online().generate();
+
+    assert!(generated.text(1, Final).contains("KAFKA_KRAFT_CLUSTER_ID=id\n"));
+    generated.assert(1, Final, &["log.dirs=/bitnami/kafka/data"]);
+    let controller = KafkaConfig::decode(generated.file(3000, Migration)).unwrap();
+    assert_eq!(controller.quorum_client().unwrap().principal().unwrap(), USER);
+    assert_eq!(
+        controller.broker_client().unwrap().1.principal().unwrap(),
+        "User:b"
+    );
+    let unnamed = Setup::new(&[file]).dynamic(
+        Some(1),
+        "listener.name.internal.scram-sha-256.connections.max.reauth.ms",
+        "1",
+    );
+    assert!(unnamed.error().contains("cannot set from a variable"));
+}

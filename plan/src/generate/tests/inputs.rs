@@ -1,0 +1,145 @@
+use kraft_bridge_metadata::records::SecurityProtocol;
+use kraft_bridge_migration::legacy;
+use kraft_bridge_protocol::BrokerEpoch;
+
+use super::*;
+
+fn register(setup: &mut Setup, id: i32, host: &str) {
+    let endpoint = legacy::Endpoint {
+        host: host.to_owned(),
+        port: 9092,
+        security_protocol: SecurityProtocol::Plaintext,
+    };
+    let broker = legacy::Broker {
+        payload_version: 5,
+        endpoints: [("PLAINTEXT".to_owned(), endpoint)].into(),
+        rack: None,
+        epoch: BrokerEpoch(1),
+    };
+    setup.cluster.brokers.insert(NodeId(id), broker);
+}
+
+#[test]
+fn file_without_an_id_is_matched_by_its_listeners() {
+    let mut setup = Setup::new(&[&PLAIN.replace("broker.id=1\n", "")]).online();
+    register(&mut setup, 1001, "b2");
+    register(&mut setup, 1002, "b1");
+
+    let generated = setup.generate();
+
+    generated.assert(
+        1002,
+        Stage::Migration,
+        &["broker.id=1002", "broker.id.generation.enable=false"],
+    );
+    generated.assert(
+        1002,
+        Stage::Final,
+        &["node.id=1002", "broker.id.generation.enable"],
+    );
+    assert_eq!(
+        generated.problems(Code::BrokerConfigMissing),
+        ["broker 1001 is running, but no --broker-config belongs to it"]
+    );
+    setup.files = vec!["zookeeper.connect=zk".to_owned()];
+    assert!(
+        setup
+            .error()
+            .contains("2 running brokers have this file's listeners")
+    );
+}
+
+#[test]
+fn disagreement_names_the_brokers_but_no_secret() {
+    let first = format!(
+        "{PLAIN}num.partitions=1\nsuper.users=a;b\ndelegation.token.secret.key=hush1\nlog.retention.ms=1"
+    );
+    let second = PLAIN.replace("id=1", "id=2")
+        + "default.replication.factor=3\nsuper.users=b; a\ndelegation.token.secret.key=hush2";
+
+    assert_eq!(
+        Setup::new(&[&first, &second])
+            .generate()
+            .problems(Code::BrokersDisagree),
+        [
+            "default.replication.factor is 1 on broker 1, but 3 on broker 2",
+            "delegation.token.secret.key is secret 1 on broker 1, but secret 2 on broker 2"
+        ]
+    );
+}
+
+#[test]
+fn broker_client_has_the_credentials_of_the_jaas_file() {
+    let file = format!(
+        "{PLAIN}listeners=SASL_PLAINTEXT://b1:9092\nsecurity.inter.broker.protocol=SASL_PLAINTEXT\n\
+         sasl.mechanism.inter.broker.protocol=PLAIN"
+    );
+    let mut setup = Setup::new(&[&file]);
+    assert_eq!(setup.generate().problems(Code::BrokerCredentialsUnknown).len(), 1);
+
+    setup.jaas = Some(
+        "KafkaServer { org.apache.kafka.common.security.plain.PlainLoginModule required username=b password='p\"' \
+         user_alice=hush; };",
+    );
+    let generated = setup.generate();
+
+    assert_eq!(generated.findings, []);
+    let client = read(&generated.broker_client);
+    assert!(
+        client
+            .get("sasl.jaas.config")
+            .unwrap()
+            .ends_with(r#"required password="p\"" username="b";"#)
+    );
+    assert_eq!(
+        ClientConfig::decode(&client).unwrap().principal().unwrap(),
+        "User:b"
+    );
+}
+
+#[test]
+fn broker_client_has_a_key_store_only_if_the_listener_requests_one() {
+    for (line, expected) in [
+        ("ssl.client.auth", None),
+        ("listener.name.internal.ssl.client.auth", Some("/b1.jks")),
+    ] {
+        let generated = Setup::new(&[&format!("{SECURED}{line}=required")]).generate();
+
+        assert_eq!(
+            read(&generated.broker_client).get("ssl.keystore.location"),
+            expected
+        );
+    }
+}
+
+#[test]
+fn impossible_plans_are_rejected_with_a_fix() {
+    let mut downgrade = Setup::new(&[PLAIN]);
+    downgrade.options.release = Release::V3_8;
+    let mut dynamic = Setup::new(&[PLAIN]).release("2.8");
+    (dynamic.options.release, dynamic.options.has_dynamic_quorum) = (Release::V3_8, true);
+
+    for (setup, expected) in [
+        (Setup::new(&[PLAIN, PLAIN]), "also belongs to broker 1"),
+        (
+            Setup::new(&[PLAIN]).online().controllers(&[(1, "b1:9093")]),
+            "use --method offline",
+        ),
+        (
+            Setup::new(&[PLAIN]).online().release("unknown"),
+            "--source-release",
+        ),
+        (
+            Setup::new(&[&PLAIN.replace("b1", "")]),
+            "inter-broker listener PLAINTEXT is unknown",
+        ),
+        (
+            Setup::new(&["KAFKA_BROKER_ID=1\nKAFKA_ADVERTISED_HOST_NAME=b1"]),
+            "set KAFKA_LOG_DIRS",
+        ),
+        (downgrade, "would downgrade the brokers from Kafka 3.9"),
+        (dynamic, "omit --dynamic-quorum"),
+    ] {
+        assert!(setup.error().contains(expected), "{}", setup.error());
+    }
+}
