@@ -80,6 +80,15 @@ impl BrokerProbes {
     }
 }
 
+/// Returns the release line of a broker in ZooKeeper mode; `None` if it does not respond.
+pub(crate) async fn probe_release(
+    endpoint: Endpoint,
+    settings: ConnectionSettings,
+    broker: Broker,
+) -> Option<&'static str> {
+    probe(endpoint, settings, broker).await.ok()?.version
+}
+
 async fn probe(
     endpoint: Endpoint,
     settings: ConnectionSettings,

@@ -32,6 +32,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::runtime::{Builder, Runtime};
 
 use self::brokers::BrokerProbes;
+pub(crate) use self::brokers::probe_release;
 use self::interpret::Metadata;
 use self::log::MetadataLog;
 use self::port::Port;

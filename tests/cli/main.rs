@@ -24,6 +24,7 @@ mod migrate;
 mod newest_release;
 mod oauth;
 mod old_cluster;
+mod plan;
 mod preflight;
 mod prepare_broker;
 mod private_files;

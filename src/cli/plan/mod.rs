@@ -18,7 +18,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use self::summary::Summary;
 use super::Outcome;
 use crate::Acceptance;
-use crate::accept::accept;
+use crate::accept::{accept, parse_accepted};
 use crate::output::Output;
 use crate::workflows::plan::{PlanRequest, create_plan};
 
@@ -67,7 +67,7 @@ pub(crate) struct Plan {
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
     /// repeated.
     #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
-    accept: Vec<(String, Acceptance)>,
+    accept: Vec<String>,
     /// Read a capture, a ZooKeeper data directory or a zk:// address instead of the brokers' ensemble, and do
     /// not connect to the brokers.
     #[arg(long, value_name = "SOURCE")]
@@ -79,7 +79,6 @@ pub(crate) struct Plan {
 
 impl Plan {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let (accepted_codes, accepted): (Vec<_>, Vec<_>) = self.accept.into_iter().unzip();
         let log_dir = path::absolute(&self.controller_log_dir)?
             .into_os_string()
             .into_string();
@@ -92,7 +91,7 @@ impl Plan {
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
                 has_command_config: self.command_config.is_some(),
-                accepted: accepted_codes,
+                accepted: self.accept,
             },
             broker_configs: self.broker_config,
             from: self.from,
@@ -101,7 +100,7 @@ impl Plan {
             source_release: self.source_release,
         };
         let (plan, mut generated) = create_plan(&request, &self.output)?;
-        accept(&mut generated.findings, &accepted);
+        accept(&mut generated.findings, &parse_accepted(&plan.manifest)?);
         let summary = Summary::new(plan, generated);
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.is_clear()))
@@ -126,9 +125,9 @@ fn method() -> impl TypedValueParser<Value = Method> {
     })
 }
 
-/// Parses an override, and keeps its text for the manifest.
-fn acceptance(text: &str) -> Result<(String, Acceptance), String> {
-    Ok((text.to_owned(), text.parse()?))
+/// Validates an override, and returns its text for the manifest.
+fn acceptance(text: &str) -> Result<String, String> {
+    text.parse().map(|_: Acceptance| text.to_owned())
 }
 
 /// Fails if two controllers have the same id or the same address.

@@ -3,10 +3,11 @@
 mod versions;
 mod write;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
+use kraft_bridge_config::{Properties, has_zookeeper_credentials};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, Version};
@@ -46,15 +47,17 @@ pub(crate) fn create_plan(request: &PlanRequest, directory: &Path) -> anyhow::Re
     let cluster = source(request, zookeeper_jaas)?.read()?.cluster;
     let generator = Generator::new(files, &cluster)?;
     let client = match &request.command_config {
-        Some(file) => Ok(ClientConfig::load(file)?),
-        None => Properties::decode(
-            Path::new("broker-client.properties"),
-            &generator.broker_client().to_bytes(),
-        )
-        .and_then(|properties| ClientConfig::decode(&properties.resolved())),
+        Some(file) => Properties::load(file)?,
+        None => generator.broker_client().values().clone().resolved(),
     };
-    let is_live = |id| request.from.is_none() && cluster.brokers.contains_key(&id);
-    let reported = versions::query(&generator, client, is_live, request.source_release);
+    let mut reported = match request.from {
+        Some(_) => BTreeMap::new(),
+        None => versions::query(&generator, &cluster, &client),
+    };
+    for (id, _) in generator.endpoints() {
+        let release = &mut reported.entry(id).or_default().release;
+        *release = request.source_release.or(*release);
+    }
     let mut random = [0; 32];
     getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
     let generated = generator.generate(&request.options, &reported, random)?;

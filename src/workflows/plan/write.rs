@@ -5,7 +5,7 @@ use std::path::{self, Path};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_plan::generate::Generated;
-use kraft_bridge_plan::{Plan, alert_rules};
+use kraft_bridge_plan::{Plan, alert_rules, runbook};
 use kraft_bridge_raft::storage::atomic_file::{if_exists, rename, sync_directory, write_new};
 use kraft_bridge_raft::storage::private::create_directory;
 
@@ -57,6 +57,11 @@ pub(super) fn write(
         &plan.path.join("alerts.yml"),
         alert_rules(&plan.manifest).as_bytes(),
     )?;
+    let renamed = Plan {
+        path: directory.clone(),
+        ..plan.clone()
+    };
+    write_new(&plan.path.join("runbook.md"), runbook(&renamed).as_bytes())?;
     let manifest = serde_json::to_string_pretty(&plan.manifest)? + "\n";
     write_new(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
     sync_directory(&plan.path)?;
