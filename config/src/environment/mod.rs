@@ -68,6 +68,8 @@ impl Image {
         let key = match self {
             Image::Apache if NOT_CONFIGS.iter().any(|pattern| matches(pattern, name)) => return None,
             Image::Apache => dotted.replace("...", "-").replace("..", "_"),
+            // The image lists the variables in a shell, which skips such names.
+            Image::Bitnami if name.contains('-') => return None,
             Image::Bitnami => dotted
                 .replace("sasl.ssl", "sasl_ssl")
                 .replace("sasl.plaintext", "sasl_plaintext"),
