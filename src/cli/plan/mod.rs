@@ -22,7 +22,7 @@ use crate::accept::{accept, parse_accepted};
 use crate::output::Output;
 use crate::workflows::plan::{PlanRequest, create_plan};
 
-/// Plan the migration of a whole cluster, and generate every node's configuration.
+/// Generate the configuration and the steps to migrate a cluster.
 ///
 /// Reads the brokers' files and the running cluster, and changes neither. The plan directory contains secrets,
 /// so only its owner can read it. It is also written if there are blockers: edit its files, then run
