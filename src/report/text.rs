@@ -1,4 +1,4 @@
-//! The text report: scope, totals, differences and findings (most severe first), verdict and next step.
+//! The text report: differences and other problems, totals, scope, notes, verdict and next step.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,13 +25,13 @@ pub(crate) struct ReportText<'a>(pub(crate) &'a ParityReport);
 impl fmt::Display for ReportText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let report = self.0;
-        writeln!(f, "{}", scope(report))?;
-        write_totals(f, report)?;
         write_differences(f, report)?;
         let data = report.data.iter();
         let problems = data.clone().flat_map(|data| &data.problems);
         write!(f, "{}", FindingsText::from_notices(problems))?;
         write_notices(f, "not compared:", &report.not_compared)?;
+        write_totals(f, report)?;
+        writeln!(f, "{}", scope(report))?;
         write_notices(
             f,
             "ignored in the data check:",
@@ -233,6 +233,12 @@ mod tests {
     fn text_report_matches_fixture() {
         sample::assert_fixture("small.txt", &ReportText(&sample::small()).to_string());
         sample::assert_fixture("empty.txt", &ReportText(&sample::empty()).to_string());
+    }
+
+    #[test]
+    fn report_starts_with_the_differences() {
+        let text = ReportText(&sample::small()).to_string();
+        assert!(text.starts_with("error: Topics: 2 differences\n"), "{text}");
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The list of differences as rendered without JavaScript: grouped by entity, with their fields.
+//! The list of differences as rendered without JavaScript: grouped by entity, with both values of each field.
 //!
 //! `page.js` renders the same elements.
 
@@ -95,24 +95,17 @@ fn entity_markup(fields: &[&Difference], report: &ParityReport) -> Markup {
         return html! {};
     };
     html! {
-        details .entity {
-            summary {
-                span class={ "type " (first.change) } { (difference_label(first.change)) }
-                span .kind { (first.kind.title()) }
-                bdi .name { (Escaped(&first.entity)) }
-                span .fields-count {
-                    @let names: Vec<_> = fields.iter().filter_map(|it| it.field.as_deref()).collect();
-                    (Escaped(&names.join(", ")))
-                }
-            }
-            div .body {
-                table .fields {
-                    thead { tr { th scope="col" { "Field" } th scope="col" { "ZooKeeper" } th scope="col" { "KRaft" } } }
-                    tbody { @for difference in fields { (field_markup(difference)) } }
+        div .entity {
+            details {
+                summary {
+                    bdi .name { (Escaped(&first.entity)) }
+                    span class={ "type " (first.change) } { (difference_label(first.change)) }
+                    span .kind { (first.kind.title()) }
                 }
                 p .path { "ZooKeeper path: " code { (Escaped(&first.path)) } }
                 p .step { strong { "Next: " } (step(report, first.kind, first.change)) }
             }
+            table .fields { tbody { @for difference in fields { (field_markup(difference)) } } }
         }
     }
 }

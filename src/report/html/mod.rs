@@ -3,11 +3,11 @@
 //! ```text
 //! head          title, content security policy, page.css
 //! body
-//! ├─ header     verdict, next step, compared sources
-//! ├─ data check its scope and problems, if it was run
-//! ├─ kinds      totals per kind
-//! ├─ list       the first differences by entity, visible without JavaScript
-//! ├─ details    explained by rule, not compared, notices, evidence
+//! ├─ header     verdict, next step
+//! ├─ problems   of the data check, if it found any
+//! ├─ list       the first differences by entity, with both values, visible without JavaScript
+//! ├─ scope      not compared, totals per kind, compared sources, data check
+//! ├─ details    explained by rule, notices, evidence
 //! ├─ data       the report's JSON, for the script and for `verify-report`
 //! └─ page.js    renders the full list from the data, with paging and filters
 //! ```
@@ -72,11 +72,16 @@ fn body(document: &ReportDocument<'_>) -> Markup {
     html! {
         (sections::header(report))
         main {
-            @if let Some(data) = &report.data { (sections::data(data)) }
-            (sections::kinds(report))
+            // Lost records are more urgent than any difference, and the list can be long.
+            @if let Some(data) = &report.data {
+                (sections::notices("Data problems", "data-problems", &data.problems))
+            }
             (entities::list(report))
-            (sections::explained(report))
             (sections::notices("Not compared", "not-compared", &report.not_compared))
+            (sections::kinds(report))
+            (sections::sources(report))
+            @if let Some(data) = &report.data { (sections::data(data)) }
+            (sections::explained(report))
             (sections::notices("Notes", "notices", &report.notices))
         }
         (sections::evidence(document))

@@ -50,42 +50,25 @@
   const value = (text) =>
     text === undefined ? element("span", { class: "absent" }, "absent") : element("code", {}, escaped(text));
 
-  function entityBody({ first, fields, known }) {
-    const heading = (text) => element("th", { scope: "col" }, text);
-    const rows = fields.map((it) =>
-      element("tr", {},
-        element("th", { scope: "row" }, escaped(it.field ?? "entire entity")),
-        element("td", { "data-side": "ZooKeeper" }, value(it.zookeeper)),
-        element("td", { "data-side": "KRaft" }, value(it.kraft))));
-    const body = element("div", { class: "body" },
-      element("table", { class: "fields" },
-        element("thead", {}, element("tr", {}, heading("Field"), heading("ZooKeeper"), heading("KRaft"))),
-        element("tbody", {}, ...rows)),
-      element("p", { class: "path" }, "ZooKeeper path: ", element("code", {}, escaped(first.path))));
-    if (known) {
-      const rule = report.rules[first.rule]?.text ?? "";
-      body.append(element("p", { class: "step" },
-        element("strong", {}, `${known}: `), escaped(`${first.rule ?? ""} ${rule}`)));
-    } else {
-      const step = labels.steps[`${first.kind} ${first.type}`];
-      body.append(element("p", { class: "step" }, element("strong", {}, "Next: "), step));
-    }
-    return body;
-  }
+  const fieldRow = (it) =>
+    element("tr", {},
+      element("th", { scope: "row" }, escaped(it.field ?? "entire entity")),
+      element("td", { "data-side": "ZooKeeper" }, value(it.zookeeper)),
+      element("td", { "data-side": "KRaft" }, value(it.kraft)));
 
-  function entityElement(entity) {
-    const { first, fields, known } = entity;
-    const names = fields.map((it) => it.field).filter((it) => it !== undefined).join(", ");
-    const summary = element("summary", {},
-      element("span", { class: `type ${known ? "known" : first.type}` }, known ? `${known}` : typeLabels[first.type]),
-      element("span", { class: "kind" }, labels.kinds[first.kind]),
-      element("bdi", { class: "name" }, escaped(first.entity)),
-      element("span", { class: "fields-count" }, escaped(names)));
-    const details = element("details", { class: "entity" }, summary);
-    details.addEventListener("toggle", () => {
-      if (details.open && details.childElementCount === 1) details.append(entityBody(entity));
-    });
-    return details;
+  function entityElement({ first, fields, known }) {
+    const [label, step] = known
+      ? [known, escaped(`${first.rule ?? ""} ${report.rules[first.rule]?.text ?? ""}`)]
+      : ["Next", labels.steps[`${first.kind} ${first.type}`]];
+    return element("div", { class: "entity" },
+      element("details", {},
+        element("summary", {},
+          element("bdi", { class: "name" }, escaped(first.entity)),
+          element("span", { class: `type ${known ? "known" : first.type}` }, known || typeLabels[first.type]),
+          element("span", { class: "kind" }, labels.kinds[first.kind])),
+        element("p", { class: "path" }, "ZooKeeper path: ", element("code", {}, escaped(first.path))),
+        element("p", { class: "step" }, element("strong", {}, `${label}: `), step)),
+      element("table", { class: "fields" }, element("tbody", {}, ...fields.map(fieldRow))));
   }
 
   const unexplained = groupByEntity(report.differences, "");

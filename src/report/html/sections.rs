@@ -1,4 +1,4 @@
-//! The page's sections other than the list: header, totals, explanations, notices and evidence.
+//! The page's sections other than the list: header, totals, sources, explanations, notices and evidence.
 
 use kraft_bridge_migration::diff::{Kind, Relation};
 use kraft_bridge_migration::finding::Severity;
@@ -17,7 +17,7 @@ const BAR_WIDTH: u64 = 1000;
 /// Maximum number of notices rendered. The embedded data contains all.
 const NOTICES_MAX: usize = 200;
 
-/// Renders the verdict, the next step and the compared sources.
+/// Renders the verdict and the next step.
 pub(super) fn header(report: &ParityReport) -> Markup {
     let (class, headline) = match report.verdict {
         Verdict::Equal => ("equal", "ZooKeeper and KRaft have the same metadata"),
@@ -25,17 +25,26 @@ pub(super) fn header(report: &ParityReport) -> Markup {
         Verdict::Different if report.differences.is_empty() => ("different", "The data check found problems"),
         Verdict::Different => ("different", "ZooKeeper and KRaft differ"),
     };
-    let relation = match report.relation {
-        Relation::Copied => "the metadata was copied from ZooKeeper, and KRaft now runs independently",
-        Relation::Shadow => "ZooKeeper is the source of truth, and the metadata log contains a copy",
-        Relation::DualWrite => "dual write; the active controller writes every change to ZooKeeper and KRaft",
-    };
     html! {
         header class=(class) {
             p .eyebrow { "Parity report · " time { (Escaped(&report.time)) } }
             h1 { (headline) }
             p .verdict { (verdict(report)) "." }
             p .next { strong { "Next: " } (next(report)) }
+        }
+    }
+}
+
+/// Renders the compared sources side by side.
+pub(super) fn sources(report: &ParityReport) -> Markup {
+    let relation = match report.relation {
+        Relation::Copied => "the metadata was copied from ZooKeeper, and KRaft now runs independently",
+        Relation::Shadow => "ZooKeeper is the source of truth, and the metadata log contains a copy",
+        Relation::DualWrite => "dual write; the active controller writes every change to ZooKeeper and KRaft",
+    };
+    html! {
+        section #sources aria-labelledby="sources-heading" {
+            h2 #sources-heading { "Sources" }
             div .sides { (zookeeper(report)) (kraft(report)) }
             p .caption {
                 "Migration phase: " (relation) "."
@@ -52,7 +61,7 @@ fn zookeeper(report: &ParityReport) -> Markup {
     let side = &report.zookeeper;
     html! {
         section .side aria-label="ZooKeeper" {
-            h2 { "ZooKeeper" }
+            h3 { "ZooKeeper" }
             p .source { code { (Escaped(&side.source)) } }
             dl {
                 (fact("Cluster id", side.cluster_id.as_deref().unwrap_or("none")))
@@ -77,7 +86,7 @@ fn kraft(report: &ParityReport) -> Markup {
     let side = &report.kraft;
     html! {
         section .side aria-label="KRaft" {
-            h2 { "KRaft" }
+            h3 { "KRaft" }
             p .source { code { (Escaped(&side.target)) } }
             dl {
                 (fact("Cluster id", side.cluster_id.as_deref().unwrap_or("none")))
@@ -95,7 +104,7 @@ fn fact(name: &str, value: &str) -> Markup {
     html! { div { dt { (name) } dd { (Escaped(value)) } } }
 }
 
-/// Renders the scope and the problems of the data check.
+/// Renders the scope of the data check, and the problems that it ignored.
 pub(super) fn data(check: &DataCheck) -> Markup {
     html! {
         section #data aria-labelledby="data-heading" {
@@ -107,7 +116,6 @@ pub(super) fn data(check: &DataCheck) -> Markup {
                 }
             }
         }
-        (notices("Data problems", "data-problems", &check.problems))
         (notices("Ignored in the data check", "data-ignored", &check.ignored))
     }
 }

@@ -82,6 +82,20 @@ fn large_report_loads_and_is_searchable() {
 }
 
 #[test]
+fn first_screen_shows_a_difference_with_both_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut browser = Browser::start();
+    browser.resize(1280, 720);
+    browser.load(&url(&large_page(dir.path(), 2_000)));
+    let values = browser.evaluate(
+        "[...document.querySelector('.entity').querySelectorAll('td')]
+           .filter((it) => it.checkVisibility() && it.getBoundingClientRect().bottom < innerHeight)
+           .map((it) => it.textContent)",
+    );
+    assert_eq!(values, json!(["0,0,0", "0,0", "1,1,1", "1,1"]));
+}
+
+#[test]
 fn report_drills_down_from_kind_to_fields() {
     let dir = tempfile::tempdir().unwrap();
     let page = small_page(dir.path());
@@ -95,16 +109,19 @@ fn report_drills_down_from_kind_to_fields() {
         "document.querySelector('a[data-kind=partitions]').click();",
     );
     assert_eq!(shown(&mut browser), "2 differences in 1 entity.");
-    browser.evaluate("document.querySelector('.entity summary').focus()");
-    browser.press_enter();
     let fields = browser.evaluate(
-        "new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(
-           [...document.querySelectorAll('.entity[open] tbody tr')].map((it) => it.innerText.split('\\t'))))))",
+        "[...document.querySelectorAll('.entity tr')]
+           .map((row) => [...row.cells].filter((it) => it.checkVisibility()).map((it) => it.textContent))",
     );
     assert_eq!(
         fields,
         json!([["replicas", "1,2,3", "1,3,2"], ["isr", "1,2,3", "1,3"]])
     );
+    let shows_path = "document.querySelector('.entity .path').checkVisibility()";
+    assert_eq!(browser.evaluate(shows_path), false);
+    browser.evaluate("document.querySelector('.entity summary').focus()");
+    browser.press_enter();
+    assert_eq!(browser.evaluate(shows_path), true);
     browser.screenshot(&Path::new(env!("CARGO_TARGET_TMPDIR")).join("report-open.png"));
 
     act(&mut browser, "document.getElementById('known').click();");
