@@ -1,24 +1,27 @@
 //! Starts, supervises and stops all components of a controller.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_migration::health::Phase;
 use kraft_bridge_network::listener::SocketServer;
 use kraft_bridge_protocol::{Epoch, NodeId};
 use kraft_bridge_raft::node::NodeError;
 use kraft_bridge_raft::storage::DirLock;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 
 use crate::context::NodeContext;
 use crate::http::{MigrationPreview, StatusResponse};
 use crate::loader::{LoaderExit, SharedImage};
 use crate::metrics::{Metrics, QueueTimes, QuorumMetrics};
-use crate::migration::MigrationApi;
+use crate::migration::{HealthMonitor, HealthView, MigrationApi};
 use crate::raft::{RaftEvent, RaftHandle, RaftStatus};
 use crate::startup::DirectoryIdentity;
 use crate::workers::{ThreadExit, Workers};
-use crate::{ServeError, apis, controller, loader, migration, raft, startup};
+use crate::{ServeError, apis, controller, http, loader, migration, raft, startup};
 
 /// A running controller. Dropping it closes the listeners; [`ControllerServer::stop`] resigns leadership
 /// first.
@@ -34,6 +37,7 @@ pub struct ControllerServer {
     image: SharedImage,
     times: QueueTimes,
     migration: MigrationApi,
+    health: HealthMonitor,
     _servers: Vec<SocketServer>,
     _lock: DirLock,
 }
@@ -75,7 +79,11 @@ impl ControllerServer {
             times.clone(),
             &mut workers,
         )?;
-        let migration = migration::start(&node, migration, controller.clone(), &mut workers)?;
+        let health = HealthMonitor::new(
+            node.raft.clock,
+            startup::settings::replication(&config.properties)?,
+        );
+        let migration = migration::start(&node, migration, controller.clone(), health.clone(), &mut workers)?;
         let servers = apis::start(&node, controller, migration.clone()).await?;
         let addresses: Vec<_> = servers.iter().map(SocketServer::address).collect();
         tracing::info!(node = %config.node_id, cluster = node.identity.cluster_id, ?addresses, "Controller started");
@@ -90,6 +98,7 @@ impl ControllerServer {
             image: node.image,
             times,
             migration,
+            health,
             _servers: servers,
             _lock: lock,
         })
@@ -126,10 +135,24 @@ impl ControllerServer {
         async move { *leader_epoch.wait_for(Option::is_some).await.ok()? }
     }
 
+    /// Serves the HTTP endpoints, and samples the cluster's health for them, until the returned set is
+    /// dropped.
+    ///
+    /// # Errors
+    ///
+    /// [`ServeError::HttpBind`] if the address cannot be bound.
+    pub(crate) async fn serve_http(&self, address: SocketAddr) -> Result<JoinSet<()>, ServeError> {
+        let health = self.health.clone();
+        let history = move || health.history();
+        let mut tasks = http::serve(address, self.metrics_source(), self.status_source(), history).await?;
+        tasks.spawn(self.health.clone().run(self.migration.clone()));
+        Ok(tasks)
+    }
+
     /// Returns a function that collects the current metrics.
-    pub(crate) fn metrics_source(&self) -> impl Fn() -> Metrics + Clone + Send + Sync + use<> {
+    fn metrics_source(&self) -> impl Fn() -> Metrics + Clone + Send + Sync + use<> {
         let (node_id, status, image) = (self.node_id, self.status.clone(), Arc::clone(&self.image));
-        let (times, migration) = (self.times.clone(), self.migration.clone());
+        let (times, migration, health) = (self.times.clone(), self.migration.clone(), self.health.clone());
         move || {
             // Read this before the status, so that it cannot exceed the high watermark.
             let zk_end = migration.zookeeper_offset();
@@ -147,21 +170,29 @@ impl ControllerServer {
                 applied_end: end.map(|end| end.offset),
                 zk_end,
             };
-            Metrics::collect(&quorum, &image, &times)
+            let mut metrics = Metrics::collect(&quorum, &image, &times);
+            let (phase, response) = (Phase::from_migration(migration.phase()), migration.describe());
+            let health = health.view(quorum.epoch, &response);
+            metrics.add_status(phase, &response, health.as_ref().and_then(HealthView::current));
+            metrics
         }
     }
 
     /// Returns a function that reports the current quorum and migration status.
-    pub(crate) fn status_source(&self) -> impl Fn() -> StatusResponse + Clone + Send + Sync + use<> {
+    fn status_source(&self) -> impl Fn() -> StatusResponse + Clone + Send + Sync + use<> {
         let (node_id, status, migration) = (self.node_id, self.status.clone(), self.migration.clone());
+        let health = self.health.clone();
         move || {
-            let status = *status.borrow();
+            let (status, response) = (*status.borrow(), migration.describe());
             StatusResponse {
+                cluster_id: migration.cluster_id.clone(),
+                phase: Phase::from_migration(migration.phase()),
+                health: health.view(status.leader.epoch, &response),
                 node: node_id,
                 leader: status.leader.leader,
                 epoch: status.leader.epoch,
                 high_watermark: status.high_watermark,
-                migration: MigrationPreview::from_response(migration.describe()),
+                migration: MigrationPreview::from_response(response),
             }
         }
     }

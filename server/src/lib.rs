@@ -57,7 +57,8 @@ use tokio::signal::unix::{SignalKind, signal};
 /// Runs a controller until it receives SIGTERM or SIGINT, or fails.
 ///
 /// If `keeps_leadership` is false, the node resigns whenever it is elected. `migration` enables an online
-/// migration. `web` is the address for the metrics and status pages.
+/// migration. `web` is the address for the metrics and status pages; it overrides
+/// `kraft.bridge.metrics.address`.
 ///
 /// # Errors
 ///
@@ -68,6 +69,7 @@ pub fn serve(
     migration: Option<OnlineMigrationConfig>,
     web: Option<SocketAddr>,
 ) -> Result<(), ServeError> {
+    let web = web.or(startup::settings::metrics_address(&config.properties)?);
     let runtime = Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -75,7 +77,7 @@ pub fn serve(
     runtime.block_on(async {
         let mut node = ControllerServer::start(config, keeps_leadership, migration).await?;
         let _web = match web {
-            Some(address) => Some(http::serve(address, node.metrics_source(), node.status_source()).await?),
+            Some(address) => Some(node.serve_http(address).await?),
             None => None,
         };
         tokio::select! {

@@ -28,7 +28,8 @@ pub(crate) struct Serve {
     /// this option.
     #[arg(long, alias = "hand-over")]
     resign_when_elected: bool,
-    /// Serve a migration status page at / and Prometheus metrics at /metrics on this address.
+    /// Serve a migration status page at / and Prometheus metrics at /metrics on this address. Overrides
+    /// kraft.bridge.metrics.address in the configuration file.
     #[arg(long, value_name = "ADDRESS:PORT")]
     metrics: Option<SocketAddr>,
     /// The brokers' JAAS file, whose Client section authenticates to ZooKeeper. Its KafkaServer section

@@ -3,6 +3,7 @@
 //! ```text
 //!  GET /         a live page with the migration status
 //!  GET /status   the same status as JSON
+//!  GET /history  the recent dual-write lag and under-replicated partitions as JSON
 //!  GET /metrics  Prometheus metrics
 //! ```
 //!
@@ -26,11 +27,12 @@ use tokio::task::{JoinSet, spawn_blocking};
 
 use crate::ServeError;
 use crate::metrics::Metrics;
+use crate::migration::History;
 
 /// OpenMetrics 1.0, section "Content Type".
 const OPEN_METRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-/// Binds the address and serves until the returned set is dropped. The two functions are called for each
+/// Binds the address and serves until the returned set is dropped. The functions are called for each
 /// request.
 ///
 /// # Errors
@@ -40,12 +42,14 @@ pub(crate) async fn serve(
     address: SocketAddr,
     collect_metrics: impl Fn() -> Metrics + Clone + Send + Sync + 'static,
     status: impl Fn() -> StatusResponse + Clone + Send + Sync + 'static,
+    history: impl Fn() -> History + Clone + Send + Sync + 'static,
 ) -> Result<JoinSet<()>, ServeError> {
     let listener = TcpListener::bind(address).await;
     let listener = listener.map_err(|error| ServeError::HttpBind { address, error })?;
     let router = Router::new()
         .route("/", get(async || Html(page::page())))
         .route("/status", get(async move || Json(status())))
+        .route("/history", get(async move || Json(history())))
         .route("/metrics", get(move || metrics(collect_metrics.clone())));
     let mut server = JoinSet::new();
     server.spawn(async move {

@@ -1,8 +1,9 @@
 // Polls `/status` every second, shows the migration status, and logs each change.
-"use strict";
 (() => {
   const POLL_INTERVAL_MS = 1000;
+  const REQUEST_TIMEOUT_MS = 5000;
   const EVENTS_MAX = 100;
+  const count = (number) => number.toLocaleString("en");
   const byId = (id) => document.getElementById(id);
   const setText = (id, text) => { if (byId(id).textContent !== text) byId(id).textContent = text; };
 
@@ -14,36 +15,81 @@
     return node;
   }
 
-  // Headline, CSS class and current step of each migration phase.
+  // Description and CSS class of each phase.
   const phases = {
-    None: ["This cluster is not being migrated", "", -1],
-    PreMigration: ["Waiting for the brokers", "warning", 0],
-    Migration: ["Dual write is active", "success", 1],
-    PostMigration: ["The migration is finalized", "success", 4],
-    RollingBack: ["Rolling back to ZooKeeper", "warning", -1],
-    RolledBack: ["The migration is rolled back", "success", -1],
+    "shadow": ["ZooKeeper is the source of truth, and the controllers keep a copy.", ""],
+    "dual-write": ["The metadata log is the source of truth, and every change is also written to ZooKeeper.", "success"],
+    "finalized": ["The metadata log is the only source of truth.", "success"],
+    "rolling-back": ["The controllers are returning ZooKeeper controller leadership to the brokers.", "warning"],
+    "rolled-back": ["ZooKeeper is the source of truth again.", ""],
   };
+  const sequences = [["zookeeper", "shadow", "dual-write", "finalized"], ["rolling-back", "rolled-back"]];
 
-  function describePhase({ state, brokersInZookeeperMode, zookeeperOffset }) {
-    if (state !== "Migration") return phases[state];
-    if (zookeeperOffset === undefined) return ["ZooKeeper is catching up", "warning", 1];
-    if (brokersInZookeeperMode.length === 0) return ["All brokers run in KRaft mode", "success", 2];
-    return phases.Migration;
+  function showPhase({ phase, finalize, rollback }) {
+    const [description, className] = phases[phase] ?? ["", ""];
+    const isBehind = phase === "dual-write" && finalize.zookeeperOffset === undefined;
+    setText("headline", phase ? `Phase: ${phase}` : "This cluster is not being migrated");
+    setText("hint", isBehind ? "The metadata log is the source of truth, but ZooKeeper has not caught up with it." : description);
+    // Brokers in KRaft mode block a rollback, but they are a normal step.
+    const hasProblem = isBehind || finalize.parityProblem || rollback.blockers.some(({ code }) => code !== "kraft-mode-brokers");
+    document.body.className = phase === "dual-write" && hasProblem ? "warning" : className;
+    const sequence = sequences.find((names) => names.includes(phase)) ?? [];
+    const step = sequence.indexOf(phase);
+    byId("steps").replaceChildren(
+      ...sequence.map((name, index) => element("li", index < step ? "done" : index === step ? "current" : "", name)),
+    );
+    if (phase) logChange("Phase", phase);
   }
 
-  const modes = { zookeeper: "ZooKeeper mode", "pending-ack": "ZooKeeper mode, pending ack", kraft: "KRaft mode" };
+  function describeRestart({ advice, broker, partitions, reason }) {
+    switch (advice) {
+      case "safe": return `Broker ${broker} is safe to restart next.`;
+      case "disruptive": return `Broker ${broker} is next, but ${partitions} will be offline or below min.insync.replicas during its restart.`;
+      case "complete": return "All brokers are in sync, and none has to change its mode in this phase.";
+      default: return `Restart no broker now: ${reason}.`;
+    }
+  }
 
-  // Returns pairs of broker id and mode, sorted by id.
-  function brokerModes(migration) {
-    const pending = new Set(migration.brokersPendingAck);
-    const zookeeper = migration.brokersInZookeeperMode.map((id) => [id, pending.has(id) ? "pending-ack" : "zookeeper"]);
-    const kraft = migration.brokersInKraftMode.map((id) => [id, "kraft"]);
-    return [...zookeeper, ...kraft].sort(([a], [b]) => a - b);
+  function showRestart(restart) {
+    setText("next", describeRestart(restart));
+    byId("next").className = ["safe", "complete"].includes(restart.advice) ? "success" : "";
+    for (const row of byId("brokers").tBodies[0].rows) row.classList.toggle("next", row.dataset.id === `${restart.broker}`);
+  }
+
+  function brokerRow({ id, live, replicas: { inSync, assigned } }) {
+    const cells = [
+      ["", `${id}`],
+      ["", live?.host ?? "–"],
+      ["", live ? live.version ?? "unknown" : "–"],
+      live ? ["", live.mode] : ["danger", "down"],
+      [inSync < assigned ? "warning" : "", `${count(inSync)} of ${count(assigned)}`],
+    ];
+    const row = element("tr", "", ...cells.map(([className, text]) => element("td", className, text)));
+    [...row.cells].forEach((cell, index) => { cell.dataset.heading = byId("brokers").rows[0].cells[index].textContent; });
+    row.dataset.id = id;
+    return row;
+  }
+
+  let shownBrokers = "";
+  function showBrokers({ phase, health }) {
+    const brokers = health?.brokers ?? [];
+    // Unchanged rows are kept, so that their text can be selected.
+    if (JSON.stringify(brokers) !== shownBrokers) byId("brokers").tBodies[0].replaceChildren(...brokers.map(brokerRow));
+    shownBrokers = JSON.stringify(brokers);
+    byId("brokers").hidden = brokers.length === 0;
+    for (const { id, live } of brokers) logChange(`Broker ${id}`, live ? `${live.mode} mode` : "down");
+    const reason = phase === "rolled-back"
+      ? "the controllers no longer see the replicas; check them with kraft-bridge status"
+      : "this controller has no current data about the replicas";
+    showRestart(health?.restart ?? { reason });
+    setText("partitions", !health ? "" :
+      `Partitions as of ${count(health.ageSeconds)} s ago: ${count(health.underReplicated)} under-replicated, ` +
+      `${count(health.underMinIsr)} below min.insync.replicas (default in this controller's file: ${health.defaultMinIsr}).`);
   }
 
   function formatZookeeperOffset({ zookeeperOffset: offset, zookeeperLag: lag }) {
     if (offset === undefined) return "not being written";
-    return `${offset.toLocaleString("en")} (${lag > 0 ? `lag: ${lag.toLocaleString("en")}` : "in sync"})`;
+    return `${count(offset)} (${lag > 0 ? `lag: ${count(lag)}` : "in sync"})`;
   }
 
   function formatParityAge({ parityAgeSeconds: seconds, parityProblem }) {
@@ -79,31 +125,21 @@
     while (byId("events").children.length > EVENTS_MAX) byId("events").lastChild.remove();
   }
 
-  function showMigration({ finalize, rollback }) {
-    const [headline, className, step] = describePhase(finalize);
-    setText("headline", headline);
-    document.body.className = className;
-    [...byId("steps").children].forEach((item, index) => {
-      item.className = index < step ? "done" : index === step ? "current" : "";
-    });
-    const brokers = brokerModes(finalize);
-    byId("brokers").replaceChildren(
-      ...brokers.map(([id, mode]) => element("li", mode, `${id} `, element("span", "", modes[mode]))),
-    );
-    setText("committed", finalize.committedOffset.toLocaleString("en"));
+  function showMigration({ phase, finalize, rollback }) {
+    for (const section of document.querySelectorAll(".migration")) section.hidden = !phase;
+    setText("committed", count(finalize.committedOffset));
     setText("zookeeper", formatZookeeperOffset(finalize));
     setText("parity", formatParityAge(finalize));
     showCheck("finalize", finalize);
     showCheck("rollback", rollback);
-    logChange("Migration", headline);
-    for (const [id, mode] of brokers) logChange(`Broker ${id}`, modes[mode]);
   }
 
   function show(status) {
-    setText("node", `Node ${status.node}, epoch ${status.epoch}`);
-    document.querySelector("main").hidden = !status.finalize || status.finalize.state === "None";
+    setText("node", `Cluster id ${status.clusterId} · controller ${status.node}, epoch ${status.epoch}`);
+    document.querySelector("main").hidden = !status.finalize;
     if (status.finalize) {
-      setText("hint", "");
+      showPhase(status);
+      showBrokers(status);
       showMigration(status);
       return;
     }
@@ -113,16 +149,33 @@
     setText("hint", leader === null ? "An election needs a majority of the voters." : "Its page shows the migration status.");
   }
 
+  async function get(path) {
+    // Without a timeout, a node that hangs would leave its last advice on the page.
+    const response = await fetch(path, { cache: "no-store", signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    if (!response.ok) throw new Error(response.statusText);
+    return response.json();
+  }
+
+  let history = { points: [], intervalMs: 0, fetched: -Infinity };
+  function drawCharts() {
+    if (document.querySelector("main").hidden) return;
+    for (const figure of document.querySelectorAll("figure")) drawChart(figure, history.points, history.intervalMs);
+  }
+
   async function poll() {
     try {
-      const response = await fetch("status", { cache: "no-store" });
-      if (!response.ok) throw new Error(response.statusText);
-      show(await response.json());
+      show(await get("status"));
+      if (performance.now() - history.fetched >= history.intervalMs) history = { ...await get("history"), fetched: performance.now() };
+      drawCharts();
     } catch {
       document.body.className = "danger";
       setText("hint", "The node is not responding; the status below may be out of date.");
+      showRestart({ reason: "this page is out of date" });
     }
     setTimeout(poll, POLL_INTERVAL_MS);
   }
+  addEventListener("resize", drawCharts);
+  // Browsers pause the timers of a hidden page.
+  document.addEventListener("visibilitychange", () => showRestart({ reason: "this page is being updated" }));
   poll();
 })();

@@ -1,14 +1,22 @@
 //! The JSON response of `/status`.
 
+use kraft_bridge_migration::health::Phase;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use serde::Serialize;
 
+use crate::migration::HealthView;
+
 /// The quorum and migration status of a node.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct StatusResponse {
+    pub(crate) cluster_id: String,
+    /// The phase according to this node's log, or `None` if the log records no migration.
+    pub(crate) phase: Option<Phase>,
+    /// The brokers and their replicas, or `None` if this node does not know them.
+    pub(crate) health: Option<HealthView>,
     pub(crate) node: NodeId,
     pub(crate) leader: Option<NodeId>,
     pub(crate) epoch: Epoch,

@@ -10,10 +10,12 @@
 //!
 //! Source: KIP-631 (controller metrics) and KIP-595 (quorum metrics).
 
+mod migration;
 mod registry;
 #[cfg(test)]
 mod tests;
 mod times;
 
+pub(crate) use migration::PartitionCounts;
 pub(crate) use registry::{Metrics, QuorumMetrics};
 pub(crate) use times::QueueTimes;

@@ -9,7 +9,7 @@ use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
-use prometheus_client::registry::Registry;
+use prometheus_client::registry::{Metric, Registry};
 
 use super::times::{Histogram, QueueStats, QueueTimes};
 
@@ -73,12 +73,17 @@ impl Metrics {
     }
 
     /// Adds a gauge to `family`.
-    fn add(&mut self, family: &'static str, name: &str, help: &str, value: impl TryInto<i64>) {
+    pub(super) fn add(&mut self, family: &'static str, name: &str, help: &str, value: impl TryInto<i64>) {
         let gauge: Gauge = Gauge::default();
         gauge.set(value.try_into().unwrap_or(i64::MAX));
+        self.register(family, name, help, gauge);
+    }
+
+    /// Adds any metric to `family`.
+    pub(super) fn register(&mut self, family: &'static str, name: &str, help: &str, metric: impl Metric) {
         self.0
             .sub_registry_with_prefix(family)
-            .register(name, help, gauge);
+            .register(name, help, metric);
     }
 
     fn add_quorum(&mut self, quorum: &QuorumMetrics) {

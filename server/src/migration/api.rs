@@ -134,7 +134,7 @@ impl MigrationApi {
     }
 
     /// Returns the current migration phase.
-    pub(super) fn phase(&self) -> MigrationPhase {
+    pub(crate) fn phase(&self) -> MigrationPhase {
         phase(&self.image.read().replay.image().features)
     }
 
@@ -215,7 +215,7 @@ async fn wait_for_sync(
 }
 
 /// Derives the migration phase from the image's features.
-fn phase(features: &Features) -> MigrationPhase {
+pub(super) fn phase(features: &Features) -> MigrationPhase {
     match features.migration_state.unwrap_or(ZkMigrationState::None) {
         _ if features.is_rolled_back() => MigrationPhase::RolledBack,
         _ if features.is_rolling_back() => MigrationPhase::RollingBack,

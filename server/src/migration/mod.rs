@@ -10,6 +10,7 @@ mod api;
 mod broker_access;
 mod confirmation;
 mod host;
+mod monitor;
 mod parity_monitor;
 mod propagator;
 mod rollback;
@@ -26,6 +27,7 @@ use kraft_bridge_migration::online::driver::{
 use kraft_bridge_migration::zk::{ConnectOptions, Outage};
 use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
+pub(super) use monitor::{HealthMonitor, HealthView, History};
 use parity_monitor::{ParityMonitor, ParityState};
 use propagator::Propagator;
 use tokio::sync::watch;
@@ -50,6 +52,7 @@ pub(super) fn start(
     node: &NodeContext<'_>,
     migration: Option<OnlineMigrationConfig>,
     controller: ControllerHandle,
+    health: HealthMonitor,
     workers: &mut Workers,
 ) -> Result<MigrationApi, ServeError> {
     let NodeContext { config, raft, .. } = node;
@@ -101,6 +104,7 @@ pub(super) fn start(
         replayed: node.replayed.clone(),
         progress,
         parity: parity_rx,
+        health,
     };
     workers.spawn("migration", move |runtime, stop| {
         runtime.block_on(stop.run_until_stopped(task.run()));
@@ -134,6 +138,7 @@ struct MigrationTask {
     progress: watch::Sender<MigrationTaskProgress>,
     /// Results from the parity monitor.
     parity: watch::Receiver<ParityState>,
+    health: HealthMonitor,
 }
 
 impl MigrationTask {
@@ -147,6 +152,7 @@ impl MigrationTask {
             replayed: self.replayed.clone(),
         };
         let mut connections = self.propagator.connection_checks();
+        let mut versions = self.propagator.version_probes();
         let mut driver = MigrationDriver::new(self);
         let mut has_resigned = false;
         while inputs.leader_epoch.has_changed().is_ok() {
@@ -174,11 +180,24 @@ impl MigrationTask {
                 has_resigned = true;
                 host.raft.resign(epoch).await;
             }
+            if host.health.is_running() {
+                let image = host.image.read();
+                let known = versions.update(&driver_progress.broker_endpoints, image.replay.image());
+                host.health.set_versions(known);
+            }
             host.progress.send_replace(MigrationTaskProgress {
                 driver: driver_progress,
                 pending_ack: host.propagator.pending_ack(),
                 parity: host.parity.borrow().clone(),
             });
+            // Sample only while the driver is idle, so that the takeover is not delayed.
+            if let (Some(epoch), Some(zookeeper)) = (active_epoch, driver.unclaimed_zookeeper())
+                && !poll_interval.is_zero()
+                && host.migration_state() == Some(ZkMigrationState::PreMigration)
+            {
+                let image = host.image.read().replay.image().clone();
+                host.health.sample_zookeeper(epoch, zookeeper, &image);
+            }
             inputs.wait(poll_interval).await;
         }
     }

@@ -1,11 +1,13 @@
 //! Builds the settings of each component from the configuration file, with Kafka's keys and defaults.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_controller::{ControllerSettings, TokenSecret, group_limit_keys, inherited_keys};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_migration::health::StaticConfig;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, Uuid};
@@ -234,6 +236,31 @@ pub(crate) fn controller(
 pub(crate) fn heartbeat_timeout(properties: &Properties) -> Result<Duration, ConfigError> {
     let interval: Option<u32> = properties.parsed("broker.heartbeat.interval.ms", MILLISECONDS)?;
     Ok(Duration::from_millis(interval.unwrap_or(2000).into()) / 2)
+}
+
+/// Returns the address of the status page and the metrics, or `None` if they are disabled.
+///
+/// # Errors
+///
+/// [`ConfigError`] with the file, the key and the fix.
+pub(crate) fn metrics_address(properties: &Properties) -> Result<Option<SocketAddr>, ConfigError> {
+    properties.parsed(
+        "kraft.bridge.metrics.address",
+        "an IP address and a port, such as 127.0.0.1:9404",
+    )
+}
+
+/// Returns the defaults that decide whether a broker is safe to restart.
+///
+/// # Errors
+///
+/// [`ConfigError`] with the file, the key and the fix.
+pub(crate) fn replication(properties: &Properties) -> Result<StaticConfig, ConfigError> {
+    let min_isr = properties.parsed("min.insync.replicas", "a positive number")?;
+    Ok(StaticConfig {
+        min_isr: min_isr.unwrap_or(StaticConfig::default().min_isr),
+        allows_unclean_election: properties.flag("unclean.leader.election.enable")?,
+    })
 }
 
 /// Returns the topic config defaults. Validates the two that the controller itself uses.

@@ -14,7 +14,9 @@ use std::time::Duration;
 use bridge::{assert_shadow_is_equal, confirmation_token, finalize, rehearse, run_json, run_with_zk};
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Broker, DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, wait_for};
-use monitoring::{MONITORED, assert_dual_write_status, assert_events_logged, serve_with_http};
+use monitoring::{
+    MONITORED, assert_dual_write_status, assert_events_logged, assert_shadow_status, serve_with_http,
+};
 use serde_json::{Value, json};
 use status::{assert_plan_status, write_plan};
 
@@ -40,6 +42,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
     let plan = write_plan(&cluster);
     cluster.enable_migration(first).unwrap();
     assert_plan_status(&plan, "shadow", ["migration", "zookeeper", "zookeeper"]);
+    assert_shadow_status(&cluster, &[2, 3], &[1]);
     assert_eq!(prepare_broker_blockers(&cluster, first), ["brokers-running"]);
     assert_early_kraft_broker_keeps_replicas(&mut cluster, first);
     for broker in others {

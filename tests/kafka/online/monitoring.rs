@@ -46,6 +46,12 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
         ("zkwritebehindlag", 0),
     ];
     let samples = samples.map(|(name, value)| format!("_kafkacontroller_{name} {value}\n"));
+    let own_samples = [
+        "migration_phase{phase=\"dual-write\"} 1".to_owned(),
+        "parity_established 1".to_owned(),
+        "under_replicated_partitions 0".to_owned(),
+        format!("rollback_ready {}", u8::from(kraft_mode.is_empty())),
+    ];
     let shown = wait_for(STATUS_TIMEOUT, || {
         let (_, status) = run_json(cluster, "status", &[]);
         let mut controllers = cluster.kraft.controllers.iter();
@@ -60,12 +66,52 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
             && is_expected(&page["finalize"])
             && status["migration"]["canRollBack"] == kraft_mode.is_empty()
             && page["canRollBack"] == kraft_mode.is_empty()
+            && page["phase"] == "dual-write"
+            && shows_brokers(&page, "migration", zookeeper_mode)
+            && shows_brokers(&page, "kraft", kraft_mode)
+            && own_samples
+                .iter()
+                .all(|sample| metrics.contains(&format!("kraft_bridge_{sample}\n")))
             && samples.iter().all(|sample| metrics.contains(sample));
         is_shown
             .then_some(())
             .ok_or_else(|| format!("{status:#}\n{page:#}\n{metrics}"))
     });
     shown.unwrap();
+}
+
+/// Waits until the active controller's page shows these brokers from ZooKeeper, and names the next one.
+pub(crate) fn assert_shadow_status(cluster: &DualWrite, zookeeper_mode: &[i32], migration_mode: &[i32]) {
+    let shown = wait_for(STATUS_TIMEOUT, || {
+        let controllers = cluster.kraft.controllers.iter();
+        let pages: Vec<Value> = controllers
+            .map(|controller| serde_json::from_str(&get(&controller.config_file, "/status")).unwrap())
+            .collect();
+        let is_expected = |page: &Value| {
+            page["phase"] == "shadow"
+                && shows_brokers(page, "zookeeper", zookeeper_mode)
+                && shows_brokers(page, "migration", migration_mode)
+                && zookeeper_mode
+                    .iter()
+                    .any(|id| page["health"]["restart"]["broker"] == *id)
+        };
+        pages
+            .iter()
+            .any(is_expected)
+            .then_some(())
+            .ok_or_else(|| format!("{:#}", json!(pages)))
+    });
+    shown.unwrap();
+}
+
+/// Returns true if `/status` shows exactly these brokers in `mode`, each with its host and version.
+fn shows_brokers(page: &Value, mode: &str, expected: &[i32]) -> bool {
+    let brokers = page["health"]["brokers"].as_array().into_iter().flatten();
+    let shown = brokers.filter(|broker| {
+        let live = &broker["live"];
+        live["mode"] == mode && live["host"].is_string() && live["version"].is_string()
+    });
+    json!(shown.map(|broker| &broker["id"]).collect::<Vec<_>>()) == json!(expected)
 }
 
 /// Asserts that some controller has logged each of these events since its last start.

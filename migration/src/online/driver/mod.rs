@@ -41,6 +41,7 @@ use next_step::NextStep;
 pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
 
 use super::blocker::Blocker;
+use crate::legacy::LegacyCluster;
 
 /// Interval between polls of ZooKeeper while the driver is waiting or in sync.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -93,6 +94,16 @@ impl<H: MigrationHost> MigrationDriver<H> {
     /// Returns the host.
     pub fn host(&self) -> &H {
         &self.host
+    }
+
+    /// Returns the contents of ZooKeeper, and the monotonic time at which their last read started. `None`
+    /// unless this node has read its own cluster there, and does not hold ZooKeeper controller leadership.
+    pub fn unclaimed_zookeeper(&self) -> Option<(&LegacyCluster, Duration)> {
+        let leadership = self.leadership.as_ref()?;
+        let is_own = leadership.cluster_id() == Some(&self.host.config().cluster_id);
+        leadership
+            .last_read()
+            .filter(|_| is_own && !leadership.has_claimed())
     }
 
     /// Executes the next step. `leader_epoch` is set if this node is the active controller and has replayed

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersionsResponse};
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -138,6 +138,20 @@ impl PeerPool {
         opened
             .map_err(|_| ConnectionError::SetupTimeout(SETUP_TIMEOUT))?
             .map(drop)
+    }
+
+    /// Requests a broker's APIs on a separate connection; see [`ClientConnection::probe_api_versions`].
+    ///
+    /// # Errors
+    ///
+    /// [`ConnectionError`] if the broker does not respond in time.
+    pub async fn probe_api_versions(&self, peer: &Endpoint) -> Result<ApiVersionsResponse, ConnectionError> {
+        let probed = timeout(
+            SETUP_TIMEOUT,
+            ClientConnection::probe_api_versions(peer, &self.settings),
+        )
+        .await;
+        probed.map_err(|_| ConnectionError::SetupTimeout(SETUP_TIMEOUT))?
     }
 
     fn worker(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {

@@ -9,6 +9,7 @@
 //! The `migration` crate decides what to send, and when to resend the full state.
 
 mod connection_checks;
+mod version_probes;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,6 +33,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
+use version_probes::VersionProbes;
 
 use crate::ServeError;
 
@@ -96,6 +98,11 @@ impl Propagator {
             self.listener.clone(),
             self.jaas_key.clone(),
         )
+    }
+
+    /// Returns idle probes of the brokers' releases.
+    pub(super) fn version_probes(&self) -> VersionProbes {
+        VersionProbes::new(Arc::clone(&self.peers), self.listener.clone())
     }
 
     /// Builds the probes that test whether brokers would accept this node as their controller; see

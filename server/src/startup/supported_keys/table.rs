@@ -74,6 +74,9 @@ pub(super) const SUPPORTED_KEYS: &[(&str, &[Key])] = &[
         ("remote.log.storage.system.enable", "false", "Allow topics to use tiered storage"),
         ("group.streams.assignors", "sticky", "Assignors that streams groups may select; any, if one is a class name"),
     ]),
+    ("Monitoring", &[
+        ("kraft.bridge.metrics.address", "", "`IP:PORT` of the status page and the metrics; `--metrics` overrides it"),
+    ]),
     ("Online migration", &[
         ("zookeeper.*", "", "`zookeeper.metadata.migration.enable`, `zookeeper.set.acl` and the connection"),
         ("password.encoder.*", "", "Secrets that encrypt passwords in ZooKeeper, as on the brokers"),

@@ -30,7 +30,7 @@ use super::state::DriverStep;
 use super::zk_cache::{ConflictingPaths, ZkCache};
 use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
-use crate::legacy::MigrationZnode;
+use crate::legacy::{LegacyCluster, MigrationZnode};
 use crate::online::blocker::Blocker;
 use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 
@@ -103,6 +103,11 @@ impl<H: MigrationHost> LeadershipState<H> {
     /// Returns the contents of `/migration`. The outer `None` means ZooKeeper has not been read.
     pub(super) fn migration_znode(&self) -> Option<Option<MigrationZnode>> {
         self.cache.as_ref().map(|cache| cache.cluster().migration)
+    }
+
+    /// Returns the cached contents of ZooKeeper, and the monotonic time at which their last read started.
+    pub(super) fn last_read(&self) -> Option<(&LegacyCluster, Duration)> {
+        Some((self.cache.as_ref()?.cluster(), self.refresh.last_started))
     }
 
     /// Returns true if this node holds ZooKeeper controller leadership.
