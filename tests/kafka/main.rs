@@ -15,6 +15,7 @@
 )]
 
 mod admin;
+mod alerts;
 mod authorizer;
 mod cases;
 mod differential;

@@ -1,0 +1,3 @@
+//! Checks the alert rules and the dashboard's queries with Prometheus's `promtool`.
+
+mod soak;
