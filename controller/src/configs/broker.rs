@@ -1,24 +1,41 @@
 //! Definitions of static and dynamic broker configs.
 //!
-//! Source: `AbstractKafkaConfig` and `DynamicBrokerConfig` of Kafka 3.9.2 and 4.4.0. `fixtures/configs/make`
-//! generates the tables.
+//! Source: `AbstractKafkaConfig` and `DynamicBrokerConfig` of Kafka 0.10.2 to 4.4.0.
+//! `fixtures/configs/make` generates the table.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::rpc::ConfigType;
 
-/// Definition of a broker config.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct BrokerConfig {
-    pub(super) config_type: ConfigType,
+/// The first two numbers of a Kafka version, such as `(2, 8)` or `(0, 10)`.
+pub type ReleaseLine = (u16, u16);
+
+/// Returns the release line of a version such as `2.8`, `0.10.2.2` or `3.9-IV0`.
+pub fn release_line(version: &str) -> Option<ReleaseLine> {
+    let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
+    Some((numbers.next()??, numbers.next()??))
+}
+
+/// Definition of a broker config in a range of releases.
+#[derive(Clone, Debug)]
+pub struct BrokerConfig {
+    /// The key.
+    pub name: &'static str,
+    /// The releases with this definition. Of those before 3.6, only some were read.
+    pub releases: RangeInclusive<ReleaseLine>,
+    /// The type of its values.
+    pub config_type: ConfigType,
     /// True if the config can be changed without a restart.
-    pub(super) is_dynamic: bool,
+    pub is_dynamic: bool,
     /// True if DescribeConfigs lists the config only when it is set.
-    pub(super) is_internal: bool,
+    pub is_internal: bool,
+    /// `[min,...]`, `[min,...,max]`, `[a,b]`, or `i[a,b]` if case is ignored. Empty if there is no simple rule.
+    pub valid_values: &'static str,
     /// The default value, if any.
-    pub(super) default: Option<&'static str>,
+    pub default: Option<&'static str>,
 }
 
 /// Dynamic-only configs that throttle replication during reassignments. Kafka 3.9 reports them as read-only.
@@ -31,10 +48,27 @@ pub(super) const THROTTLES: [&str; 3] = [
 /// Broker config definitions by name.
 pub(super) type BrokerConfigs = BTreeMap<&'static str, BrokerConfig>;
 
-static KAFKA_3_9: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-3.9.2.txt")));
-static KAFKA_4: LazyLock<BrokerConfigs> = LazyLock::new(|| read(include_str!("brokers-4.4.0.txt")));
+static HISTORY: LazyLock<Vec<BrokerConfig>> = LazyLock::new(|| {
+    let rows = include_str!("brokers.txt").lines().map(read);
+    rows.collect::<Option<_>>()
+        .expect("the embedded table is well-formed")
+});
+static KAFKA_3_9: LazyLock<BrokerConfigs> = LazyLock::new(|| select((3, 9)));
+static KAFKA_4: LazyLock<BrokerConfigs> = LazyLock::new(|| select((4, 4)));
 
-/// Returns all broker config definitions. A release without a table uses that of the next one.
+/// Returns the definitions of all broker configs in all releases, ordered by name and then by release.
+pub fn broker_config_history() -> &'static [BrokerConfig] {
+    &HISTORY
+}
+
+/// Returns the configs of one release. Of Kafka's internal configs, it has only the dynamic ones.
+fn select(release: ReleaseLine) -> BrokerConfigs {
+    let configs = HISTORY.iter().filter(|config| config.releases.contains(&release));
+    let visible = configs.filter(|config| config.is_dynamic || !config.is_internal);
+    visible.map(|config| (config.name, config.clone())).collect()
+}
+
+/// Returns all broker config definitions. A release uses those of the last one with its major version.
 pub(super) fn broker_configs(release: Release) -> &'static BrokerConfigs {
     match release {
         Release::V3_6 | Release::V3_7 | Release::V3_8 | Release::V3_9 => &KAFKA_3_9,
@@ -75,27 +109,22 @@ pub fn is_sensitive_broker_config(name: &str) -> bool {
     !THROTTLES.contains(&name) && !Release::ALL.map(broker_configs).into_iter().any(is_public)
 }
 
-/// Parses a table of `name TAB type TAB static|dynamic|internal TAB default` lines. The default is optional.
-/// Of Kafka's internal configs, the tables have only the dynamic ones.
-fn read(table: &'static str) -> BrokerConfigs {
-    let row = |line: &'static str| {
-        let mut fields = line.split('\t');
-        let name = fields.next()?;
-        let type_name = fields.next()?;
-        let mode = fields.next()?;
-        let mut types = ConfigType::ALL.iter();
-        let config = BrokerConfig {
-            config_type: *types.find(|known| known.name().eq_ignore_ascii_case(type_name))?,
-            is_dynamic: mode != "static",
-            is_internal: mode == "internal",
-            default: fields.next(),
-        };
-        Some((name, config))
-    };
-    let rows = table
-        .lines()
-        .map(|line| row(line).expect("the embedded table is well-formed"));
-    rows.collect()
+/// Parses a row of the table. `fixtures/configs/Brokers.java` describes the columns.
+fn read(line: &'static str) -> Option<BrokerConfig> {
+    let mut fields = line.split('\t');
+    let name = fields.next()?;
+    let (first, last) = fields.next()?.split_once('-')?;
+    let (type_name, mode) = (fields.next()?, fields.next()?);
+    let mut types = ConfigType::ALL.iter();
+    Some(BrokerConfig {
+        name,
+        releases: release_line(first)?..=release_line(last)?,
+        config_type: *types.find(|known| known.name().eq_ignore_ascii_case(type_name))?,
+        is_dynamic: matches!(mode, "dynamic" | "internal"),
+        is_internal: matches!(mode, "internal" | "hidden"),
+        valid_values: fields.next()?,
+        default: fields.next(),
+    })
 }
 
 #[cfg(test)]

@@ -116,12 +116,27 @@ pub fn inheriting_topic_config(broker_key: &str) -> Option<&'static str> {
     row.map(|(topic_key, _, _)| *topic_key)
 }
 
+/// Returns the broker configs that set the same topic config as `broker_key`, in order of precedence. Each has
+/// the factor that converts it to the unit of the first. Empty if no topic config inherits from `broker_key`.
+pub fn broker_synonyms(broker_key: &str) -> Vec<(&'static str, i64)> {
+    let row = SYNONYMS.iter().find(|(_, key, _)| *key == broker_key);
+    let rows = row.into_iter().flat_map(|(topic_key, _, _)| synonyms(topic_key));
+    rows.map(|(_, key, unit)| (*key, unit.factor())).collect()
+}
+
 impl Unit {
-    fn to_topic_unit(self, value: &str) -> Cow<'_, str> {
-        let millis: i64 = match self {
-            Same => return value.into(),
+    fn factor(self) -> i64 {
+        match self {
+            Same => 1,
             Minutes => 60_000,
             Hours => 3_600_000,
+        }
+    }
+
+    fn to_topic_unit(self, value: &str) -> Cow<'_, str> {
+        let millis = match self {
+            Same => return value.into(),
+            Minutes | Hours => self.factor(),
         };
         match value.trim().parse::<i64>() {
             // Any negative value means unlimited.

@@ -15,12 +15,14 @@ mod topic;
 mod value;
 mod zk_compat;
 
-pub use broker::is_sensitive_broker_config;
+pub use broker::{
+    BrokerConfig, ReleaseLine, broker_config_history, is_sensitive_broker_config, release_line,
+};
 pub(crate) use client_metrics::check_client_metrics;
 pub use definitions::{ConfigDefinition, config_definitions};
 pub use describe::ConfigDescriber;
 pub(crate) use effective::MIN_INSYNC_REPLICAS;
-pub use effective::{inherited_keys, inheriting_topic_config};
+pub use effective::{broker_synonyms, inherited_keys, inheriting_topic_config};
 pub(crate) use group::check_group;
 pub use group::group_limit_keys;
 pub(crate) use incremental::alter;

@@ -58,8 +58,11 @@ public class Tables {
                 row(table.getKey(), Topics.definition(key).split("\t", -1), "type", "valid values", "default");
             }
         }
-        // A line without a default has one field less.
-        Brokers.definitions().forEach(line -> row("broker config", (line.replace("\tinternal", "\tdynamic") + "\t").split("\t", -1), "type", "update mode", "default"));
+        Brokers.definitions(Tables.class.getClassLoader()).forEach((name, config) -> {
+            if (config.mode().equals("hidden")) return;
+            String[] fields = {name, config.type(), config.mode().replace("internal", "dynamic"), Objects.toString(config.defaultValue(), "")};
+            row("broker config", fields, "type", "update mode", "default");
+        });
     }
 
     /** Prints the fields of a generator's line, of which the first is the key. */
