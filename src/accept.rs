@@ -5,11 +5,11 @@ use std::str::FromStr;
 use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
 use kraft_bridge_plan::Manifest;
 
-/// An operator override for a blocker, parsed from `CODE` or `CODE@/znode` as for `--accept`.
+/// An operator override for a blocker, parsed from `CODE`, `CODE@/znode` or `CODE@KEY` as for `--accept`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Acceptance {
     code: Code,
-    /// The znode; `None` for all znodes.
+    /// The znode, file or configuration key; `None` for all.
     path: Option<String>,
 }
 
@@ -85,8 +85,14 @@ impl Acceptance {
     }
 
     fn covers(&self, finding: &Finding) -> bool {
-        self.code == finding.code && self.path.as_ref().is_none_or(|path| *path == finding.path)
+        let is_at = |path: &String| *path == finding.path || Some(path.as_str()) == key_of(&finding.path);
+        self.code == finding.code && self.path.as_ref().is_none_or(is_at)
     }
+}
+
+/// Returns the configuration key in a finding's path of the form `FILE: KEY`.
+pub(crate) fn key_of(path: &str) -> Option<&str> {
+    path.rsplit_once(": ").map(|(_, key)| key)
 }
 
 /// Downgrades the accepted blockers to warnings, keeping their suggested fix.

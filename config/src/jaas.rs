@@ -137,6 +137,21 @@ pub(super) fn parse_login_module(text: &str, mechanism: SaslMechanism) -> Result
     Ok(module)
 }
 
+/// Returns the class of the login module in a value of `sasl.jaas.config`.
+///
+/// # Errors
+///
+/// Returns why Kafka would reject the value, without any option values.
+pub fn login_module_class(text: &str) -> Result<String, String> {
+    let tokens = tokenize(text)?;
+    match split_modules(&tokens).collect::<Vec<_>>()[..] {
+        [module] if tokens.last() == Some(&Token::Punct(';')) => Ok(login_module(module, JAAS)?.class),
+        _ => Err(
+            "expected one login module that ends in a semicolon: class required key=\"value\" …;".to_owned(),
+        ),
+    }
+}
+
 /// Splits tokens into the login modules, which end in semicolons.
 fn split_modules(tokens: &[Token]) -> impl Iterator<Item = &[Token]> {
     let modules = tokens.split(|token| *token == Token::Punct(';'));

@@ -67,7 +67,7 @@ pub use controller_listener::{
 };
 pub use error::ConfigError;
 pub use inter_broker::{InterBrokerListener, legacy_control_listener};
-pub use jaas::{DigestCredentials, JaasError};
+pub use jaas::{DigestCredentials, JaasError, login_module_class};
 pub use jvm::system_property;
 pub use kafka::{KafkaConfig, log_dirs};
 pub use keys::listener_prefix;

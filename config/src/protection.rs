@@ -4,11 +4,9 @@
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::keys::{LISTENERS, SECURITY_MAP};
-use crate::keystore::{KeyMaterialError, load_key_store, load_trust_store};
 use crate::listeners::{
     Listener, listener_list, parse_protocol, protocol_for_listener_name, uses_tls_and_sasl,
 };
-use crate::ssl::{key_store, trust_store};
 use crate::{KafkaConfig, Properties};
 
 /// The security guarantees of a listener.
@@ -70,34 +68,6 @@ impl KafkaConfig {
             Some(ProtectedListener::new(listener, *protocol, &self.properties))
         });
         protected.collect()
-    }
-
-    /// Opens the key store and the trust store of each TLS listener, including the one for connections to the
-    /// controllers. Returns the errors that Apache Kafka would have too: an unreadable file or a wrong password.
-    pub fn store_errors(&self) -> Vec<KeyMaterialError> {
-        let own = self.listeners.listeners.iter().map(|listener| &listener.name);
-        let mut errors = Vec::new();
-        for name in own.chain(self.listeners.controller_names.first()) {
-            let protocol = self.listeners.security.get(name);
-            let is_tls = protocol.is_some_and(|protocol| uses_tls_and_sasl(*protocol).0);
-            let file = self.properties.for_listener(name);
-            if !is_tls
-                || file
-                    .get("ssl.engine.factory.class")
-                    .is_some_and(|class| !class.is_empty())
-            {
-                continue;
-            }
-            // Kafka may know a store type or a config provider that these two functions reject.
-            if let Ok(Some(store)) = key_store(&file) {
-                errors.extend(load_key_store(&store).err());
-            }
-            if let Ok(Some(store)) = trust_store(&file) {
-                errors.extend(load_trust_store(&store).err());
-            }
-        }
-        errors.retain(KeyMaterialError::affects_kafka);
-        errors
     }
 }
 

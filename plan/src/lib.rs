@@ -9,6 +9,7 @@
 //! The crate opens no connection, starts no process and writes no file. `kraft-bridge apply` does that.
 
 mod alerts;
+pub mod check;
 mod directory;
 pub mod document;
 pub mod generate;

@@ -34,6 +34,20 @@ impl BrokerClient {
         })
     }
 
+    /// Opens a connection and authenticates, within `request.timeout.ms`.
+    ///
+    /// # Errors
+    ///
+    /// [`ConnectionError`].
+    pub(crate) fn connect(&mut self, broker: &Endpoint) -> Result<(), ConnectionError> {
+        let open = ClientConnection::open(broker, &self.settings);
+        let connection = self
+            .runtime
+            .block_on(with_timeout(self.settings.request_timeout, open))?;
+        self.connections.insert(broker.clone(), connection);
+        Ok(())
+    }
+
     /// Sends a request and waits up to `request.timeout.ms` for the response.
     ///
     /// # Errors

@@ -24,6 +24,7 @@ use crate::accept::parse_accepted;
 use crate::admin::{QuorumUri, send_migration_request, upgrade_features};
 use crate::report::{ReportDocument, write_page};
 use crate::task::BuildingBlock;
+use crate::workflows::plan_check::check_plan;
 use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions};
 
 /// Runs an operation. Returns a warning for the operator, if there is one.
@@ -70,11 +71,7 @@ pub(super) fn check_edits(plan: &Plan) -> anyhow::Result<()> {
 
 fn preflight(plan: &Plan) -> anyhow::Result<()> {
     let digest = files::config_digest(plan)?;
-    let report = crate::preflight(
-        &Source::for_plan(plan),
-        &MigrationMethod::Offline(plan.manifest.release),
-        &parse_accepted(&plan.manifest)?,
-    )?;
+    let report = check_plan(plan)?;
     ensure!(
         report.is_clear(),
         "`preflight` found blockers:\n{}",

@@ -3,16 +3,20 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use anyhow::Context;
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::{counted, grouped};
+use serde::Serialize;
 
 use super::Outcome;
 use super::capture::summary_text;
 use super::source::SourceArgs;
 use crate::output::{Column, Diagnostic, FindingsText, Output, Terminal};
+use crate::workflows::plan_check::{PlanReport, check_plan_with};
 use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, ShadowStatus, Source};
 
 /// Check a cluster for migration blockers.
@@ -20,12 +24,19 @@ use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, ShadowStatu
 /// Also lists the data that will not be migrated, and the brokers that are the sole in-sync replica of a
 /// partition. Running brokers are not a blocker here, but they are for `migrate`.
 ///
+/// With PLAN, also checks every file of the plan against the others, the old files and the cluster. The source is
+/// the plan's live cluster, unless --from is given.
+///
 /// With --target, checks for an online migration: running brokers are expected, the release is taken from the
 /// controllers' metadata log, and the controllers report what they are waiting for.
 ///
 /// Exit status: 0 if there are no blockers, 1 if there are.
 #[derive(Debug, Args)]
+#[command(mut_arg("from", |from| from.required(false).required_unless_present("plan")))]
 pub(crate) struct Preflight {
+    /// A directory that `plan` wrote.
+    #[arg(value_name = "PLAN", conflicts_with_all = ["release_version", "target"])]
+    plan: Option<PathBuf>,
     /// Oldest Kafka release that will run in the new cluster; cannot be lowered later.
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
@@ -40,16 +51,29 @@ pub(crate) struct Preflight {
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE", requires = "target")]
     command_config: Option<PathBuf>,
-    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
-    /// repeated.
+    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or
+    /// configuration key; can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
     #[command(flatten)]
-    source: SourceArgs,
+    source: Option<SourceArgs>,
 }
+
+/// A plan's report, followed by the verdict.
+#[derive(Serialize)]
+struct PlanOutput(PlanReport);
 
 impl Preflight {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let source = self.source.as_ref().map(Source::from);
+        if let Some(directory) = &self.plan {
+            let plan = Plan::load(directory)?;
+            let source = source.unwrap_or_else(|| Source::for_plan(&plan));
+            let output = PlanOutput(check_plan_with(&plan, &source, &self.accept)?);
+            out.print(&output)?;
+            return Ok(Outcome::from_success(output.0.is_clear()));
+        }
+        let source = source.context("pass a plan directory or --from")?;
         let method = match self.target {
             Some(quorum) => MigrationMethod::Online {
                 quorum,
@@ -57,9 +81,15 @@ impl Preflight {
             },
             None => MigrationMethod::Offline(self.release_version),
         };
-        let output = crate::preflight(&Source::from(&self.source), &method, &self.accept)?;
+        let output = crate::preflight(&source, &method, &self.accept)?;
         out.print(&output)?;
         Ok(Outcome::from_success(output.is_clear()))
+    }
+}
+
+impl fmt::Display for PlanOutput {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.0, self.0.conclusion())
     }
 }
 

@@ -15,6 +15,7 @@ use std::{fs, io};
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_plan::check::{access_control_evidence, known_brokers};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::escape;
 use kraft_bridge_raft::format::NodeFormat;
@@ -22,9 +23,6 @@ use kraft_bridge_raft::storage::atomic_file::{
     FileError, copy_owner_recursive, if_exists, rename, sibling, write_new,
 };
 use kraft_bridge_raft::storage::private;
-
-use super::config_checks::brokers;
-use super::security::access_control_evidence;
 
 /// Node id of the controller, unless a broker has this id or a higher one.
 const NODE_ID: i32 = 3000;
@@ -160,7 +158,7 @@ fn properties(cluster: &LegacyCluster, broker: Option<&ZkBrokerConfig>, data: &P
 }
 
 fn node_id(cluster: &LegacyCluster) -> NodeId {
-    let highest = brokers(cluster).last().copied();
+    let highest = known_brokers(cluster).last().copied();
     NodeId(highest.map_or(NODE_ID, |highest| NODE_ID.max(highest.0.saturating_add(1))))
 }
 

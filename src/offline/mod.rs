@@ -6,24 +6,18 @@
 //!    └──────────────────── verify: must match the capture ◀───────────────────────────┘
 //! ```
 
-mod config_checks;
 mod generated;
 mod nodes;
-mod oauth;
 mod read_back;
-mod security;
 mod tally;
 mod verify;
 mod voter;
 
-pub(crate) use config_checks::{check_configs, config_finding};
 pub(crate) use generated::OutputDir;
 pub(crate) use nodes::{
     add_voters, bootstrap_records, check_dynamic_voters, controllers, log_dir_paths, voter_record,
 };
-pub(crate) use oauth::oauth_findings;
 pub(crate) use read_back::read_back;
-pub(crate) use security::weakened_security;
 pub(crate) use tally::RecordTally;
 pub(crate) use verify::verify_written;
 pub(crate) use voter::{ListedVoters, VoterMismatchError, voter_directory_id};

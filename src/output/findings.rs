@@ -9,7 +9,7 @@ use kraft_bridge_migration::parity::summary::LINE_MAX;
 use kraft_bridge_protocol::text::{Escaped, counted, shell_quoted, short_list};
 
 use super::Diagnostic;
-use crate::accept::Acceptance;
+use crate::accept::{Acceptance, key_of};
 
 /// Maximum number of findings described per diagnostic.
 const EXAMPLES_MAX: usize = 5;
@@ -121,8 +121,13 @@ fn describe(group: &Group<'_>, findings: &[(&str, &str)]) -> Diagnostic {
 /// Returns how to override a blocker, if `--accept` allows that.
 fn accept_option(code: &str, path: &str) -> Option<String> {
     let is_valid = |argument: &String| argument.parse::<Acceptance>().is_ok();
-    let argument = [code.to_owned(), format!("{code}@{path}")]
+    // Accepting one key leaves the check in force for the others.
+    let for_key = key_of(path)
+        .map(|key| format!("{code}@{key}"))
+        .filter(|_| is_valid(&code.to_owned()));
+    let argument = for_key
         .into_iter()
+        .chain([code.to_owned(), format!("{code}@{path}")])
         .find(is_valid)?;
     // Znode names can contain characters that a shell interprets, such as those of `<default>`.
     Some(format!(

@@ -12,6 +12,7 @@ use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, ZookeeperInput};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, ids};
+use kraft_bridge_plan::check;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::format::{self, NodeFormat, format_with_snapshot};
 use kraft_bridge_raft::storage::file_names;
@@ -22,9 +23,7 @@ use super::preflight::report;
 use super::source::Source;
 use super::verify::default_compare_options;
 use crate::accept::{Acceptance, accept, count_blockers};
-use crate::offline::{
-    OutputDir, RecordTally, add_voters, check_configs, controllers, oauth_findings, read_back, verify_written,
-};
+use crate::offline::{OutputDir, RecordTally, add_voters, controllers, read_back, verify_written};
 use crate::output::progress;
 
 /// The destination of the metadata that [`migrate`] writes.
@@ -146,12 +145,13 @@ pub fn migrate(
         min_insync_replicas: min_insync_replicas(&all_configs, broker)?,
     };
     let mut findings = report(&captured, &target).findings;
-    findings.extend(check_configs(&all_configs, &captured.cluster, broker));
-    findings.extend(
-        configs
-            .iter()
-            .flat_map(|config| oauth_findings(config, target.release)),
-    );
+    findings.extend(check::controllers(
+        &configs,
+        &others,
+        broker,
+        &captured.cluster,
+        target.release,
+    ));
     accept(&mut findings, &options.accepted);
     let blockers = count_blockers(&findings);
     let mut output = MigrateOutput {

@@ -3,6 +3,7 @@
 
 mod migrate;
 pub(crate) mod plan;
+pub(crate) mod plan_check;
 mod preflight;
 pub(crate) mod source;
 mod verify;

@@ -466,7 +466,10 @@ fn tiered_topic_needs_remote_storage_in_the_new_file() {
 #[test]
 fn shorter_retention_than_in_the_old_file_is_a_blocker() {
     let host = BrokerHost::new();
-    host.write("old.properties", "zookeeper.connect=zk\nlog.retention.hours=-1");
+    host.write(
+        "old.properties",
+        "zookeeper.connect=zk\nlisteners=PLAINTEXT://localhost:9092\nlog.retention.hours=-1",
+    );
     let old = format!("--old-config={}", host.path("old.properties").display());
 
     let (blocked, _) = printed(host.prepare(&[&old]), 1);

@@ -73,12 +73,11 @@ pub enum KeyMaterialError {
 }
 
 impl KeyMaterialError {
-    /// Returns whether Apache Kafka, which supports more formats and algorithms, would fail too.
-    pub(crate) fn affects_kafka(&self) -> bool {
+    /// Returns the error without the configuration file and key that name the store.
+    pub fn cause(&self) -> &KeyMaterialError {
         match self {
-            Self::Io { .. } | Self::WrongPassword { .. } => true,
-            Self::Unusable { .. } | Self::Unsupported { .. } => false,
-            Self::Configured { error, .. } => error.affects_kafka(),
+            Self::Configured { error, .. } => error.cause(),
+            _ => self,
         }
     }
 }

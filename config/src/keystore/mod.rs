@@ -1,12 +1,15 @@
 //! Key stores and trust stores, as specified in node and client configuration files.
 
 mod certificate;
+pub mod common_name;
 mod jks;
 mod keys;
 mod load;
 mod presented;
+mod subject;
 #[cfg(test)]
 mod tests;
+mod verify;
 
 use std::path::PathBuf;
 
@@ -17,6 +20,8 @@ pub use load::{
     KeyMaterialError, load_key_store, load_trust_store, pem_certificates, system_ca_certificates,
 };
 pub use presented::{PresentedChainError, presented_chain};
+pub use subject::subject;
+pub use verify::{covers_host, distrust_reason};
 
 /// A key store or trust store.
 #[derive(Clone, Debug)]

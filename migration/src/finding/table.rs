@@ -710,10 +710,11 @@ codes! {
             unknown",
         impact: "clients may gain access that the old brokers deny",
         fix: "pass the old server.properties with --old-config to compare the two";
-    SuperUsersAdded = "super-users-added", Warning,
+    SuperUsersAdded = "super-users-added", Blocker(ByCode),
         summary: "the new configuration has additional super users",
         impact: "ACLs do not apply to super users",
-        fix: "keep only the principals of brokers, controllers and administrators";
+        fix: "keep only the principals of brokers, controllers and administrators",
+        note: "this is a warning unless the principals of all nodes are known, as in a plan";
     AnonymousSuperUserAdded = "anonymous-super-user-added", Blocker(ByCode),
         summary: "the new configuration makes the anonymous principal a super user",
         impact: "every client of a listener without authentication is a super user",
@@ -733,24 +734,13 @@ codes! {
         summary: "the controller listener is less protected than every listener of the old broker",
         impact: "it serves the metadata log, which contains all credentials",
         fix: "secure it in listener.security.protocol.map";
-    AuthenticationSettingDropped = "authentication-setting-dropped", Blocker(ByCode),
-        summary: "an authentication setting of the old configuration is missing",
-        impact: "other credentials may be accepted, or principals may no longer match their ACLs",
-        fix: "copy the line from the old configuration";
-    SecuritySettingsChanged = "security-settings-changed", Warning,
-        summary: "security settings differ from the old configuration",
-        impact: "clients and brokers may be authenticated differently",
-        fix: "copy the old values, unless the change is intended",
-        note: "before Kafka 2.0, host names were not verified by default. If the certificates do not name \
-            their hosts, set `ssl.endpoint.identification.algorithm` to an empty value on brokers and \
-            controllers";
-    TlsStoreUnreadable = "tls-store-unreadable", Warning,
-        summary: "a key store or trust store of the broker cannot be opened",
-        impact: "the broker would not start, unless it sees other files than this command",
-        fix: "correct the location or the password; run this command as the broker's user, in its working \
+    TlsStoreUnreadable = "tls-store-unreadable", Blocker(ByCode),
+        summary: "a key store or trust store cannot be opened",
+        impact: "the node would not start, unless it sees other files than this command",
+        fix: "correct the location, the type or the password; run this command as Kafka's user, in its working \
             directory",
-        note: "stores in a format that kraft-bridge cannot read, and values from other config providers, are \
-            not checked. Neither is `ssl.key.password` for a PKCS#12 or PEM store";
+        note: "`migrate` and `prepare-broker` only warn about a file that they cannot read. `ssl.key.password` \
+            is not checked for a PKCS#12 store";
     OldConfigMissing = "old-config-missing", Warning,
         summary: "the broker's old configuration was not given",
         impact: "a weaker security or retention setting would go unnoticed",
@@ -815,6 +805,101 @@ codes! {
         summary: "the online migration has not reached dual write",
         impact: "a broker in KRaft mode would get no metadata, and exit after a minute",
         fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the phase dual-write";
+
+    "Keys, values and plans":
+
+    ConfigFileInvalid = "config-file-invalid", Blocker(Never("the file must be fixed first")),
+        summary: "a file of the plan is missing or invalid",
+        impact: "the node would not start, and some checks of the file were skipped",
+        fix: "correct the file, or run `kraft-bridge plan` again";
+    UnknownKey = "unknown-key", Blocker(ByCode),
+        summary: "a key that the old configuration does not have is unknown to Kafka",
+        impact: "Kafka ignores it without an error",
+        fix: "correct or remove the key. Accept this blocker if a plugin reads it",
+        note: "without an old configuration to compare with, this is a warning";
+    RemovedKey = "removed-key", Warning,
+        summary: "keys of the old configuration no longer have an effect",
+        impact: "Kafka ignores them",
+        fix: "remove them";
+    DuplicateKey = "duplicate-key", Blocker(ByCode),
+        summary: "a key is set more than once, with different values",
+        impact: "Kafka uses only the last value",
+        fix: "keep one line";
+    InvalidValue = "invalid-value", Blocker(ByCode),
+        summary: "Kafka rejects the value of a key",
+        impact: "the node would not start, or would not work",
+        fix: "correct the value";
+    UnresolvedReference = "unresolved-reference", Blocker(ByCode),
+        summary: "no config provider resolves a reference",
+        impact: "the node would not start, or would use the reference itself as the value",
+        fix: "correct the reference, config.providers or the file that the provider reads";
+    ClassNotFound = "class-not-found", Blocker(ByCode),
+        summary: "a class is not part of the Kafka release that the node will run",
+        impact: "the node would not start",
+        fix: "correct the class name. Accept this blocker if you install the class yourself";
+    ClassNotChecked = "class-not-checked", Warning,
+        summary: "a plugin class is not part of Apache Kafka",
+        impact: "not checked",
+        fix: "install it in the new release's libs directory; `kraft-bridge rehearse` then loads it";
+    SettingChanged = "setting-changed", Blocker(ByCode),
+        summary: "the effective value of a setting would change",
+        impact: "the cluster would behave differently after the migration",
+        fix: "set the old value in this file. Accept this blocker if the change is intended",
+        note: "the comparison includes dynamic configs, listener prefixes and synonyms such as \
+            `log.retention.hours`. A controller's file is compared for the settings that controllers decide in \
+            KRaft mode. `--accept setting-changed@KEY` accepts one key in all files";
+    DefaultChanged = "default-changed", Warning,
+        summary: "settings that no file sets have another default in the new release",
+        impact: "the new defaults apply",
+        fix: "to keep an old default, set it in each node's final file";
+    TopologyMismatch = "topology-mismatch", Blocker(ByCode),
+        summary: "a node's id, roles, quorum, address or migration mode differs from the plan",
+        impact: "the node would not join the cluster at this step",
+        fix: "restore the value. To change the nodes, run `kraft-bridge plan` again";
+    ControllersDiffer = "controllers-differ", Blocker(ByCode),
+        summary: "the controllers' files disagree on a setting",
+        impact: "the value would depend on which controller is active",
+        fix: "set the same value on all controllers";
+    AddressConflict = "address-conflict", Blocker(ByCode),
+        summary: "two processes on one host would use the same port or directory",
+        impact: "one of them would not start",
+        fix: "use another port or directory. Accept this blocker if they run in separate containers";
+    CredentialsRejected = "credentials-rejected", Blocker(ByCode),
+        summary: "a listener would reject the protocol, mechanism or credentials of a node or of kraft-bridge",
+        impact: "the connection would fail during the migration",
+        fix: "make the two files agree";
+    CertificateRejected = "certificate-rejected", Blocker(ByCode),
+        summary: "a certificate is not trusted, or does not name the host that its peers connect to",
+        impact: "the TLS handshake would fail during the migration",
+        fix: "use a key store whose certificate names the host, and a trust store with its CA";
+    SuperUserMissing = "super-user-missing", Blocker(ByCode),
+        summary: "the principal of a node or of kraft-bridge is not a super user",
+        impact: "its requests would be denied: brokers could not register, and controllers could not elect a \
+            leader",
+        fix: "add the principal to super.users, separated by a semicolon";
+    ConnectionNotChecked = "connection-not-checked", Warning,
+        summary: "credentials could not be checked",
+        impact: "not checked",
+        fix: "check them by hand; `kraft-bridge rehearse` tries those of the final files";
+    ValueNotChecked = "value-not-checked", Warning,
+        summary: "a value comes from a config provider that kraft-bridge cannot read",
+        impact: "not checked",
+        fix: "check that the node's process can resolve it";
+    NotCheckedHere = "not-checked-here", Info,
+        summary: "a store or a config provider's value is not available on this host",
+        impact: "not checked here; `apply` checks it on the host";
+    PlanForOtherCluster = "plan-for-other-cluster", Blocker(Never("the plan describes other brokers")),
+        summary: "the cluster id differs from the plan's",
+        impact: "the plan does not describe this cluster",
+        fix: "check zookeeper.connect and --from, or run `kraft-bridge plan` again";
+    PlanOutOfDate = "plan-out-of-date", Blocker(ByCode),
+        summary: "the brokers or their files have changed since the plan was created",
+        impact: "the migration would omit a broker, or revert the change",
+        fix: "start any stopped broker, or run `kraft-bridge plan` again";
+    BrokerUnreachable = "broker-unreachable", Blocker(ByCode),
+        summary: "a running broker does not accept a connection with the plan's settings",
+        impact: "the migration would stop at a step that connects to it",
+        fix: "correct the protocol, the credentials or the trust store in this file";
 
     "Broker log directories":
 

@@ -1,11 +1,9 @@
-//! TLS for clients and listeners: trust, certificate reloading and certificate subjects.
+//! TLS for clients and listeners: trust and certificate reloading.
 
 mod client;
-mod common_name;
 mod error;
 pub(crate) mod reload;
 pub(crate) mod server;
-mod subject;
 #[cfg(test)]
 mod tests;
 pub(crate) mod trust;
@@ -14,4 +12,3 @@ mod version_1;
 pub(crate) use client::{connector, reloading_connector};
 pub use error::TlsError;
 pub(crate) use error::{describe_tls_error, explain, tls_error};
-pub(crate) use subject::subject;

@@ -15,7 +15,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use kraft_bridge_config::keystore::KeyMaterial;
+use kraft_bridge_config::keystore::{KeyMaterial, subject};
 use kraft_bridge_protocol::Timestamp;
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
@@ -29,7 +29,6 @@ use x509_cert::time::Time;
 
 use super::client::TlsIdentity;
 use super::error::TlsError;
-use super::subject;
 use crate::clock::wall;
 
 /// Interval between checks of the store files.

@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use kraft_bridge_config::keystore::{
-    CertificateProblem, KeyMaterial, load_trust_store, system_ca_certificates,
+    CertificateProblem, KeyMaterial, common_name, load_trust_store, system_ca_certificates,
 };
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -32,7 +32,7 @@ use x509_cert::{Certificate, Version};
 
 use super::client::{invalid_store, parse_certificates};
 use super::error::{TlsError, unsupported};
-use super::{common_name, version_1};
+use super::version_1;
 
 /// The contents of a trust store.
 #[derive(Debug)]

@@ -12,13 +12,14 @@ use super::broker::Broker;
 use super::clients::{JAAS, sasl_settings};
 use super::translate::PRINCIPAL_BUILDER;
 use super::{Context, Generator};
+use crate::check::missing_brokers;
 use crate::document::Document;
 use crate::{Method, Node, Stage};
 
 type Configs = BTreeMap<(NodeId, Stage), Document>;
 
 pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Configs) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = missing_brokers(generator).collect();
+    let mut findings = missing_brokers(&context.manifest, generator.cluster);
     findings.extend(context.shared.disagreements());
     let first = &generator.brokers[0];
     let mut credentials = BTreeSet::new();
@@ -45,23 +46,6 @@ pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Co
         findings.push(Code::SourceReleaseUnknown.at("/brokers/ids", problem));
     }
     findings
-}
-
-/// Reports the brokers that are registered or have replicas, but have no file.
-fn missing_brokers(generator: &Generator<'_>) -> impl Iterator<Item = Finding> {
-    let cluster = generator.cluster;
-    let partitions = cluster
-        .live_topics()
-        .flat_map(|(_, topic)| topic.partitions.values());
-    let replicas = partitions.flat_map(|partition| &partition.replicas);
-    let ids: BTreeSet<NodeId> = replicas.chain(cluster.brokers.keys()).copied().collect();
-    ids.into_iter()
-        .filter(|id| generator.broker(*id).is_none())
-        .map(|id| {
-            let state = cluster.brokers.get(&id).map_or("has replicas", |_| "is running");
-            let problem = format!("broker {id} {state}, but no --broker-config belongs to it");
-            Code::BrokerConfigMissing.at(format!("/brokers/ids/{id}"), problem)
-        })
 }
 
 fn missing_credentials(broker: &Broker, listener: &str) -> Option<Finding> {

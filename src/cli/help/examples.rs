@@ -24,6 +24,7 @@ pub(super) const GROUPS: &[CommandGroup] = &[
     ]},
     CommandGroup { title: "Prepare a migration", commands: &[
         ("preflight", &[
+            ("Check a plan after editing its files", "plan"),
             ("Check a live cluster", "--from zk://zk1:2181/kafka"),
             ("Take the connection settings and static configs from a broker", "--from server.properties"),
             ("Check the controllers of an online migration before restarting brokers",

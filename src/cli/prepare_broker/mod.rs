@@ -1,15 +1,8 @@
 //! `kraft-bridge prepare-broker`
 
-mod controller_sasl;
-mod listeners;
 mod phase;
-mod remote_storage;
-mod removed_keys;
 mod restored;
-mod retention;
-mod stores;
 mod text;
-mod threads;
 mod voter;
 
 use std::path::{Path, PathBuf};
@@ -23,6 +16,7 @@ use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::{deletion_markers, missing_cluster_id, persistent_znodes};
 use kraft_bridge_migration::translate::ids;
+use kraft_bridge_plan::check;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::DirLock;
@@ -35,7 +29,6 @@ use crate::Source;
 use crate::accept::{Acceptance, accept};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, ownership};
-use crate::offline::{config_finding, oauth_findings, weakened_security};
 use crate::output::Output;
 use crate::workflows::source::CapturedCluster;
 
@@ -165,8 +158,10 @@ impl PrepareBroker {
             accepts(Code::MigrationInProgress),
         );
         let mut findings = Vec::from_iter(voter::read(config, &mut directories)?);
-        findings.extend(config_findings(config, &captured, &directories));
-        let old_id = captured.legacy_broker.as_ref().and_then(|old| old.broker_id);
+        let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
+        let policy = config.properties.get(LOG_CLEANUP_POLICY);
+        findings.extend(old_formats::findings(cluster, node.id, policy, &directories));
+        let old_id = old.and_then(|old| old.broker_id);
         findings.extend(ownership::findings(&expected, node.id, old_id, &directories));
         // An online migration restarts the brokers on the release that they run, which supports ZooKeeper.
         let default_release = if self.online {
@@ -174,10 +169,8 @@ impl PrepareBroker {
         } else {
             Release::NEWEST
         };
-        findings.extend(oauth_findings(
-            config,
-            self.release_version.unwrap_or(default_release),
-        ));
+        let release = self.release_version.unwrap_or(default_release);
+        findings.extend(check::broker(config, old, cluster, release));
         findings.extend(source_findings(captured));
         accept(&mut findings, &self.accept);
         let plan = PreparePlan::new(&expected, node, &directories)
@@ -208,33 +201,6 @@ impl PrepareBroker {
         })?;
         Ok(Outcome::from_success(!blocked && !failed_check))
     }
-}
-
-/// Checks the new configuration against the old one, the dynamic configs and the message formats on disk.
-fn config_findings(config: &KafkaConfig, captured: &CapturedCluster, directories: &[LogDir]) -> Vec<Finding> {
-    let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
-    let policy = config.properties.get(LOG_CLEANUP_POLICY);
-    let mut findings = old_formats::findings(cluster, config.node_id, policy, directories);
-    findings.extend(weakened_security(config, cluster, old));
-    findings.extend(threads::finding(config, cluster));
-    findings.extend(listeners::finding(config, cluster));
-    findings.extend(removed_keys::findings(
-        config,
-        old.map(|old| &old.properties),
-        cluster,
-    ));
-    findings.extend(controller_sasl::finding(config));
-    findings.extend(stores::findings(config));
-    findings.extend(remote_storage::finding(config, cluster));
-    findings.extend(match old {
-        Some(old) => retention::finding(config, &old.properties, cluster),
-        None => Some(config_finding(
-            config,
-            Code::OldConfigMissing,
-            "listeners, authentication and retention were not compared with the broker's old configuration",
-        )),
-    });
-    findings
 }
 
 fn broker_node(config: &KafkaConfig) -> BrokerNode {

@@ -32,7 +32,7 @@ struct Listener<'a> {
 
 /// Checks the certificates of the live brokers, and the key stores in one broker's configuration `file`. Without
 /// a file, the inter-broker listener is unknown, so every TLS listener is checked and nothing is a blocker.
-pub(super) fn check(brokers: &BTreeMap<NodeId, Broker>, file: Option<&Properties>) -> Vec<Finding> {
+pub(crate) fn check(brokers: &BTreeMap<NodeId, Broker>, file: Option<&Properties>) -> Vec<Finding> {
     let mut listeners = tls_listeners(brokers);
     let Some(file) = file else {
         let impact = "if this is the inter-broker listener, the controllers could not connect to it";

@@ -1,6 +1,6 @@
 //! The checks that precede a migration.
 
-mod certificates;
+pub(super) mod certificates;
 mod shadow;
 mod standbys;
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::ListenerConfig;
+use kraft_bridge_config::keystore::subject;
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, Api, ApiVersion, ApiVersionsRequest, ErrorCode, RequestHeader, error_response,
 };
@@ -29,7 +30,6 @@ use super::{RequestContext, RequestHandler, versions};
 use crate::clock::wall;
 use crate::oauth::TokenValidator;
 use crate::stream::{BoxedStream, plaintext};
-use crate::tls::subject;
 
 /// Timeout for a graceful shutdown of the stream.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);

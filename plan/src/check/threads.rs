@@ -5,39 +5,35 @@
 //! startup.
 
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-use crate::offline::config_finding;
+use super::{config_finding, definitions};
 
-/// The thread count that can be set per listener, with its default.
-const NETWORK_THREADS: (&str, i32) = ("num.network.threads", 3);
-/// Thread count configs and their defaults.
-const THREADS: [(&str, i32); 6] = [
-    ("background.threads", 10),
-    ("log.cleaner.threads", 1),
-    ("num.io.threads", 8),
+/// The thread count that can be set per listener.
+const NETWORK_THREADS: &str = "num.network.threads";
+const THREADS: [&str; 6] = [
+    "background.threads",
+    "log.cleaner.threads",
+    "num.io.threads",
     NETWORK_THREADS,
-    ("num.recovery.threads.per.data.dir", 1),
-    ("num.replica.fetchers", 1),
+    "num.recovery.threads.per.data.dir",
+    "num.replica.fetchers",
 ];
 
 /// Returns a blocker if a dynamic thread count would make the broker reject all its dynamic configs.
-pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
+pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster, release: Release) -> Option<Finding> {
     let dynamic =
         |key: &str| -> Option<i32> { cluster.broker_config(config.node_id, key)?.trim().parse().ok() };
-    let per_broker = THREADS.iter().map(|(key, default)| {
-        (
-            (*key).to_owned(),
-            initial_count(&config.properties, key, *default),
-        )
-    });
+    let per_broker = THREADS
+        .iter()
+        .map(|key| ((*key).to_owned(), initial_count(&config.properties, key, release)));
     let per_listener = config.listeners.listeners.iter().map(|listener| {
-        let (key, default) = NETWORK_THREADS;
         let properties = config.properties.for_listener(&listener.name);
         (
-            format!("{}{key}", listener_prefix(&listener.name)),
-            initial_count(&properties, key, default),
+            format!("{}{NETWORK_THREADS}", listener_prefix(&listener.name)),
+            initial_count(&properties, NETWORK_THREADS, release),
         )
     });
     let rejected = per_broker.chain(per_listener).filter_map(|(key, initial)| {
@@ -54,10 +50,9 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
 }
 
 /// Returns the thread count at startup; `None` if the value in the file is not a number.
-fn initial_count(properties: &Properties, key: &str, default: i32) -> Option<i32> {
-    properties
-        .get(key)
-        .map_or(Some(default), |text| text.parse().ok())
+fn initial_count(properties: &Properties, key: &str, release: Release) -> Option<i32> {
+    let default = || definitions::definition(key, definitions::line(release))?.default;
+    properties.get(key).or_else(default)?.parse().ok()
 }
 
 #[cfg(test)]
@@ -79,7 +74,11 @@ mod tests {
             broker_configs: [(scope.map(NodeId), configs)].into(),
             ..LegacyCluster::default()
         };
-        let found = finding(&KafkaConfig::decode(properties).unwrap(), &cluster);
+        let found = finding(
+            &KafkaConfig::decode(properties).unwrap(),
+            &cluster,
+            Release::NEWEST,
+        );
         found
             .inspect(|found| assert_eq!(found.code, Code::DynamicThreads))
             .is_some()

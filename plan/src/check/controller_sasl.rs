@@ -4,7 +4,7 @@ use kraft_bridge_config::{KafkaConfig, SaslMechanism, listener_prefix};
 use kraft_bridge_metadata::records::SecurityProtocol::{SaslPlaintext, SaslSsl};
 use kraft_bridge_migration::finding::{Code, Finding};
 
-use crate::offline::config_finding;
+use super::config_finding;
 
 const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 

@@ -13,7 +13,7 @@ use super::subject::text;
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
 /// Returns the most specific CN of a DER certificate, unless it has a DNS subject alternative name.
-pub(super) fn fallback_name(certificate: &[u8]) -> Option<String> {
+pub fn fallback_name(certificate: &[u8]) -> Option<String> {
     let certificate = Certificate::from_der(certificate).ok()?.tbs_certificate;
     if let Some((_, names)) = certificate.get::<SubjectAltName>().ok()?
         && names.0.iter().any(|name| matches!(name, GeneralName::DnsName(_)))
@@ -26,7 +26,7 @@ pub(super) fn fallback_name(certificate: &[u8]) -> Option<String> {
 }
 
 /// Returns whether a CN names the host. As in webpki, a wildcard is the whole first label of at least three.
-pub(super) fn matches_host(name: &str, host: &str) -> bool {
+pub fn matches_host(name: &str, host: &str) -> bool {
     let host = host.strip_suffix('.').unwrap_or(host);
     match (name.strip_prefix("*."), host.split_once('.')) {
         (Some(domain), Some((_, host_domain))) => {
@@ -37,7 +37,7 @@ pub(super) fn matches_host(name: &str, host: &str) -> bool {
 }
 
 /// Returns whether a DER certificate is well-formed and has no name constraints.
-pub(super) fn is_unconstrained(certificate: &[u8]) -> bool {
+pub fn is_unconstrained(certificate: &[u8]) -> bool {
     Certificate::from_der(certificate)
         .is_ok_and(|certificate| matches!(certificate.tbs_certificate.get::<NameConstraints>(), Ok(None)))
 }

@@ -35,7 +35,7 @@ const WHITESPACE: [char; 2] = [' ', '\r'];
 /// # Errors
 ///
 /// Returns the parse error.
-pub(crate) fn subject(certificate: &[u8]) -> Result<String, String> {
+pub fn subject(certificate: &[u8]) -> Result<String, String> {
     let certificate = Certificate::from_der(certificate).map_err(|error| error.to_string())?;
     let mut parts = Vec::new();
     for part in certificate.tbs_certificate.subject.0.iter().rev() {

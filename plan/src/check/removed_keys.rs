@@ -4,7 +4,7 @@ use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 
-use crate::offline::config_finding;
+use super::config_finding;
 
 const LISTENERS: &str = "listeners";
 const ADVERTISED: &str = "advertised.listeners";

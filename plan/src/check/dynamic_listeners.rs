@@ -9,7 +9,7 @@ use kraft_bridge_config::{KafkaConfig, listener_prefix};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-use crate::offline::config_finding;
+use super::config_finding;
 
 /// Configs that a broker can always change on an open listener.
 const LIMITS: [&str; 3] = [

@@ -3,33 +3,14 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_config::{KafkaConfig, SaslMechanism};
-use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
-use super::weakened_security;
-
-/// Returns the findings about these configurations that must be fixed or accepted before writing.
-pub(crate) fn check_configs(
-    configs: &[KafkaConfig],
-    cluster: &LegacyCluster,
-    broker: Option<&ZkBrokerConfig>,
-) -> Vec<Finding> {
-    let brokers = brokers(cluster);
-    let mut findings = Vec::new();
-    for config in configs {
-        findings.extend(weakened_security(config, cluster, broker));
-        findings.extend(check_config(config, &brokers));
-    }
-    if let Some(first) = configs.first() {
-        findings.extend(check_all_voters_given(first, configs.len()));
-    }
-    findings
-}
+use super::config_finding;
 
 /// Detects a dynamic quorum with missing controllers. Each one migrated separately would elect itself.
-fn check_all_voters_given(config: &KafkaConfig, given: usize) -> Option<Finding> {
+pub(super) fn missing_voters(config: &KafkaConfig, given: usize) -> Option<Finding> {
     let listed = config.quorum.bootstrap_servers.len();
     let problem = format!(
         "controller.quorum.bootstrap.servers lists {listed} controllers, but the log would list only {given}"
@@ -38,10 +19,11 @@ fn check_all_voters_given(config: &KafkaConfig, given: usize) -> Option<Finding>
         .then(|| config_finding(config, Code::VotersMissing, problem))
 }
 
-fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding> {
+/// Returns the findings about one controller's id, directories and SASL mechanism.
+pub(super) fn findings(config: &KafkaConfig, cluster: &LegacyCluster) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut add = |code, problem: &str| findings.push(config_finding(config, code, problem));
-    if !config.roles.broker && brokers.contains(&config.node_id) {
+    if !config.roles.broker && known_brokers(cluster).contains(&config.node_id) {
         let problem = format!("node.id {} belongs to a broker", config.node_id);
         add(Code::ControllerIdConflict, &problem);
     }
@@ -61,13 +43,8 @@ fn check_config(config: &KafkaConfig, brokers: &BTreeSet<NodeId>) -> Vec<Finding
     findings
 }
 
-/// Returns a finding about a configuration file.
-pub(crate) fn config_finding(config: &KafkaConfig, code: Code, problem: impl Into<String>) -> Finding {
-    code.at(config.properties.path().display().to_string(), problem)
-}
-
 /// Returns the ids of all brokers that are registered or have replicas.
-pub(super) fn brokers(cluster: &LegacyCluster) -> BTreeSet<NodeId> {
+pub fn known_brokers(cluster: &LegacyCluster) -> BTreeSet<NodeId> {
     let topics = cluster.topics.values();
     let partitions = topics.flat_map(|topic| topic.partitions.values());
     let replicas = partitions.flat_map(|partition| partition.replicas.iter().copied());
@@ -79,6 +56,8 @@ mod tests {
     use std::path::Path;
 
     use kraft_bridge_config::Properties;
+    use kraft_bridge_metadata::release::Release;
+    use kraft_bridge_migration::config::ZkBrokerConfig;
     use kraft_bridge_migration::legacy::Decoder;
     use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
 
@@ -110,7 +89,7 @@ mod tests {
         );
         let properties = Properties::decode(Path::new("controller.properties"), text.as_bytes()).unwrap();
         let config = KafkaConfig::decode(properties).unwrap();
-        let findings = check_configs(&[config], cluster, broker);
+        let findings = crate::check::controllers(&[config], &[], broker, cluster, Release::NEWEST);
         findings.iter().map(|finding| finding.code.name()).collect()
     }
 
@@ -121,8 +100,8 @@ mod tests {
         assert_eq!(
             codes("node.id=1", &cluster(), None),
             [
-                "controller-without-authorizer",
                 "controller-id-conflict",
+                "controller-without-authorizer",
                 "log-dirs-missing"
             ]
         );

@@ -8,7 +8,7 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use super::config_finding;
 
 /// Returns the findings for a broker or controller that will run `release`.
-pub(crate) fn oauth_findings(config: &KafkaConfig, release: Release) -> Vec<Finding> {
+pub(super) fn oauth_findings(config: &KafkaConfig, release: Release) -> Vec<Finding> {
     let mut findings = Vec::new();
     if release < Release::V4_0 {
         return findings;

@@ -3,7 +3,7 @@
 use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig, super_users};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
@@ -13,10 +13,7 @@ const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// Returns the evidence that the cluster restricts access; `None` if there is none. An authorizer may keep
 /// its rules outside ZooKeeper, or have only super users.
-pub(crate) fn access_control_evidence(
-    cluster: &LegacyCluster,
-    old: Option<&ZkBrokerConfig>,
-) -> Option<String> {
+pub fn access_control_evidence(cluster: &LegacyCluster, old: Option<&ZkBrokerConfig>) -> Option<String> {
     if !cluster.acls.is_empty() {
         return Some("the cluster has ACLs".to_owned());
     }
@@ -97,13 +94,13 @@ fn added_super_users(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, finding
     let Some(before) = before else { return };
     let added: Vec<&str> = added.difference(&before).map(String::as_str).collect();
     if !added.is_empty() {
-        findings.add(
-            Code::SuperUsersAdded,
-            format!(
-                "super.users contains principals that are not in the old configuration: {}",
-                added.join("; ")
-            ),
+        let problem = format!(
+            "super.users contains principals that are not in the old configuration: {}",
+            added.join("; ")
         );
+        // They may be the principals of the new controllers.
+        let finding = Code::SuperUsersAdded.at(&findings.path, problem);
+        findings.all.push(finding.with_severity(Severity::Warning));
     }
 }
 

@@ -4,7 +4,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-use crate::offline::config_finding;
+use super::config_finding;
 
 const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
 

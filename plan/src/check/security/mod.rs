@@ -1,22 +1,20 @@
 //! Ways in which the configuration file of a KRaft node is less secure than the ZooKeeper-mode cluster.
 //!
-//! `migrate` checks the controllers' configuration and `prepare-broker` the broker's. Most checks need the
-//! broker's old `server.properties`.
+//! Most checks need a broker's old `server.properties`.
 
 mod authorizer;
 mod listeners;
-mod settings;
 #[cfg(test)]
 mod tests;
 
-pub(super) use authorizer::access_control_evidence;
+pub use authorizer::access_control_evidence;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// Returns a finding for each protection of the old cluster that this configuration drops.
-pub(crate) fn weakened_security(
+pub(super) fn weakened_security(
     config: &KafkaConfig,
     cluster: &LegacyCluster,
     old: Option<&ZkBrokerConfig>,
@@ -27,9 +25,6 @@ pub(crate) fn weakened_security(
     };
     authorizer::check(config, cluster, old, &mut findings);
     listeners::check(config, old, &mut findings);
-    if let Some(old) = old {
-        settings::check(config, &old.properties, &mut findings);
-    }
     findings.all
 }
 

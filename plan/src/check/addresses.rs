@@ -1,0 +1,231 @@
+//! A broker's listeners and log directories, which clients, peers and its data depend on.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use itertools::Itertools;
+use kraft_bridge_config::{Properties, log_dirs, protocol_for_listener_name};
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use super::context::{Context, Scope};
+use super::definitions::list;
+use super::file::File;
+
+pub(super) const LISTENERS: &str = "listeners";
+pub(super) const ADVERTISED: &str = "advertised.listeners";
+pub(super) const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+const INTER_BROKER: [&str; 2] = ["inter.broker.listener.name", "security.inter.broker.protocol"];
+
+/// Listener names in upper case, each with its `host:port`.
+pub(super) type Addresses = BTreeSet<(String, String)>;
+
+/// Parses a value of `listeners` or `advertised.listeners`.
+pub(super) fn parse(value: &str) -> Addresses {
+    let entries = list(value).map(|entry| entry.split_once("://").unwrap_or((entry, "")));
+    entries
+        .map(|(name, address)| (name.to_uppercase(), address.to_owned()))
+        .collect()
+}
+
+/// Returns the security protocol of a listener, given the value of `listener.security.protocol.map`.
+pub(super) fn protocol(map: Option<&str>, listener: &str) -> String {
+    let mut entries = list(map.unwrap_or_default()).filter_map(|entry| entry.split_once(':'));
+    let entry = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener));
+    let protocol = entry.map_or(listener, |(_, protocol)| protocol.trim());
+    // Only a controller listener can be absent from the map, and is then plaintext.
+    protocol_for_listener_name(protocol)
+        .unwrap_or("PLAINTEXT")
+        .to_owned()
+}
+
+/// Returns the listeners that serve clients and other brokers, each with its security protocol.
+pub(super) fn broker_listeners(properties: &Properties) -> BTreeMap<String, String> {
+    let bound = parse(properties.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
+    let excluded = names(properties, "controller.listener.names");
+    let names = bound
+        .into_iter()
+        .map(|(name, _)| name)
+        .filter(|name| !excluded.contains(name));
+    names
+        .map(|name| (name.clone(), protocol(properties.get(PROTOCOL_MAP), &name)))
+        .collect()
+}
+
+fn names(properties: &Properties, key: &str) -> BTreeSet<String> {
+    list(properties.get(key).unwrap_or_default())
+        .map(str::to_uppercase)
+        .collect()
+}
+
+fn inter_broker(properties: &Properties) -> String {
+    let name = INTER_BROKER.into_iter().find_map(|key| properties.non_empty(key));
+    name.unwrap_or("PLAINTEXT").to_uppercase()
+}
+
+pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = undefined_listeners(file);
+    let Some(old) = file.own_original().filter(|_| file.is_broker) else {
+        return findings;
+    };
+    let dynamic = [LISTENERS, ADVERTISED, PROTOCOL_MAP].into_iter();
+    let dynamic = dynamic.filter_map(|key| Some((key, context.cluster.broker_config(file.id, key)?)));
+    let old = &old.properties.with_overrides(dynamic.clone());
+    // In KRaft mode, a broker opens its listeners before it reads its dynamic configs.
+    let new = &file
+        .properties
+        .with_overrides(dynamic.filter(|_| file.is_zookeeper_mode()));
+    let mut changed = |key: &str, was: String, now: String| {
+        if was != now {
+            findings.push(file.at(
+                Code::SettingChanged,
+                key,
+                format!("{key} would change from {was} to {now}"),
+            ));
+        }
+    };
+    for key in [LISTENERS, ADVERTISED] {
+        let (was, now) = (old_addresses(old, key), new_addresses(file, old, new, key));
+        let follows_listeners = key == ADVERTISED && old.non_empty(key).or(new.non_empty(key)).is_none();
+        if !follows_listeners && !was.contains(&now) && !is_registered(file, context, key, &now) {
+            changed(key, text(&was[0]), text(&now));
+        }
+    }
+    let before = broker_listeners(old);
+    for (name, now) in broker_listeners(new) {
+        let was = before.get(&name).unwrap_or(&now);
+        changed(PROTOCOL_MAP, format!("{name}:{was}"), format!("{name}:{now}"));
+    }
+    let key = INTER_BROKER
+        .into_iter()
+        .find(|key| new.get(key).or(old.get(key)).is_some());
+    changed(
+        key.unwrap_or(INTER_BROKER[0]),
+        inter_broker(old),
+        inter_broker(new),
+    );
+    // `prepare-broker` reads the directories themselves, which may have been moved.
+    if let (Scope::Plan, Ok(was), Ok(now)) = (context.scope, log_dirs(old), log_dirs(new))
+        && BTreeSet::from_iter(&was) != BTreeSet::from_iter(&now)
+    {
+        let [was, now] = [was, now].map(|dirs| dirs.iter().map(|dir| dir.display()).join(","));
+        changed("log.dirs", was, now);
+    }
+    findings
+}
+
+/// Returns the addresses that the old broker may have for `key`. Since Kafka 3.0, the second applies.
+fn old_addresses(old: &Properties, key: &str) -> [Addresses; 2] {
+    let first = |keys: &[&str]| keys.iter().find_map(|key| old.non_empty(key));
+    let (hosts, ports): (&[&str], &[&str]) = match key {
+        LISTENERS => (&["host.name"], &["port"]),
+        _ => (
+            &["advertised.host.name", "host.name"],
+            &["advertised.port", "port"],
+        ),
+    };
+    let endpoint = Endpoint {
+        host: first(hosts).unwrap_or_default().to_owned(),
+        port: first(ports).and_then(|port| port.parse().ok()).unwrap_or(9092),
+    };
+    let legacy = format!("PLAINTEXT://{endpoint}");
+    let is_advertised = key == ADVERTISED && first(&["advertised.host.name", "advertised.port"]).is_some();
+    let listeners = old.non_empty(LISTENERS);
+    let before_3 = old
+        .non_empty(key)
+        .or(listeners.filter(|_| !is_advertised))
+        .unwrap_or(&legacy);
+    let since_3 = old.non_empty(key).or(listeners).unwrap_or("PLAINTEXT://:9092");
+    [before_3, since_3].map(|value| without(parse(value), &names(old, "control.plane.listener.name")))
+}
+
+/// Returns the addresses of the new file, except those that only controllers use.
+fn new_addresses(file: &File<'_>, old: &Properties, new: &Properties, key: &str) -> Addresses {
+    let mut excluded = names(old, "control.plane.listener.name");
+    if file.is_controller {
+        excluded.extend(names(new, "controller.listener.names"));
+    }
+    let value = new.non_empty(key).or(new.non_empty(LISTENERS));
+    without(parse(value.unwrap_or("PLAINTEXT://:9092")), &excluded)
+}
+
+fn without(mut addresses: Addresses, names: &BTreeSet<String>) -> Addresses {
+    addresses.retain(|(name, _)| !names.contains(name));
+    addresses
+}
+
+/// Returns whether the running broker advertises exactly these addresses, for example its default host name.
+fn is_registered(file: &File<'_>, context: &Context<'_>, key: &str, addresses: &Addresses) -> bool {
+    let endpoints = context
+        .cluster
+        .brokers
+        .get(&file.id)
+        .into_iter()
+        .flat_map(|broker| &broker.endpoints);
+    let registered = endpoints.map(|(name, endpoint)| {
+        let (host, port) = (endpoint.host.clone(), endpoint.port);
+        (name.clone(), Endpoint { host, port }.to_string())
+    });
+    key == ADVERTISED && registered.collect::<Addresses>() == *addresses
+}
+
+fn text(addresses: &Addresses) -> String {
+    addresses
+        .iter()
+        .map(|(name, address)| format!("{name}://{address}"))
+        .join(",")
+}
+
+/// Reports keys that name a listener which the node does not have, or cannot use for the purpose.
+fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
+    let new = &file.properties;
+    let bound = parse(new.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
+    let bound: BTreeSet<String> = bound.into_iter().map(|(name, _)| name).collect();
+    let mut findings = Vec::new();
+    let mut add = |key: &str, problem: String| findings.push(file.at(Code::InvalidValue, key, problem));
+    for key in [ADVERTISED, "early.start.listeners"] {
+        let named = parse(new.get(key).unwrap_or_default());
+        for (name, _) in named
+            .iter()
+            .filter(|(name, _)| !bound.contains(name) && !name.contains("${"))
+        {
+            add(key, format!("{key} names {name}, which is not in listeners"));
+        }
+    }
+    if names(new, "controller.listener.names").contains(&inter_broker(new)) && file.is_broker {
+        add(
+            INTER_BROKER[0],
+            "the inter-broker listener must not be a controller listener".to_owned(),
+        );
+    }
+    if INTER_BROKER.iter().all(|key| new.non_empty(key).is_some()) {
+        add(
+            INTER_BROKER[1],
+            format!("{} is also set; set only one of them", INTER_BROKER[0]),
+        );
+    }
+    let key = "control.plane.listener.name";
+    if new.non_empty(key).is_some()
+        && file.is_broker
+        && !file.is_zookeeper_mode()
+        && !file.release.is_at_least_4()
+    {
+        add(key, format!("Kafka {} rejects {key} in KRaft mode", file.release));
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::broker_findings;
+
+    #[test]
+    fn changed_address_is_reported_with_both_values() {
+        let advertised = "advertised.listeners=INTERNAL://public:9092";
+        assert_eq!(broker_findings(advertised, advertised), []);
+        assert_eq!(broker_findings("", "advertised.listeners=internal://b1:9092"), []);
+        assert_eq!(
+            broker_findings(advertised, "")[0].problem,
+            "advertised.listeners would change from INTERNAL://public:9092 to INTERNAL://b1:9092"
+        );
+    }
+}

@@ -1,0 +1,77 @@
+//! Whether a plan still describes the cluster.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::translate::ids;
+use kraft_bridge_protocol::NodeId;
+
+use super::controllers::known_brokers;
+use crate::{Manifest, Method, Node, Plan, Stage};
+
+pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
+    let manifest = &plan.manifest;
+    if let Some(id) = ids::cluster_id(cluster).filter(|id| *id != manifest.cluster_id) {
+        let problem = format!(
+            "the plan is for cluster {}, but this is cluster {id}",
+            manifest.cluster_id
+        );
+        return vec![Code::PlanForOtherCluster.at("/cluster/id", problem)];
+    }
+    let mut findings = missing_brokers(manifest, cluster);
+    // `apply` stops brokers and replaces their files.
+    let is_started = plan.journal().exists();
+    let known = known_brokers(cluster);
+    for node in manifest.brokers() {
+        let (id, path) = (node.id, format!("/brokers/ids/{}", node.id));
+        if let Some((registered, planned)) = cluster.brokers.get(&id).zip(node.broker.as_ref()) {
+            let mut endpoints = registered.endpoints.values();
+            if !endpoints.any(|endpoint| endpoint.host == planned.host && endpoint.port == planned.port) {
+                findings.push(
+                    Code::PlanOutOfDate.at(path, format!("broker {id} no longer advertises {planned}")),
+                );
+            }
+        } else if !is_started
+            && !cluster.brokers.is_empty()
+            && (manifest.method == Method::Online || !known.contains(&id))
+        {
+            findings.push(
+                Code::PlanOutOfDate.at(path, format!("broker {id} is in the plan, but is not running")),
+            );
+        }
+        if !is_started {
+            findings.extend(changed_original(plan, node));
+        }
+    }
+    findings
+}
+
+/// Reports the brokers that are registered or have replicas, but are not in the plan.
+pub(crate) fn missing_brokers(manifest: &Manifest, cluster: &LegacyCluster) -> Vec<Finding> {
+    let partitions = cluster
+        .live_topics()
+        .flat_map(|(_, topic)| topic.partitions.values());
+    let replicas = partitions.flat_map(|partition| &partition.replicas);
+    let mut ids: BTreeSet<NodeId> = replicas.chain(cluster.brokers.keys()).copied().collect();
+    ids.retain(|id| manifest.brokers().all(|node| node.id != *id));
+    let finding = |id| {
+        let state = cluster.brokers.get(&id).map_or("has replicas", |_| "is running");
+        let problem = format!("broker {id} {state}, but no --broker-config belongs to it");
+        Code::BrokerConfigMissing.at(format!("/brokers/ids/{id}"), problem)
+    };
+    ids.into_iter().map(finding).collect()
+}
+
+/// Compares the plan's copy with the file that it was made from, if that can be read on this host.
+fn changed_original(plan: &Plan, node: &Node) -> Option<Finding> {
+    let (path, copy) = (node.original.as_ref()?, plan.config(node, Stage::Original));
+    let is_changed = fs::read(path).ok()? != fs::read(&copy).ok()?;
+    let problem = format!(
+        "the file of broker {} differs from its copy, {}",
+        node.id,
+        copy.display()
+    );
+    is_changed.then(|| Code::PlanOutOfDate.at(path.display().to_string(), problem))
+}

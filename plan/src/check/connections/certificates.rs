@@ -1,0 +1,35 @@
+//! The certificate that one side of a connection presents to the other.
+
+use kraft_bridge_config::keystore::{covers_host, distrust_reason, pem_certificates, system_ca_certificates};
+use kraft_bridge_migration::finding::{Code, Finding};
+
+use crate::check::file::key_finding;
+use crate::check::stores::{Store, Stores};
+
+/// Returns why `verifier` would reject the certificate of `presenter`, which should name `host`.
+pub(super) fn certificate_problem(
+    presenter: &Stores<'_>,
+    verifier: &Stores<'_>,
+    host: Option<&str>,
+) -> Option<Finding> {
+    let chain = pem_certificates(&presenter.certificates(Store::Key)?);
+    let (path, key) = (presenter.properties.path(), presenter.location_key(Store::Key));
+    let leaf = chain.first()?;
+    if let Some(host) = host.filter(|host| !covers_host(leaf, host)) {
+        let problem = format!("the certificate does not name {host}, which the other nodes connect to");
+        return Some(key_finding(Code::CertificateRejected, path, &key, problem));
+    }
+    let (other, trust_key) = (verifier.properties.path(), verifier.location_key(Store::Trust));
+    let trusted = match verifier.properties.non_empty(Store::Trust.keys()[0]) {
+        // A node need not trust its own certificate.
+        _ if other == path => return None,
+        Some(_) => verifier.certificates(Store::Trust)?,
+        None => system_ca_certificates(),
+    };
+    let reason = distrust_reason(&chain, &pem_certificates(&trusted))?;
+    let problem = format!(
+        "the certificate is rejected with {trust_key} of {}: {reason}",
+        other.display()
+    );
+    Some(key_finding(Code::CertificateRejected, path, &key, problem))
+}

@@ -1,0 +1,111 @@
+//! The principals of the connections, and `super.users`.
+
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
+use kraft_bridge_config::keystore::{pem_certificates, subject};
+use kraft_bridge_config::{AUTHORIZER_CLASS, ClientAuth, SaslCredentials, super_users};
+use kraft_bridge_migration::finding::{Code, Severity};
+
+use super::{Client, Connections, Server};
+use crate::check::definitions::SUPER_USERS;
+use crate::check::file::File;
+use crate::check::stores::Store;
+
+impl Connections<'_> {
+    /// Checks that a client is a super user of a controller. ACLs do not apply until a controller has loaded them.
+    pub(super) fn authorize(&mut self, client: &Client<'_>, server: &Server<'_>) {
+        let properties = &server.file.properties;
+        let users = properties.get(SUPER_USERS).unwrap_or_default();
+        if properties.non_empty(AUTHORIZER_CLASS).is_none()
+            || client.protocol != server.protocol
+            || users.contains("${")
+        {
+            return;
+        }
+        let Some(principal) = principal(client, server) else {
+            self.has_unknown_principal = true;
+            // The principal of a certificate on another host is reported with its store.
+            if client
+                .config
+                .as_ref()
+                .is_some_and(|config| config.credentials.is_some())
+            {
+                let problem =
+                    "the principal is not known, so it was not looked up in the controllers' super.users";
+                self.findings
+                    .push(client.at(Code::ConnectionNotChecked, &client.keys[2], problem));
+            }
+            return;
+        };
+        if !super_users(users).contains(&principal) {
+            let problem =
+                format!("{SUPER_USERS} does not contain {principal}, which connects to this controller");
+            self.findings
+                .push(server.file.at(Code::SuperUserMissing, SUPER_USERS, problem));
+        }
+        self.principals.insert(principal);
+    }
+
+    /// Reports the super users that are neither old ones nor the principal of a connection.
+    pub(super) fn added_super_users(&mut self, files: &[File<'_>]) {
+        let old = self
+            .context
+            .originals
+            .iter()
+            .flat_map(|old| old.decision_options().super_users);
+        let expected: BTreeSet<String> = old.chain(self.principals.iter().cloned()).collect();
+        let is_brokers = |user: &str| {
+            self.context
+                .mentions(&format!("username=\"{}\"", user.trim_start_matches("User:")))
+        };
+        for file in files
+            .iter()
+            .filter(|file| file.properties.non_empty(AUTHORIZER_CLASS).is_some())
+        {
+            let users = super_users(file.properties.get(SUPER_USERS).unwrap_or_default());
+            let added = users
+                .difference(&expected)
+                .filter(|user| !is_brokers(user))
+                .join(";");
+            if added.is_empty() {
+                continue;
+            }
+            let problem =
+                format!("{SUPER_USERS} gains {added}, which is not known to be the principal of a node");
+            let finding = file.at(Code::SuperUsersAdded, SUPER_USERS, problem);
+            let severity = if self.has_unknown_principal {
+                Severity::Warning
+            } else {
+                Severity::Blocker
+            };
+            self.findings.push(finding.with_severity(severity));
+        }
+    }
+}
+
+/// Returns the principal of a client on a controller listener; `None` if it cannot be determined here.
+fn principal(client: &Client<'_>, server: &Server<'_>) -> Option<String> {
+    let (config, listener) = client.config.as_ref().zip(server.config.as_ref())?;
+    if let Some(SaslCredentials::Kerberos(credentials)) = &config.credentials {
+        let name = credentials.login.principal()?;
+        let rules = &listener.sasl.as_ref()?.kerberos.as_ref()?.rules;
+        return Some(format!("User:{}", rules.user(name, name.split_once('@')?.1)?));
+    }
+    if config.credentials.is_some() {
+        return config.principal().ok();
+    }
+    let has_certificate = config.tls.as_ref().is_some_and(|tls| tls.identity.is_some());
+    let Some(tls) = listener
+        .tls
+        .as_ref()
+        .filter(|tls| has_certificate && tls.client_auth != ClientAuth::None)
+    else {
+        return Some("User:ANONYMOUS".to_owned());
+    };
+    let chain = pem_certificates(&client.stores.certificates(Store::Key)?);
+    Some(format!(
+        "User:{}",
+        tls.principal_mapper.map_subject(&subject(chain.first()?).ok()?)?
+    ))
+}

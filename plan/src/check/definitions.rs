@@ -1,0 +1,260 @@
+//! Kafka's definitions of broker configs: which keys a release has, and which values are valid or equal.
+
+use itertools::Itertools;
+use kraft_bridge_controller::{BrokerConfig, ReleaseLine, broker_config_history, release_line};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_protocol::rpc::ConfigType;
+
+pub(super) const SUPER_USERS: &str = "super.users";
+pub(super) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
+/// The policy plugins, which only Apache Kafka controllers can run.
+pub(super) const POLICIES: [&str; 2] = ["alter.config.policy.class.name", "create.topic.policy.class.name"];
+/// The last release with ZooKeeper mode.
+pub(super) const LAST_SOURCE: ReleaseLine = (3, 9);
+
+/// Keys, and prefixes of keys, that Kafka reads without declaring them in every release.
+const UNDECLARED: [&str; 11] = [
+    ALLOW_EVERYONE,
+    SUPER_USERS,
+    "authorizer.zookeeper.",
+    "config.providers",
+    "config.providers.",
+    "kafka.csv.metrics.",
+    "metrics.context.",
+    "metrics.jmx.",
+    "remote.log.metadata.",
+    "rlmm.config.",
+    "rsm.config.",
+];
+/// Keys whose text values are not case-sensitive.
+const CASE_INSENSITIVE: [&str; 4] = [
+    "ssl.client.auth",
+    "ssl.endpoint.identification.algorithm",
+    "ssl.keystore.type",
+    "ssl.truststore.type",
+];
+/// Former names in values, each with its replacement.
+const RENAMED: [(&str, &str); 2] = [
+    (
+        "auth.DefaultPrincipalBuilder",
+        "authenticator.DefaultKafkaPrincipalBuilder",
+    ),
+    (".oauthbearer.secured.", ".oauthbearer."),
+];
+
+/// Returns the release line of a target release.
+pub(super) fn line(release: Release) -> ReleaseLine {
+    release_line(release.name()).expect("a release is named after its line")
+}
+
+/// Returns the lines from `source` to 3.9 at which definitions start or end. Lines in between were not read.
+pub(super) fn source_lines(source: ReleaseLine) -> Vec<ReleaseLine> {
+    let configs = broker_config_history().iter();
+    let lines = configs.flat_map(|config| [*config.releases.start(), *config.releases.end()]);
+    let lines = lines.filter(|line| (source.min(LAST_SOURCE)..=LAST_SOURCE).contains(line));
+    lines.sorted().dedup().collect()
+}
+
+/// Returns the definitions of a config in all releases, oldest first.
+pub(super) fn history(name: &str) -> &'static [BrokerConfig] {
+    let all = broker_config_history();
+    let rest = &all[all.partition_point(|config| config.name < name)..];
+    &rest[..rest.partition_point(|config| config.name == name)]
+}
+
+/// Returns the definition of a config in one release.
+pub(super) fn definition(name: &str, line: ReleaseLine) -> Option<&'static BrokerConfig> {
+    history(name)
+        .iter()
+        .find(|config| config.releases.contains(&line))
+}
+
+/// Returns whether other releases have a config that release `line` does not have.
+pub(super) fn is_removed(name: &str, line: ReleaseLine) -> bool {
+    !history(name).is_empty() && definition(name, line).is_none()
+}
+
+/// Returns the names of the configs of a release.
+pub(super) fn names(line: ReleaseLine) -> impl Iterator<Item = &'static str> {
+    let configs = broker_config_history().iter();
+    let declared = configs.filter(move |config| config.releases.contains(&line));
+    declared
+        .map(|config| config.name)
+        .chain([ALLOW_EVERYONE, SUPER_USERS])
+}
+
+/// Returns whether Kafka reads a key that it does not declare.
+pub(super) fn is_undeclared(name: &str) -> bool {
+    let matches = |known: &&str| name == *known || known.ends_with('.') && name.starts_with(known);
+    UNDECLARED.iter().any(matches)
+}
+
+/// A key of the form `listener.name.LISTENER.MECHANISM.NAME`, in which both prefixes are optional.
+pub(super) struct Key<'a> {
+    pub(super) listener: Option<&'a str>,
+    pub(super) mechanism: Option<&'a str>,
+    pub(super) name: &'a str,
+}
+
+impl<'a> Key<'a> {
+    pub(super) fn parse(key: &'a str) -> Key<'a> {
+        let parts = key
+            .strip_prefix("listener.name.")
+            .and_then(|rest| rest.split_once('.'));
+        let (listener, name) = parts.map_or((None, key), |(listener, name)| (Some(listener), name));
+        let parts = name
+            .split_once('.')
+            .filter(|(_, rest)| listener.is_some() && is_per_mechanism(rest));
+        let (mechanism, name) = parts.map_or((None, name), |(mechanism, name)| (Some(mechanism), name));
+        Key {
+            listener,
+            mechanism,
+            name,
+        }
+    }
+}
+
+/// Returns whether a config can have a mechanism prefix.
+pub(super) fn is_per_mechanism(name: &str) -> bool {
+    name.starts_with("sasl.") || name == "connections.max.reauth.ms"
+}
+
+/// Returns the trimmed, non-empty elements of a comma-separated value.
+pub(super) fn list(value: &str) -> impl Iterator<Item = &str> {
+    value
+        .split(',')
+        .map(str::trim)
+        .filter(|element| !element.is_empty())
+}
+
+/// Returns the candidate that `text` is probably a misspelling of.
+pub(super) fn suggestion<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let text = text.to_lowercase();
+    let distance = |candidate: &str| strsim::osa_distance(&text, &candidate.to_lowercase());
+    let closest = candidates
+        .into_iter()
+        .min_by_key(|candidate| distance(candidate))?;
+    (distance(closest) <= (text.len() / 4).clamp(2, 6)).then_some(closest)
+}
+
+/// Returns what Kafka expects instead of `value`; `None` if the value is valid.
+pub(super) fn expected(config: &BrokerConfig, value: &str, ignores_case: bool) -> Option<String> {
+    let (is_valid, kind) = match config.config_type {
+        ConfigType::Boolean => (value.to_lowercase().parse::<bool>().is_ok(), "true or false"),
+        ConfigType::Short => (value.parse::<i16>().is_ok(), "a 16-bit integer"),
+        ConfigType::Int => (value.parse::<i32>().is_ok(), "a 32-bit integer"),
+        ConfigType::Long => (value.parse::<i64>().is_ok(), "a 64-bit integer"),
+        ConfigType::Double => (value.parse::<f64>().is_ok(), "a number"),
+        _ => (true, ""),
+    };
+    if !is_valid {
+        return Some(kind.to_owned());
+    }
+    let (flags, valid) = config.valid_values.strip_suffix(']')?.split_once('[')?;
+    let is_below = |a: &str, b: &str| {
+        a.parse::<f64>()
+            .is_ok_and(|a| b.parse::<f64>().is_ok_and(|b| a < b))
+    };
+    match valid.split(',').collect_vec()[..] {
+        [min, "..."] => is_below(value, min).then(|| format!("at least {min}")),
+        [min, "...", max] => {
+            (is_below(value, min) || is_below(max, value)).then(|| format!("{min} to {max}"))
+        }
+        ref choices => {
+            let ignores_case = ignores_case || flags == "i";
+            let is_choice = |text: &str| {
+                let mut choices = choices.iter();
+                choices.any(|choice| *choice == text || ignores_case && choice.eq_ignore_ascii_case(text))
+            };
+            let is_valid = match config.config_type {
+                ConfigType::List => list(value).all(is_choice),
+                _ => is_choice(value),
+            };
+            (!is_valid).then(|| format!("one of {}", choices.join(", ")))
+        }
+    }
+}
+
+/// Returns a form of a value that is the same for all values with the same effect. A number is multiplied by
+/// `factor`.
+pub(super) fn normalized(name: &str, value: &str, factor: i64) -> String {
+    let value = RENAMED
+        .iter()
+        .fold(value.to_owned(), |value, (old, new)| value.replace(old, new));
+    let normalized = match history(name).last().map(|config| config.config_type) {
+        Some(ConfigType::Boolean) => Some(value.to_lowercase()),
+        Some(ConfigType::Short | ConfigType::Int | ConfigType::Long) => {
+            value.parse::<i64>().ok().map(|number| {
+                // -1 means unlimited in every unit.
+                let scaled = if number < 0 {
+                    number
+                } else {
+                    number.saturating_mul(factor)
+                };
+                scaled.to_string()
+            })
+        }
+        Some(ConfigType::Double) => value.parse::<f64>().ok().map(|number| format!("{number:?}")),
+        Some(ConfigType::List) if name.ends_with(".rules") => Some(list(&value).join(",")),
+        // Before Kafka 4, the JMX reporter is implicit.
+        Some(ConfigType::List) => Some(
+            list(&value)
+                .filter(|element| *element != JMX_REPORTER)
+                .sorted()
+                .join(","),
+        ),
+        _ if name == "sasl.jaas.config" => Some(value.replace(';', " ;").split_whitespace().join(" ")),
+        _ => CASE_INSENSITIVE.contains(&name).then(|| value.to_lowercase()),
+    };
+    normalized.unwrap_or(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_default_is_a_valid_value() {
+        assert!(broker_config_history().is_sorted_by_key(|config| config.name));
+        for config in broker_config_history() {
+            let is_target = *config.releases.end() >= line(Release::V3_6);
+            let problem = config
+                .default
+                .and_then(|default| expected(config, default, false));
+            assert_eq!(problem.filter(|_| is_target), None, "{config:?}");
+        }
+    }
+
+    #[test]
+    fn valid_values_depend_on_the_release() {
+        for (name, value, release, problem) in [
+            ("log.segment.bytes", "1000", (3, 9), None),
+            ("log.segment.bytes", "1000", (4, 4), Some("at least 1048576")),
+            (
+                "log.segment.bytes",
+                "4294967296",
+                (4, 4),
+                Some("a 32-bit integer"),
+            ),
+            ("log.cleanup.policy", "compact, delete", (4, 4), None),
+            (
+                "log.cleanup.policy",
+                "compacted",
+                (4, 4),
+                Some("one of compact, delete"),
+            ),
+            ("compression.lz4.level", "18", (4, 4), Some("1 to 17")),
+            ("group.consumer.migration.policy", "disabled", (4, 4), None),
+            ("delete.topic.enable", "TRUE", (4, 4), None),
+            ("delete.topic.enable", "yes", (4, 4), Some("true or false")),
+        ] {
+            let config = definition(name, release).unwrap();
+            assert_eq!(
+                expected(config, value, false).as_deref(),
+                problem,
+                "{name}={value}"
+            );
+        }
+    }
+}

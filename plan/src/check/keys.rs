@@ -1,0 +1,306 @@
+//! Keys that Kafka would ignore, and values that it would reject.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use itertools::Itertools;
+use kraft_bridge_config::environment::{self, Image};
+use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
+use kraft_bridge_controller::is_sensitive_broker_config;
+use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_protocol::text::short_list;
+
+use super::addresses::{self, PROTOCOL_MAP};
+use super::context::Context;
+use super::definitions::{self, Key, list, suggestion};
+use super::file::File;
+
+pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = duplicates(file);
+    let mut removed = Vec::new();
+    for (key, value) in file.properties.with_prefix("") {
+        let name = Key::parse(key).name;
+        findings.extend(invalid_value(file, key, value));
+        if is_removed(file, name) && (context.had_key(key) || context.originals.is_empty()) {
+            removed.push(key);
+        } else if let Some(problem) = unknown(file, key).filter(|_| !context.had_key(key)) {
+            let finding = file.at(Code::UnknownKey, key, problem);
+            // Without an old file, a plugin's key looks like a mistake.
+            let severity = if context.originals.is_empty() {
+                Severity::Warning
+            } else {
+                finding.severity
+            };
+            findings.push(finding.with_severity(severity));
+        }
+    }
+    if !removed.is_empty() {
+        let problem = format!(
+            "Kafka {} in KRaft mode ignores {}",
+            file.release,
+            short_list(removed)
+        );
+        findings.push(Code::RemovedKey.at(file.properties.path().display().to_string(), problem));
+    }
+    findings
+}
+
+/// Returns whether a config of ZooKeeper mode has no effect on a node in KRaft mode.
+fn is_removed(file: &File<'_>, name: &str) -> bool {
+    let existed = definitions::history(name)
+        .first()
+        .is_some_and(|first| *first.releases.start() <= definitions::LAST_SOURCE);
+    let exists = definitions::definition(name, file.line()).is_some() && !name.starts_with("zookeeper.");
+    existed && !exists && !file.uses_zookeeper()
+}
+
+/// Returns why Kafka would ignore a key.
+fn unknown(file: &File<'_>, key: &str) -> Option<String> {
+    let Key {
+        listener,
+        mechanism,
+        name,
+    } = Key::parse(key);
+    let with_suggestion =
+        |problem: String, text: &str, candidates: Vec<&str>| match suggestion(text, candidates) {
+            Some(closest) => format!("{problem}; did you mean {closest}?"),
+            None => problem,
+        };
+    if let Some(listener) = listener {
+        let known = listener_names(&file.properties);
+        if known
+            .iter()
+            .any(|known| known.contains('.') && key.contains(known))
+        {
+            // The parts of the key are ambiguous.
+            return None;
+        }
+        if !known.contains(listener) {
+            let problem = format!("the prefix of {key} does not name a listener in lower case");
+            return Some(with_suggestion(
+                problem,
+                listener,
+                known.iter().map(String::as_str).collect(),
+            ));
+        }
+    }
+    let known = || mechanisms(&file.properties);
+    if let Some(mechanism) = mechanism.filter(|mechanism| !known().contains(*mechanism)) {
+        let problem = format!("the prefix of {key} does not name a SASL mechanism in lower case");
+        return Some(with_suggestion(
+            problem,
+            mechanism,
+            known().iter().map(String::as_str).collect(),
+        ));
+    }
+    if definitions::definition(name, file.line()).is_some() || definitions::is_undeclared(name) {
+        return None;
+    }
+    let problem = format!("Kafka {} has no config {name}", file.release);
+    Some(match definitions::history(name) {
+        [] => with_suggestion(problem, name, definitions::names(file.line()).collect()),
+        _ => format!("{problem}, which belongs to other releases"),
+    })
+}
+
+/// Returns the names, in lower case, of the listeners that a node opens or connects to.
+fn listener_names(properties: &Properties) -> BTreeSet<String> {
+    let keys = [
+        "controller.listener.names",
+        "security.inter.broker.protocol",
+        PROTOCOL_MAP,
+        addresses::LISTENERS,
+    ];
+    let entries = keys
+        .into_iter()
+        .filter_map(|key| properties.get(key))
+        .flat_map(list);
+    let names = entries.map(|entry| entry.split_once(':').map_or(entry, |(name, _)| name.trim()));
+    names.map(str::to_lowercase).collect()
+}
+
+/// Returns the names, in lower case, of Kafka's SASL mechanisms and of the custom ones that a file enables.
+fn mechanisms(properties: &Properties) -> BTreeSet<String> {
+    let entries = properties.with_prefix("");
+    let enabled = entries.filter(|(key, _)| key.ends_with("sasl.enabled.mechanisms"));
+    let names = enabled
+        .flat_map(|(_, value)| list(value))
+        .chain(SaslMechanism::ALL.map(SaslMechanism::name));
+    names.map(str::to_lowercase).collect()
+}
+
+fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
+    // `stores` reports unresolved references.
+    if value.contains("${") {
+        return None;
+    }
+    let Key { listener, name, .. } = Key::parse(key);
+    let problem = if name == "sasl.jaas.config" && !value.is_empty() {
+        format!("{key} is invalid: {}", login_module_class(value).err()?)
+    } else {
+        let expected = match name {
+            ALLOW_EVERYONE => value
+                .to_lowercase()
+                .parse::<bool>()
+                .err()
+                .map(|_| "true or false".to_owned())?,
+            // Kafka checks only the type of a value with a listener prefix, and then ignores its case.
+            _ => definitions::expected(
+                definitions::definition(name, file.line())?,
+                value,
+                listener.is_some(),
+            )?,
+        };
+        format!(
+            "Kafka {} rejects {}; expected {expected}",
+            file.release,
+            entry(key, value)
+        )
+    };
+    Some(file.at(Code::InvalidValue, key, problem))
+}
+
+/// Returns `key=value`, unless the value may be or contain a secret.
+pub(super) fn entry(key: &str, value: &str) -> String {
+    let is_public =
+        [ALLOW_EVERYONE, definitions::SUPER_USERS].contains(&key) || !is_sensitive_broker_config(key);
+    let has_user_info = value.contains("://") && value.contains('@');
+    format!(
+        "{key}={}",
+        if is_public && !has_user_info {
+            value
+        } else {
+            "[redacted]"
+        }
+    )
+}
+
+/// Reports keys with conflicting lines, unless the old file has the same conflict.
+fn duplicates(file: &File<'_>) -> Vec<Finding> {
+    let before = file
+        .original
+        .map(|old| conflicting_lines(&old.path))
+        .unwrap_or_default();
+    let now = conflicting_lines(file.properties.path()).into_iter();
+    now.filter(|(key, _)| !before.contains_key(key))
+        .map(|(key, lines)| {
+            let problem = format!(
+                "{key} has different values in lines {}",
+                lines.iter().join(" and ")
+            );
+            file.at(Code::DuplicateKey, &key, problem)
+        })
+        .collect()
+}
+
+/// Returns the line numbers of each key that a file sets to several values. The file was parsed before, so only
+/// properties that do not come from a file are unreadable here.
+fn conflicting_lines(path: &Path) -> BTreeMap<String, Vec<usize>> {
+    let bytes = std::fs::read(path).unwrap_or_default();
+    let mut entries: BTreeMap<String, Vec<(usize, String)>> = BTreeMap::new();
+    let assignments = if Image::detect(&bytes).is_some() {
+        variables(&bytes)
+    } else {
+        properties(&bytes)
+    };
+    for (number, key, value) in assignments {
+        entries
+            .entry(key)
+            .or_default()
+            .push((number, value.trim().to_owned()));
+    }
+    entries.retain(|_, lines| !lines.iter().map(|(_, value)| value).all_equal());
+    let numbers = |lines: Vec<(usize, String)>| lines.into_iter().map(|(number, _)| number).collect();
+    entries
+        .into_iter()
+        .map(|(key, lines)| (key, numbers(lines)))
+        .collect()
+}
+
+/// Returns the line number, name and value of each assignment in an environment file.
+fn variables(bytes: &[u8]) -> Vec<(usize, String, String)> {
+    let (mut variables, mut number) = (Vec::new(), 1);
+    for line in environment::lines(bytes).into_iter().flatten() {
+        variables.extend(
+            line.assignment
+                .map(|variable| (number, variable.name, variable.value)),
+        );
+        number += line.text.lines().count();
+    }
+    variables
+}
+
+/// Returns the line number, key and value of each entry in a properties file.
+fn properties(bytes: &[u8]) -> Vec<(usize, String, String)> {
+    let mut entries = Vec::new();
+    let mut lines = bytes.split(|byte| *byte == b'\n').zip(1..);
+    while let Some((first, number)) = lines.next() {
+        let is_comment = matches!(first.trim_ascii_start().first(), Some(b'#' | b'!'));
+        let mut entry = first.to_vec();
+        while !is_comment
+            && is_continued(&entry)
+            && let Some((next, _)) = lines.next()
+        {
+            entry.push(b'\n');
+            entry.extend(next);
+        }
+        let decoded = kraft_bridge_protocol::properties::decode(&entry)
+            .into_iter()
+            .flatten();
+        entries.extend(decoded.map(|(key, value)| (number, key, value)));
+    }
+    entries
+}
+
+/// Returns whether a line ends in a backslash that is not escaped.
+fn is_continued(line: &[u8]) -> bool {
+    let line = line.strip_suffix(b"\r").unwrap_or(line);
+    line.iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::broker_findings;
+    use super::*;
+
+    #[test]
+    fn misspelt_key_gets_a_suggestion() {
+        for (line, suggestion) in [
+            ("num.partitons=1", "num.partitions"),
+            ("listener.name.intrenal.ssl.client.auth=none", "internal"),
+            ("listener.name.INTERNAL.ssl.client.auth=none", "internal"),
+            ("listener.name.internal.plian.sasl.login.class=", "plain"),
+        ] {
+            let found = broker_findings("", line);
+            let unknown = found
+                .iter()
+                .find(|finding| finding.code == Code::UnknownKey)
+                .unwrap();
+            assert!(
+                unknown.problem.ends_with(&format!("did you mean {suggestion}?")),
+                "{unknown}"
+            );
+        }
+    }
+
+    #[test]
+    fn keys_of_the_old_file_are_not_unknown() {
+        assert_eq!(broker_findings("plugin.url=a", "plugin.url=a"), []);
+        let found = broker_findings("zookeeper.set.acl=true", "zookeeper.set.acl=true");
+        assert_eq!(
+            found.iter().map(|finding| finding.code).collect_vec(),
+            [Code::RemovedKey]
+        );
+    }
+
+    #[test]
+    fn only_conflicting_entries_are_duplicates() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "a=1\n# a=3 \\\nb=x \\\r\n  a=4\nc=1\nc = 1\na=2\n").unwrap();
+        assert_eq!(
+            conflicting_lines(file.path()),
+            [("a".to_owned(), vec![1, 7])].into()
+        );
+    }
+}

@@ -1,0 +1,206 @@
+//! Checks configuration files against Kafka's definitions, the old files, each other and the cluster.
+//!
+//! ```text
+//! one file      keys, classes, stores ── Kafka's definitions, this host
+//!               settings, addresses, security ── the broker's old file and its dynamic configs
+//! all files     topology, connections ── the manifest, each other
+//! the manifest  cluster ── the registered brokers
+//! ```
+//!
+//! [`plan`] runs all of them. [`controllers`] and [`broker`] run those that apply to the files given to
+//! `migrate` and `prepare-broker`. The path of a finding about a key is `FILE: KEY`.
+
+mod addresses;
+mod classes;
+mod cluster;
+mod connections;
+mod context;
+mod controller_sasl;
+mod controllers;
+mod definitions;
+mod dynamic_listeners;
+mod file;
+mod keys;
+mod oauth;
+mod remote_storage;
+mod removed_keys;
+mod security;
+mod settings;
+mod stores;
+#[cfg(test)]
+mod testing;
+mod threads;
+mod topology;
+
+use std::collections::BTreeSet;
+
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_controller::release_line;
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::LegacyCluster;
+
+pub(crate) use self::cluster::missing_brokers;
+use self::context::{Context, Scope};
+pub use self::controllers::known_brokers;
+use self::file::{File, config_finding, error_finding};
+pub use self::security::access_control_evidence;
+use crate::{Plan, Stage};
+
+/// Checks every file of a plan, and that the plan matches the cluster. Of the stores that the brokers already
+/// use, only those of nodes on `local_hosts` are opened: on another host, the same path is another file.
+pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>) -> Vec<Finding> {
+    let manifest = &plan.manifest;
+    let mut findings = cluster::findings(plan, cluster);
+    let mut originals = Vec::new();
+    for node in manifest.brokers() {
+        let path = plan.config(node, Stage::Original);
+        match ZkBrokerConfig::load(&path) {
+            Ok(original) => originals.push((node.id, original)),
+            Err(error) => findings.push(error_finding(Code::ConfigFileInvalid, &path, &error)),
+        }
+    }
+    let old = originals.iter().map(|(_, original)| original);
+    let mut context = Context::new(Scope::Plan, cluster, old.collect());
+    context.source = release_line(&manifest.source_release).unwrap_or(context.source);
+    let mut files = Vec::new();
+    for node in &manifest.nodes {
+        let original = originals.iter().find(|(id, _)| *id == node.id);
+        let stages = manifest.stages(node).into_iter();
+        for stage in stages.filter(|stage| *stage != Stage::Original) {
+            match File::load(plan, node, stage) {
+                Ok(mut file) => {
+                    file.original = original.map(|(_, original)| original);
+                    file.is_local = local_hosts.contains(&node.host);
+                    files.push(file);
+                }
+                Err(finding) => findings.push(finding),
+            }
+        }
+    }
+    findings.extend(files.iter().flat_map(|file| file_findings(file, &context)));
+    findings.extend(settings::changed_defaults(&files, &context));
+    findings.extend(topology::differing_controllers(&files, &context));
+    findings.extend(topology::findings(manifest, &files, local_hosts));
+    // `connections` reports only the added super users that are not the principal of a node.
+    findings.retain(|finding| finding.code != Code::SuperUsersAdded);
+    findings.extend(connections::of_plan(plan, &files, &context));
+    sorted(findings)
+}
+
+/// Checks the files of the controllers that an offline migration writes, and of the voters that are written on
+/// other hosts. `old` is any broker's old file.
+pub fn controllers(
+    configs: &[KafkaConfig],
+    other_voters: &[KafkaConfig],
+    old: Option<&ZkBrokerConfig>,
+    cluster: &LegacyCluster,
+    release: Release,
+) -> Vec<Finding> {
+    let context = Context::new(Scope::Files, cluster, Vec::from_iter(old));
+    let as_controller = |config| File {
+        // `prepare-broker` checks the other role of a combined node, against that broker's own old file.
+        is_broker: false,
+        ..File::new(config, release)
+    };
+    let mut files: Vec<File<'_>> = configs.iter().chain(other_voters).map(as_controller).collect();
+    // Several directories are written on one host, and then copied to their own.
+    if configs.len() == 1 {
+        files[0].is_local = true;
+    }
+    let mut findings: Vec<Finding> = files
+        .iter()
+        .flat_map(|file| file_findings(file, &context))
+        .collect();
+    findings.extend(
+        configs
+            .first()
+            .and_then(|first| controllers::missing_voters(first, files.len())),
+    );
+    findings.extend(topology::differing_controllers(&files, &context));
+    findings.extend(connections::of_controllers(&files, &context));
+    sorted(findings)
+}
+
+/// Checks the file with which a broker will run `release` in KRaft mode, on the broker's host.
+pub fn broker(
+    config: &KafkaConfig,
+    old: Option<&ZkBrokerConfig>,
+    cluster: &LegacyCluster,
+    release: Release,
+) -> Vec<Finding> {
+    let file = File {
+        original: old,
+        is_local: true,
+        ..File::new(config, release)
+    };
+    let mut findings = file_findings(&file, &Context::new(Scope::Files, cluster, Vec::from_iter(old)));
+    if old.is_none() {
+        let problem =
+            "listeners, authentication and retention were not compared with the broker's old configuration";
+        findings.push(config_finding(config, Code::OldConfigMissing, problem));
+    }
+    sorted(findings)
+}
+
+/// Checks what only the node's own host can show: that its stores open, that its config providers resolve, and
+/// that a controller's certificate names its host and a super user. An absent file is a blocker.
+///
+/// `config` must come from [`KafkaConfig::load`] on this host, which resolves the config providers.
+pub fn on_host(config: &KafkaConfig) -> Vec<Finding> {
+    let cluster = LegacyCluster::default();
+    let context = Context::new(Scope::Host, &cluster, Vec::new());
+    let file = File {
+        is_local: true,
+        ..File::new(config, Release::NEWEST)
+    };
+    let mut findings = stores::findings(&file, &context);
+    findings.extend(connections::of_controllers(&[file], &context));
+    sorted(findings)
+}
+
+/// Runs the checks that need no other new file.
+fn file_findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
+    let cluster = context.cluster;
+    let mut findings = keys::findings(file, context);
+    findings.extend(classes::findings(file, context));
+    findings.extend(stores::findings(file, context));
+    findings.extend(settings::findings(file, context));
+    findings.extend(addresses::findings(file, context));
+    let Some(config) = &file.config else {
+        return findings;
+    };
+    if file.is_broker {
+        findings.extend(controller_sasl::finding(config));
+    }
+    if file.is_zookeeper_mode() {
+        return findings;
+    }
+    let old = file.original.or(context.originals.first().copied());
+    findings.extend(security::weakened_security(config, cluster, old));
+    if !file.is_kraft_bridge {
+        findings.extend(oauth::oauth_findings(config, file.release));
+    }
+    if file.is_controller {
+        findings.extend(controllers::findings(config, cluster));
+    }
+    if file.is_broker {
+        findings.extend(threads::finding(config, cluster, file.release));
+        findings.extend(dynamic_listeners::finding(config, cluster));
+        findings.extend(removed_keys::findings(
+            config,
+            old.map(|old| &old.properties),
+            cluster,
+        ));
+        findings.extend(remote_storage::finding(config, cluster));
+    }
+    findings
+}
+
+/// Sorts the findings, most severe first, and removes duplicates.
+fn sorted(findings: Vec<Finding>) -> Vec<Finding> {
+    let mut findings = Vec::from_iter(BTreeSet::from_iter(findings));
+    findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
+    findings
+}

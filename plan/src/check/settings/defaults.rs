@@ -1,0 +1,68 @@
+//! Defaults that differ between the source release and the target release.
+
+use itertools::Itertools;
+use kraft_bridge_config::Properties;
+use kraft_bridge_migration::finding::{Code, Finding};
+
+use super::value::{Setting, settings_of};
+use super::{CONTROLLERS_ONLY, NOT_COMPARED, TIERED_STORAGE, ZOOKEEPER_ONLY, is_in, scopes};
+use crate::Stage;
+use crate::check::context::Context;
+use crate::check::definitions::{self, LAST_SOURCE};
+use crate::check::file::File;
+
+/// Summarizes the settings that no file sets, and whose default differs between the source and the target release.
+pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'_>) -> Option<Finding> {
+    let file = files
+        .iter()
+        .find(|file| file.is_broker && file.stage == Stage::Final)?;
+    let source = *definitions::source_lines(context.source).first()?;
+    let describe = |name| {
+        let setting = Setting::new(name, vec![String::new()]);
+        let is_set = |properties: &Properties| {
+            let get = |key: &str| {
+                context
+                    .cluster
+                    .broker_config(file.id, key)
+                    .or(properties.get(key))
+            };
+            setting.lookup(LAST_SOURCE, get).is_some()
+        };
+        let mut deciders = files.iter().filter(|other| {
+            other.stage == Stage::Final
+                && (other.id == file.id || other.is_controller && CONTROLLERS_ONLY.contains(&name))
+        });
+        let [was, now] = [source, file.line()].map(|line| setting.default(line).normalized);
+        let is_used = !scopes(file, &file.properties, name).is_empty() && !is_unused_feature(file, name);
+        let is_changed = was != now
+            && setting.exists(source)
+            && is_used
+            && !deciders.any(|other| is_set(&other.properties));
+        is_changed.then(|| {
+            format!(
+                "{name} from {} to {now}",
+                if was.is_empty() { "none" } else { &was }
+            )
+        })
+    };
+    let names = definitions::names(file.line())
+        .filter(|name| settings_of(name) == [*name] && is_compared_default(name));
+    let changes = names.filter_map(describe).join("; ");
+    let problem = format!("Kafka {} changes these defaults: {changes}", file.release);
+    (!changes.is_empty())
+        .then(|| Code::DefaultChanged.at(file.properties.path().display().to_string(), problem))
+}
+
+fn is_compared_default(name: &str) -> bool {
+    // Before Kafka 4, the new group coordinator was a preview that required KRaft mode.
+    let previews = ["group.consumer.", "group.coordinator.", "group.share."];
+    !is_in(&NOT_COMPARED, name) && !is_in(&ZOOKEEPER_ONLY, name) && !is_in(&previews, name)
+}
+
+fn is_unused_feature(file: &File<'_>, name: &str) -> bool {
+    name.starts_with("remote.")
+        && !file
+            .properties
+            .flag(TIERED_STORAGE)
+            .is_ok_and(|is_enabled| is_enabled)
+}

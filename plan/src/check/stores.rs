@@ -1,0 +1,340 @@
+//! Key stores, trust stores and the values of config providers, which may exist only on the node's host.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use kraft_bridge_config::keystore::{
+    KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
+};
+use kraft_bridge_config::{ClientTls, ConfigError, Properties, legacy_control_listener};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
+
+use super::addresses::{self, PROTOCOL_MAP};
+use super::context::{Context, Scope};
+use super::definitions::list;
+use super::file::{File, error_finding, key_finding};
+
+/// The kind of a store.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Store {
+    Key,
+    Trust,
+}
+
+type Opened = Rc<Result<String, KeyMaterialError>>;
+/// A store's kind, path, whether it is PEM, and its two passwords.
+type StoreId = (Store, PathBuf, bool, [Option<String>; 2]);
+
+/// The stores that were opened. Most files name the same ones, and deriving a key from a password is slow.
+#[derive(Default)]
+pub(super) struct StoreCache(RefCell<BTreeMap<StoreId, Opened>>);
+
+impl Store {
+    /// Returns the keys that identify and open the store, starting with its location.
+    pub(super) fn keys(self) -> &'static [&'static str] {
+        match self {
+            Store::Key => &[
+                "ssl.keystore.location",
+                "ssl.keystore.type",
+                "ssl.keystore.password",
+                "ssl.key.password",
+            ],
+            Store::Trust => &[
+                "ssl.truststore.location",
+                "ssl.truststore.type",
+                "ssl.truststore.password",
+            ],
+        }
+    }
+}
+
+/// The TLS settings of one listener or client.
+pub(super) struct Stores<'a> {
+    /// The file, with the listener's prefix applied.
+    pub(super) properties: Properties,
+    /// True if the settings will be used on this host.
+    pub(super) is_local: bool,
+    pub(super) context: &'a Context<'a>,
+}
+
+impl Stores<'_> {
+    /// Returns the certificates of a store in PEM; `None` if it is not set, not here or cannot be opened.
+    pub(super) fn certificates(&self, store: Store) -> Option<String> {
+        let material = self.material(store).ok()?.filter(|_| self.is_here(store))?;
+        self.open(store, &material).as_ref().as_ref().ok().cloned()
+    }
+
+    /// Returns the key that sets the location of a store.
+    pub(super) fn location_key(&self, store: Store) -> String {
+        self.properties.effective_key(store.keys()[0])
+    }
+
+    fn material(&self, store: Store) -> Result<Option<KeyMaterial>, ConfigError> {
+        let tls = ClientTls::decode(&self.properties)?;
+        Ok(if store == Store::Key {
+            tls.identity
+        } else {
+            tls.trust
+        })
+    }
+
+    /// Returns whether a plan opens this store in another way than any old broker does.
+    fn is_edited(&self, store: Store) -> bool {
+        let is_new = |key: &&str| {
+            self.properties
+                .get(key)
+                .is_some_and(|value| !self.context.had_value(key, value))
+        };
+        self.context.scope == Scope::Plan && store.keys().iter().any(is_new)
+    }
+
+    /// Returns whether a file on this host is the one that the node will open.
+    fn is_here(&self, store: Store) -> bool {
+        self.is_local || self.is_edited(store)
+    }
+
+    fn open(&self, store: Store, material: &KeyMaterial) -> Opened {
+        let passwords = [&material.password, &material.key_password];
+        let passwords = passwords.map(|password| password.value.as_ref().map(|secret| secret.0.clone()));
+        let id = (
+            store,
+            material.path.clone(),
+            material.kind == KeyMaterialKind::Pem,
+            passwords,
+        );
+        let load = || match store {
+            Store::Key => load_key_store(material).map(|(chain, _)| chain),
+            Store::Trust => load_trust_store(material),
+        };
+        Rc::clone(
+            self.context
+                .stores
+                .0
+                .borrow_mut()
+                .entry(id)
+                .or_insert_with(|| Rc::new(load())),
+        )
+    }
+
+    /// Reports the stores that do not open, or that cannot be checked.
+    pub(super) fn findings(&self) -> Vec<Finding> {
+        [Store::Key, Store::Trust]
+            .into_iter()
+            .filter_map(|store| self.finding(store))
+            .collect()
+    }
+
+    fn finding(&self, store: Store) -> Option<Finding> {
+        let (path, location) = (
+            self.properties.path(),
+            self.properties.non_empty(store.keys()[0])?,
+        );
+        let at = |code, problem: String| key_finding(code, path, &self.location_key(store), problem);
+        let has_factory = self.properties.non_empty("ssl.engine.factory.class").is_some();
+        // `references` reports these.
+        if store
+            .keys()
+            .iter()
+            .any(|key| self.properties.get(key).is_some_and(|value| value.contains("${")))
+        {
+            return None;
+        }
+        if !self.is_here(store) {
+            let finding = at(
+                Code::NotCheckedHere,
+                format!("{location} belongs to another host"),
+            );
+            return Some(match self.context.scope {
+                Scope::Plan => finding,
+                Scope::Files | Scope::Host => finding.with_advice("not checked", ""),
+            });
+        }
+        let is_edited = self.is_edited(store);
+        let unsupported = |problem: String| {
+            at(Code::TlsStoreUnreadable, problem)
+                .with_severity(Severity::Warning)
+                .with_advice(
+                    "not checked, because kraft-bridge supports fewer formats than Apache Kafka",
+                    "",
+                )
+        };
+        let material = match self.material(store) {
+            _ if has_factory => return Some(unsupported(format!("a custom class opens {location}"))),
+            Ok(material) => material?,
+            Err(error) if is_edited => return Some(error_finding(Code::TlsStoreUnreadable, path, &error)),
+            Err(error) => {
+                return Some(unsupported(
+                    error_finding(Code::TlsStoreUnreadable, path, &error).problem,
+                ));
+            }
+        };
+        let opened = self.open(store, &material);
+        let error = opened.as_ref().as_ref().err()?.cause();
+        let unreadable = at(Code::TlsStoreUnreadable, error.to_string());
+        Some(match (error, self.context.scope) {
+            _ if is_edited => unreadable,
+            (KeyMaterialError::Io { .. }, Scope::Plan) => at(Code::NotCheckedHere, error.to_string()),
+            (KeyMaterialError::Io { .. }, Scope::Files) => unreadable.with_severity(Severity::Warning),
+            (KeyMaterialError::Io { .. } | KeyMaterialError::WrongPassword { .. }, _) => unreadable,
+            _ => unsupported(error.to_string()),
+        })
+    }
+}
+
+/// Returns the TLS settings of one of a node's listeners, or for its connections to that listener.
+pub(super) fn of_listener<'a>(file: &File<'_>, listener: &str, context: &'a Context<'a>) -> Stores<'a> {
+    Stores {
+        properties: file.properties.for_listener(listener),
+        is_local: file.is_local,
+        context,
+    }
+}
+
+pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
+    let properties = &file.properties;
+    let bound = addresses::parse(properties.get(addresses::LISTENERS).unwrap_or_default());
+    let mut listeners: BTreeSet<String> = bound.into_iter().map(|(name, _)| name).collect();
+    listeners.extend(
+        file.config
+            .iter()
+            .map(|config| config.listeners.controller_names[0].clone()),
+    );
+    if properties.get("zookeeper.connect").is_some() {
+        listeners.insert(legacy_control_listener(properties));
+    }
+    listeners.retain(|name| addresses::protocol(properties.get(PROTOCOL_MAP), name).ends_with("SSL"));
+    let stores = listeners
+        .iter()
+        .flat_map(|name| of_listener(file, name, context).findings());
+    stores.chain(references(properties, context)).collect()
+}
+
+/// Reports the `${provider:…}` references that were not resolved when the file was loaded.
+pub(super) fn references(properties: &Properties, context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for (key, value) in properties.with_prefix("") {
+        for reference in value
+            .split("${")
+            .skip(1)
+            .filter_map(|rest| Some(rest.split_once('}')?.0))
+        {
+            let Some((provider, _)) = reference.split_once(':') else {
+                continue;
+            };
+            let Some(code) = reference_code(properties, context, provider, reference) else {
+                continue;
+            };
+            let problem =
+                format!("config provider {provider} does not resolve a reference in {key} on this host");
+            findings.push(key_finding(code, properties.path(), key, problem));
+        }
+    }
+    findings
+}
+
+fn reference_code(
+    properties: &Properties,
+    context: &Context<'_>,
+    provider: &str,
+    reference: &str,
+) -> Option<Code> {
+    let class_key = format!("config.providers.{provider}.class");
+    let is_listed = list(properties.get("config.providers").unwrap_or_default()).any(|name| name == provider);
+    let Some(class) = properties.get(&class_key).filter(|_| is_listed) else {
+        // Without a provider, Kafka takes the text literally.
+        let is_literal =
+            context.originals.is_empty() || context.mentions(reference) && !context.had_key(&class_key);
+        return (!is_literal).then_some(Code::UnresolvedReference);
+    };
+    let reads_files = class.ends_with(".FileConfigProvider") || class.ends_with(".DirectoryConfigProvider");
+    Some(match context.scope {
+        Scope::Plan if !context.mentions(reference) => Code::UnresolvedReference,
+        Scope::Host if reads_files => Code::UnresolvedReference,
+        Scope::Plan if reads_files => Code::NotCheckedHere,
+        // Only Kafka's process has the environment variables and the custom providers.
+        _ => Code::ValueNotChecked,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{on_host, testing};
+    use super::*;
+
+    const MISSING: &str = "ssl.keystore.location=/no/such.jks\n";
+
+    fn kinds(findings: &[Finding]) -> Vec<(Severity, Code)> {
+        findings
+            .iter()
+            .map(|found| (found.severity, found.code))
+            .collect()
+    }
+
+    #[test]
+    fn missing_store_is_a_blocker_only_on_the_host() {
+        for keys in [MISSING, "listener.name.c.ssl.truststore.location=/no/such.jks"] {
+            assert_eq!(
+                kinds(&testing::broker_findings(keys, keys)),
+                [(Severity::Warning, Code::TlsStoreUnreadable)]
+            );
+            assert_eq!(
+                kinds(&on_host(&testing::new(keys))),
+                [(Severity::Blocker, Code::TlsStoreUnreadable)]
+            );
+        }
+    }
+
+    #[test]
+    fn wrong_password_is_reported_without_its_value() {
+        // An empty JKS store whose digest does not match the password.
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(
+            &file,
+            [&[0xFE, 0xED, 0xFE, 0xED, 0, 0, 0, 2][..], &[0; 24]].concat(),
+        )
+        .unwrap();
+        let keys = format!(
+            "ssl.keystore.location={}\nssl.keystore.password=hush",
+            file.path().display()
+        );
+
+        let found = format!("{:?}", on_host(&testing::new(&keys)));
+
+        assert!(
+            found.contains("check ssl.keystore.password") && !found.contains("hush"),
+            "{found}"
+        );
+    }
+
+    #[test]
+    fn what_only_kafka_can_read_is_not_checked() {
+        for (keys, code) in [
+            ("ssl.keystore.type=PKCS11", Code::TlsStoreUnreadable),
+            (
+                "ssl.engine.factory.class=org.example.Factory",
+                Code::TlsStoreUnreadable,
+            ),
+            (
+                "config.providers=v\nconfig.providers.v.class=a.Vault\nssl.key.password=${v:kafka:key}",
+                Code::ValueNotChecked,
+            ),
+        ] {
+            assert_eq!(
+                kinds(&on_host(&testing::new(&format!("{MISSING}{keys}")))),
+                [(Severity::Warning, code)]
+            );
+        }
+    }
+
+    #[test]
+    fn missing_provider_file_is_a_blocker_on_the_host() {
+        let keys = "config.providers=f\nssl.key.password=${f:/no/such:key}\n\
+            config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider";
+        assert_eq!(
+            kinds(&on_host(&testing::new(keys))),
+            [(Severity::Blocker, Code::UnresolvedReference)]
+        );
+    }
+}

@@ -1,0 +1,403 @@
+//! Ids, roles, voters, addresses and directories, compared with the manifest and between nodes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use itertools::Itertools;
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_controller::{ReleaseLine, release_line};
+use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use super::addresses::{self, ADVERTISED, LISTENERS};
+use super::context::Context;
+use super::definitions::{self, Key, LAST_SOURCE, list};
+use super::file::File;
+use super::keys::entry;
+use crate::{Form, Manifest, Node, Stage};
+
+const VOTERS: &str = "controller.quorum.voters";
+const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
+const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+const MIGRATION_ENABLE: &str = "zookeeper.metadata.migration.enable";
+/// Beginnings of the keys that may differ between controllers.
+#[rustfmt::skip]
+const PER_CONTROLLER: [&str; 11] = [
+    "node.id", "broker.id", LISTENERS, ADVERTISED, "log.dir", "metadata.log.dir", "config.providers",
+    "sasl.jaas.config", "ssl.key", "ssl.truststore.", "zookeeper.ssl.",
+];
+
+/// A key, and what is wrong with it.
+type Problem = (&'static str, String);
+
+pub(super) fn findings(
+    manifest: &Manifest,
+    files: &[File<'_>],
+    local_hosts: &BTreeSet<String>,
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let nodes = files
+        .iter()
+        .filter_map(|file| Some((manifest.node(file.id)?, file)))
+        .collect_vec();
+    for &(node, file) in &nodes {
+        let mut problems = Vec::from_iter(identity(file));
+        problems.extend(migration_mode(file));
+        problems.extend(protocol_version(manifest, file, files));
+        if let Some(config) = &file.config {
+            problems.extend(quorum(manifest, file, config));
+            problems.extend(
+                node.controller
+                    .iter()
+                    .flat_map(|endpoint| controller_address(config, endpoint)),
+            );
+            problems.extend(moved_log(file, config, files));
+            findings.extend(short_session(file, files));
+        }
+        findings.extend(
+            problems
+                .into_iter()
+                .map(|(key, problem)| file.at(Code::TopologyMismatch, key, problem)),
+        );
+        let is_same_host = |other: &Node| {
+            other.host == node.host || local_hosts.contains(&other.host) && local_hosts.contains(&node.host)
+        };
+        // The brokers already run side by side, so a new conflict involves a metadata log or a controller listener.
+        let neighbors = nodes.iter().filter(|(other, _)| is_same_host(other));
+        findings.extend(neighbors.flat_map(|neighbor| conflicts((node, file), *neighbor)));
+        findings.extend(zookeeper_port(node, file, files, local_hosts));
+    }
+    findings
+}
+
+fn identity(file: &File<'_>) -> Option<Problem> {
+    let id = file.id.to_string();
+    let key = if file.is_zookeeper_mode() {
+        "broker.id"
+    } else {
+        "node.id"
+    };
+    let actual = file.config.as_ref().map(|config| config.node_id.to_string());
+    let generated = file
+        .original
+        .is_some_and(|old| old.broker_id.is_none())
+        .then_some(id.as_str());
+    let written = file.properties.get(key).filter(|id| *id != "-1");
+    if actual.as_deref().or(written).or(generated) != Some(&id) {
+        return Some((key, format!("this is a file of node {id}, but {key} is not {id}")));
+    }
+    let roles = file.config.as_ref()?.roles;
+    let expected = [(file.is_broker, "broker"), (file.is_controller, "controller")];
+    let expected = expected
+        .iter()
+        .filter(|(is_set, _)| *is_set)
+        .map(|(_, role)| role)
+        .join(",");
+    ((roles.broker, roles.controller) != (file.is_broker, file.is_controller))
+        .then(|| ("process.roles", format!("process.roles must be {expected}")))
+}
+
+fn migration_mode(file: &File<'_>) -> Option<Problem> {
+    let expected = file.stage == Stage::Migration;
+    let actual = match &file.config {
+        Some(config) => OnlineMigrationConfig::is_enabled(config),
+        None => file.properties.flag(MIGRATION_ENABLE),
+    };
+    (actual.ok() != Some(expected)).then(|| {
+        (
+            MIGRATION_ENABLE,
+            format!("{MIGRATION_ENABLE} must be {expected} in this file"),
+        )
+    })
+}
+
+/// Checks `inter.broker.protocol.version`, which cannot be lowered and becomes the metadata version.
+fn protocol_version(manifest: &Manifest, file: &File<'_>, files: &[File<'_>]) -> Option<Problem> {
+    let version = |file: &File<'_>| file.properties.get(PROTOCOL_VERSION).map(release_line);
+    let original = file
+        .original
+        .and_then(|old| old.properties.get(PROTOCOL_VERSION))
+        .map(release_line);
+    let migrating = files
+        .iter()
+        .filter(|other| other.is_broker && other.stage == Stage::Migration);
+    let (actual, common) = (version(file), most_common(migrating.map(version)).flatten());
+    let text = |version: Option<Option<ReleaseLine>>| match version.flatten() {
+        Some((major, minor)) => format!("{major}.{minor}"),
+        None => "unset".to_owned(),
+    };
+    let expected = match file.stage {
+        _ if !file.is_zookeeper_mode() => return None,
+        Stage::Upgrade => {
+            let source = Some(release_line(&manifest.source_release));
+            (![original, source].contains(&actual) || actual.is_none()).then(|| text(original.or(source)))?
+        }
+        _ if actual.is_some_and(|line| !line.is_some_and(|line| ((3, 6)..=LAST_SOURCE).contains(&line))) => {
+            "3.6 to 3.9".to_owned()
+        }
+        _ if actual == Some(Some((3, 6)))
+            && file
+                .config
+                .as_ref()
+                .is_some_and(|config| config.log_dirs.len() > 1) =>
+        {
+            "at least 3.7 with several log.dirs".to_owned()
+        }
+        _ => (actual != common)
+            .then(|| format!("{}, as for the other brokers in migration mode", text(common)))?,
+    };
+    Some((PROTOCOL_VERSION, format!("{PROTOCOL_VERSION} must be {expected}")))
+}
+
+/// Returns the most frequent item; of several, the greatest.
+fn most_common<T: Ord>(items: impl Iterator<Item = T>) -> Option<T> {
+    items
+        .sorted()
+        .dedup_with_count()
+        .max_by_key(|(count, _)| *count)
+        .map(|(_, item)| item)
+}
+
+fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<Problem> {
+    let controllers = manifest
+        .nodes
+        .iter()
+        .filter_map(|node| Some((node.id, node.controller.clone()?)));
+    let voters: BTreeMap<_, _> = controllers.collect();
+    let (quorum, addresses) = (&config.quorum, BTreeSet::from_iter(voters.values()));
+    // The voters of an online migration become dynamic only at its end.
+    if !manifest.has_dynamic_quorum || file.stage != Stage::Final {
+        let expected = voters
+            .iter()
+            .map(|(id, endpoint)| format!("{id}@{endpoint}"))
+            .join(",");
+        (quorum.voters != voters).then(|| (VOTERS, format!("{VOTERS} must be {expected}")))
+    } else if quorum.is_dynamic() {
+        let expected = addresses.iter().join(",");
+        (BTreeSet::from_iter(&quorum.bootstrap_servers) != addresses).then(|| {
+            (
+                BOOTSTRAP_SERVERS,
+                format!("{BOOTSTRAP_SERVERS} must be {expected}"),
+            )
+        })
+    } else {
+        Some((
+            VOTERS,
+            format!("the plan has a dynamic quorum; replace {VOTERS} with {BOOTSTRAP_SERVERS}"),
+        ))
+    }
+}
+
+/// Checks that a controller listens on, and advertises, the address that its peers connect to.
+fn controller_address(config: &KafkaConfig, endpoint: &Endpoint) -> Vec<Problem> {
+    let port = endpoint.port;
+    let wildcards = [
+        format!(":{port}"),
+        format!("0.0.0.0:{port}"),
+        format!("[::]:{port}"),
+    ];
+    let mut problems = Vec::new();
+    for key in [LISTENERS, ADVERTISED] {
+        let addresses = addresses::parse(config.properties.get(key).unwrap_or_default());
+        for (name, address) in addresses
+            .iter()
+            .filter(|(name, _)| *name == config.listeners.controller_names[0])
+        {
+            if *address != endpoint.to_string() && !(key == LISTENERS && wildcards.contains(address)) {
+                problems.push((
+                    key,
+                    format!("{key} has {name}://{address}, but the other nodes connect to {endpoint}"),
+                ));
+            }
+        }
+    }
+    if let Err(error) = config.controller_endpoints() {
+        problems.push((ADVERTISED, error.to_string()));
+    }
+    problems
+}
+
+/// Checks that a controller keeps its metadata log when it restarts with its final file.
+fn moved_log(file: &File<'_>, config: &KafkaConfig, files: &[File<'_>]) -> Option<Problem> {
+    let earlier = files
+        .iter()
+        .find(|other| other.is_controller && other.id == file.id && other.stage < file.stage)?;
+    let (was, now) = (
+        &earlier.config.as_ref()?.metadata_log_dir,
+        &config.metadata_log_dir,
+    );
+    let (earlier, shown) = (
+        earlier.properties.path().display(),
+        (now.display(), was.display()),
+    );
+    let problem = format!(
+        "the metadata log is in {}, but in {} with {earlier}",
+        shown.0, shown.1
+    );
+    (was != now).then(|| (directory_key(config), problem))
+}
+
+fn directory_key(config: &KafkaConfig) -> &'static str {
+    let key = "metadata.log.dir";
+    config.properties.non_empty(key).map_or("log.dirs", |_| key)
+}
+
+/// Checks that a broker sends heartbeats often enough for every controller.
+fn short_session(file: &File<'_>, files: &[File<'_>]) -> Option<Finding> {
+    let (interval_key, timeout_key) = ("broker.heartbeat.interval.ms", "broker.session.timeout.ms");
+    let millis = |file: &File<'_>, key| -> Option<u64> {
+        let default = definitions::definition(key, file.line())?.default;
+        file.properties.get(key).or(default)?.parse().ok()
+    };
+    let interval = millis(file, interval_key).filter(|_| file.is_broker)?;
+    let mut controllers = files.iter().filter(|other| other.is_controller);
+    let controller =
+        controllers.find(|other| millis(other, timeout_key).is_some_and(|timeout| timeout <= interval))?;
+    let problem = format!(
+        "the broker would be fenced, because {interval_key} ({interval}) is not less than {timeout_key} in {}",
+        controller.properties.path().display()
+    );
+    Some(file.at(Code::InvalidValue, interval_key, problem))
+}
+
+fn ports(file: &File<'_>, is_controller_listener: bool) -> BTreeSet<u16> {
+    let mut ports = BTreeSet::new();
+    for key in [LISTENERS, ADVERTISED] {
+        for (name, address) in addresses::parse(file.properties.get(key).unwrap_or_default()) {
+            let config = file.config.as_ref();
+            if config.is_some_and(|config| config.listeners.is_controller_listener(&name))
+                == is_controller_listener
+            {
+                ports.extend(
+                    address
+                        .rsplit(':')
+                        .next()
+                        .and_then(|port| port.parse::<u16>().ok()),
+                );
+            }
+        }
+    }
+    ports
+}
+
+/// Reports the controller port and the metadata log directory of a file, if a node on the same host uses them.
+fn conflicts((node, file): (&Node, &File<'_>), (neighbor, other): (&Node, &File<'_>)) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let (Some(config), Some(other_config)) = (&file.config, &other.config) else {
+        return findings;
+    };
+    let mut add = |key, what: String| {
+        findings.push(file.at(
+            Code::AddressConflict,
+            key,
+            format!("node {} on {} also uses {what}", neighbor.id, neighbor.host),
+        ));
+    };
+    let mut used = ports(other, false);
+    if neighbor.id != node.id {
+        used.extend(ports(other, true));
+    }
+    // Two addresses of one host can have the same port.
+    for port in ports(file, true)
+        .intersection(&used)
+        .filter(|_| neighbor.host == node.host)
+    {
+        add(LISTENERS, format!("port {port}"));
+    }
+    let key = directory_key(config);
+    // Each container has its own file system.
+    if neighbor.id != node.id && node.form == Form::Properties && (!file.is_broker || key != "log.dirs") {
+        let own = &config.metadata_log_dir;
+        let mut directories = other_config
+            .log_dirs
+            .iter()
+            .chain([&other_config.metadata_log_dir]);
+        let overlaps = |directory: &&PathBuf| own.starts_with(directory) || directory.starts_with(own);
+        if let Some(directory) = directories.find(overlaps) {
+            add(key, directory.display().to_string());
+        }
+    }
+    findings
+}
+
+fn zookeeper_port(
+    node: &Node,
+    file: &File<'_>,
+    files: &[File<'_>],
+    local_hosts: &BTreeSet<String>,
+) -> Option<Finding> {
+    let endpoint = node.controller.as_ref()?;
+    let connect = files
+        .iter()
+        .find_map(|file| file.original)?
+        .properties
+        .get("zookeeper.connect")?;
+    let mut servers = list(connect.split('/').next()?).filter_map(|server| server.parse::<Endpoint>().ok());
+    let is_local = |host: &str| local_hosts.contains(host) || host == "localhost";
+    let is_used = servers.any(|server| {
+        server.port == endpoint.port
+            && (server.host == endpoint.host || is_local(&server.host) && is_local(&endpoint.host))
+    });
+    is_used.then(|| {
+        file.at(
+            Code::AddressConflict,
+            LISTENERS,
+            format!("ZooKeeper also uses {endpoint}"),
+        )
+    })
+}
+
+/// Reports the keys in which a controller differs from most others at the same stage, unless the brokers differ
+/// in them too.
+pub(super) fn differing_controllers(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
+    let is_dedicated = |file: &&File<'_>| {
+        file.is_controller && file.config.as_ref().is_some_and(|config| !config.roles.broker)
+    };
+    let mut findings = Vec::new();
+    for stage in [Stage::Migration, Stage::Final] {
+        let peers = files
+            .iter()
+            .filter(is_dedicated)
+            .filter(|file| file.stage == stage)
+            .collect_vec();
+        let keys: BTreeSet<&str> = peers.iter().flat_map(|file| file.properties.keys()).collect();
+        let is_shared = |key: &&str| {
+            !PER_CONTROLLER
+                .iter()
+                .any(|start| Key::parse(key).name.starts_with(start))
+        };
+        let is_uniform = |key: &&str| {
+            context
+                .originals
+                .iter()
+                .map(|old| old.properties.get(key))
+                .all_equal()
+        };
+        for key in keys.into_iter().filter(is_shared).filter(is_uniform) {
+            let value = |file: &File<'_>| {
+                file.properties
+                    .get(key)
+                    .map(|text| definitions::normalized(key, text, 1))
+            };
+            let common = most_common(peers.iter().map(|file| value(file))).flatten();
+            let (same, different): (Vec<&File<'_>>, Vec<_>) =
+                peers.iter().partition(|file| value(file) == common);
+            let describe = |file: &File<'_>| {
+                file.properties
+                    .get(key)
+                    .map_or(format!("no {key}"), |text| entry(key, text))
+            };
+            for (file, other) in different.into_iter().cartesian_product(same.first()) {
+                let path = other.properties.path().display();
+                let problem = format!(
+                    "this file has {}, but {path} has {}",
+                    describe(file),
+                    describe(other)
+                );
+                findings.push(file.at(Code::ControllersDiffer, key, problem));
+            }
+        }
+    }
+    findings
+}

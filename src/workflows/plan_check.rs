@@ -1,0 +1,330 @@
+//! `preflight PLAN`: checks a plan's files against each other, the old files and the cluster.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::net::UdpSocket;
+
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_plan::{Method, Plan, check};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::text::counted;
+use serde::Serialize;
+
+use super::preflight::{certificates, report};
+use super::source::{CapturedCluster, Source, SourceLocation};
+use crate::accept::{Acceptance, accept, count_blockers, parse_accepted};
+use crate::admin::BrokerClient;
+use crate::output::{Diagnostic, FindingsText, Terminal};
+
+/// Findings about the cluster that are expected, or whose advice the plan's files already follow.
+const EXPECTED: [Code; 6] = [
+    Code::AuthorizerRequired,
+    Code::BrokersRunning,
+    Code::CaptureNotConsistent,
+    Code::FileConfigRejected,
+    Code::NoSuperUsers,
+    Code::TokenSecretRequired,
+];
+/// Findings about the cluster that `apply` itself causes.
+const CAUSED_BY_APPLY: [Code; 4] = [
+    Code::BrokerNotRunning,
+    Code::ControllerElected,
+    Code::MigrationEnabled,
+    Code::MigrationInProgress,
+];
+
+const METADATA: &str = "cluster metadata";
+const MATCH: &str = "plan matches the cluster";
+const CONNECTIONS: &str = "connections to the brokers";
+/// The checks of the files, each with the codes that it reports. All other codes belong to the last.
+#[rustfmt::skip]
+const FILE_CHECKS: [(&str, &[Code]); 6] = [
+    (MATCH, &[Code::BrokerConfigMissing, Code::PlanForOtherCluster, Code::PlanOutOfDate]),
+    ("keys, values and classes", &[
+        Code::ClassNotChecked, Code::ClassNotFound, Code::ConfigFileInvalid, Code::DuplicateKey, Code::InvalidValue,
+        Code::OauthHandlerRemoved, Code::RemovedKey, Code::UnknownKey,
+    ]),
+    ("effective settings", &[
+        Code::DefaultChanged, Code::DynamicListenerConfigs, Code::DynamicThreads, Code::ListenerKeysIgnored,
+        Code::RemoteStorageDisabled, Code::RetentionReduced, Code::SettingChanged, Code::StaticQuotaIgnored,
+    ]),
+    ("ids, voters and addresses", &[
+        Code::AddressConflict, Code::ControllerIdConflict, Code::ControllersDiffer, Code::LogDirsMissing,
+        Code::TopologyMismatch,
+    ]),
+    ("stores and config providers", &[
+        Code::CertificateRejected, Code::NotCheckedHere, Code::TlsStoreUnreadable, Code::UnresolvedReference,
+        Code::ValueNotChecked,
+    ]),
+    ("credentials and principals", &[]),
+];
+
+/// Result of [`check_plan`]. Serializes as `kraft-bridge preflight PLAN --json`.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct PlanReport {
+    /// One entry per check.
+    checks: Vec<Check>,
+    /// Number of blockers that were not accepted.
+    pub(crate) blockers: usize,
+    /// Number of blockers that were accepted.
+    accepted: usize,
+    /// The findings of all checks, most severe first.
+    pub(crate) findings: Vec<Finding>,
+}
+
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Check {
+    name: &'static str,
+    blockers: usize,
+    warnings: usize,
+    /// Why the check was skipped in whole or in part; `None` if it is complete.
+    not_checked: Option<&'static str>,
+}
+
+/// Checks a plan against the live cluster. Changes nothing.
+///
+/// # Errors
+///
+/// Same as [`check_plan_with`].
+pub(crate) fn check_plan(plan: &Plan) -> anyhow::Result<PlanReport> {
+    check_plan_with(plan, &Source::for_plan(plan), &[])
+}
+
+/// Checks a plan against `source`, whose old configuration and JAAS file default to the plan's. Treats the blockers
+/// in `accepted` and in the manifest as warnings.
+///
+/// # Errors
+///
+/// Fails if the source cannot be read, or if the manifest accepts an unknown code. Blockers are part of the result.
+pub(crate) fn check_plan_with(
+    plan: &Plan,
+    source: &Source,
+    accepted: &[Acceptance],
+) -> anyhow::Result<PlanReport> {
+    let accepted = [accepted, &parse_accepted(&plan.manifest)?].concat();
+    let mut source = source.clone();
+    if source.legacy_broker()?.is_none() {
+        source.old_config = Some(plan.old_config());
+    }
+    source.zookeeper_jaas = source.zookeeper_jaas.or(Source::for_plan(plan).zookeeper_jaas);
+    let is_live = matches!(source.locate()?.0, SourceLocation::Live { .. });
+    let captured = source.read()?;
+
+    let mut groups = vec![(METADATA, metadata_findings(plan, &captured, is_live), None)];
+    let mut rest = check::plan(plan, &captured.cluster, &local_hosts(plan));
+    let has_invalid_file = rest.iter().any(|finding| finding.code == Code::ConfigFileInvalid);
+    for (name, codes) in FILE_CHECKS {
+        let own = rest.extract_if(.., |finding| codes.is_empty() || codes.contains(&finding.code));
+        groups.push((
+            name,
+            own.collect(),
+            (has_invalid_file && name != MATCH).then_some("a file is invalid"),
+        ));
+    }
+    let running = captured.cluster.running_brokers();
+    groups.push(match (is_live, running.is_empty()) {
+        (true, false) if plan.manifest.source_release.starts_with("0.") => (
+            CONNECTIONS,
+            Vec::new(),
+            Some("the brokers may be older than Kafka 1.0"),
+        ),
+        (true, false) => (CONNECTIONS, connection_findings(plan, &running), None),
+        (true, true) => (CONNECTIONS, Vec::new(), Some("no broker runs in ZooKeeper mode")),
+        (false, _) => (CONNECTIONS, Vec::new(), Some("the source is not a live cluster")),
+    });
+    Ok(PlanReport::new(groups, &accepted))
+}
+
+/// Runs the checks of `preflight --from` for the plan's method and target release.
+fn metadata_findings(plan: &Plan, captured: &CapturedCluster, is_live: bool) -> Vec<Finding> {
+    let broker = captured.legacy_broker.as_ref();
+    let target = Target {
+        release: plan.manifest.release,
+        min_insync_replicas: broker.map(|broker| broker.min_insync_replicas),
+    };
+    let (report, is_started) = (report(captured, &target), plan.journal().exists());
+    let mut findings = match plan.manifest.method {
+        Method::Offline => report.findings,
+        Method::Online => report.for_online_migration().findings,
+    };
+    if plan.manifest.method == Method::Online {
+        let store = broker.and_then(|broker| broker.uncaptured_acl_store(&Default::default()));
+        findings.extend(store.map(|store| {
+            let problem = format!("authorizer.zookeeper.url stores the ACLs in {store}");
+            Code::AclStoreNotRead
+                .at(plan.old_config().display().to_string(), problem)
+                .with_advice(
+                    "an online migration would not migrate them",
+                    "copy the ACLs to the cluster's own chroot and remove the key, or migrate offline",
+                )
+        }));
+        if is_live && !is_started {
+            findings.extend(certificates::check(
+                &captured.cluster.brokers,
+                broker.map(|broker| &broker.properties),
+            ));
+        }
+    }
+    findings.retain(|finding| !EXPECTED.contains(&finding.code));
+    findings.retain(|finding| !(is_started && CAUSED_BY_APPLY.contains(&finding.code)));
+    findings
+}
+
+/// Returns the nodes' hosts that are addresses of this host.
+fn local_hosts(plan: &Plan) -> BTreeSet<String> {
+    let mut hosts: BTreeSet<String> = plan.manifest.nodes.iter().map(|node| node.host.clone()).collect();
+    hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
+    hosts
+}
+
+/// Connects and authenticates to each running broker with `broker-client.properties`.
+fn connection_findings(plan: &Plan, running: &[NodeId]) -> Vec<Finding> {
+    let path = plan.broker_client();
+    let connect = || anyhow::Ok(BrokerClient::new(&ClientConfig::load(&path)?)?);
+    let unreachable = |problem: String| Code::BrokerUnreachable.at(path.display().to_string(), problem);
+    let mut client = match connect() {
+        Ok(client) => client,
+        Err(error) => return vec![unreachable(error.to_string())],
+    };
+    let nodes = plan.manifest.brokers().filter(|node| running.contains(&node.id));
+    let failures = nodes.filter_map(|node| {
+        let endpoint = node.broker.as_ref()?;
+        let error = client.connect(endpoint).err()?;
+        let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
+        // A broker that `apply` has just stopped stays registered until its session expires.
+        Some(if plan.journal().exists() && is_closed(endpoint) {
+            finding.with_severity(Severity::Warning)
+        } else {
+            finding
+        })
+    });
+    failures.collect()
+}
+
+fn is_closed(endpoint: &Endpoint) -> bool {
+    std::net::TcpStream::connect((endpoint.host.as_str(), endpoint.port)).is_err()
+}
+
+impl PlanReport {
+    /// Creates a report from each check's name, its findings, and why it is incomplete.
+    fn new(
+        groups: Vec<(&'static str, Vec<Finding>, Option<&'static str>)>,
+        accepted: &[Acceptance],
+    ) -> PlanReport {
+        let (mut checks, mut all, mut found) = (Vec::new(), Vec::new(), 0);
+        for (name, mut findings, skipped) in groups {
+            found += count_blockers(&findings);
+            accept(&mut findings, accepted);
+            let is_elsewhere = findings
+                .iter()
+                .any(|finding| finding.code == Code::NotCheckedHere);
+            checks.push(Check {
+                name,
+                blockers: count_blockers(&findings),
+                warnings: findings
+                    .iter()
+                    .filter(|finding| finding.severity == Severity::Warning)
+                    .count(),
+                not_checked: skipped.or(is_elsewhere.then_some("`apply` checks the other hosts' files")),
+            });
+            all.extend(findings);
+        }
+        all.sort_by_key(|finding| Reverse(finding.severity));
+        let blockers = count_blockers(&all);
+        PlanReport {
+            checks,
+            blockers,
+            accepted: found - blockers,
+            findings: all,
+        }
+    }
+
+    /// Returns true if there are no blockers.
+    pub(crate) fn is_clear(&self) -> bool {
+        self.blockers == 0
+    }
+
+    /// Returns the verdict, which is not part of the report's text.
+    pub(crate) fn conclusion(&self) -> Diagnostic {
+        match (self.blockers, self.accepted) {
+            (0, 0) => Diagnostic::ok("the plan has no blockers"),
+            (0, accepted) => Diagnostic::ok(format!(
+                "the plan has {}",
+                counted(accepted, "accepted blocker", "accepted blockers")
+            ))
+            .line(
+                "next",
+                "`apply` accepts only the blockers that \"accepted\" in plan.json lists",
+            ),
+            (blockers, _) => Diagnostic::error(format!(
+                "the plan has {}",
+                counted(blockers, "blocker", "blockers")
+            ))
+            .line("next", "fix the errors above, then run preflight again"),
+        }
+    }
+}
+
+impl fmt::Display for PlanReport {
+    /// Writes one line per check, then the findings.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines = self.checks.iter().map(|check| (check.name, check));
+        writeln!(f, "{}", Terminal::stdout().fields(lines))?;
+        FindingsText::new(&self.findings).fmt(f)
+    }
+}
+
+impl fmt::Display for Check {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = [
+            (self.blockers > 0).then(|| counted(self.blockers, "blocker", "blockers")),
+            (self.warnings > 0).then(|| counted(self.warnings, "warning", "warnings")),
+            self.not_checked
+                .map(|reason| format!("not checked here: {reason}")),
+        ];
+        let parts: Vec<String> = parts.into_iter().flatten().collect();
+        f.write_str(&if parts.is_empty() {
+            "ok".to_owned()
+        } else {
+            parts.join(", ")
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn closed_port_is_a_blocker_until_apply_has_started() {
+        let directory = tempfile::tempdir().unwrap();
+        let manifest = serde_json::json!({
+            "format": 1, "clusterId": "a", "method": "offline", "release": "4.4", "sourceRelease": "3.9",
+            "upgradesBrokers": false, "keepsControllers": false, "hasDynamicQuorum": false, "accepted": [],
+            "nodes": [{"id": 1, "host": "127.0.0.1", "form": "properties", "broker": "127.0.0.1:1"}],
+        });
+        let plan = Plan {
+            path: directory.path().to_owned(),
+            manifest: serde_json::from_value(manifest).unwrap(),
+        };
+        fs::write(plan.broker_client(), "").unwrap();
+        let check = || {
+            let findings = connection_findings(&plan, &[NodeId(1)]);
+            Vec::from_iter(findings.iter().map(|finding| (finding.code, finding.severity)))
+        };
+        assert_eq!(check(), [(Code::BrokerUnreachable, Severity::Blocker)]);
+
+        fs::create_dir(plan.state()).unwrap();
+        fs::write(plan.journal(), "").unwrap();
+
+        assert_eq!(check(), [(Code::BrokerUnreachable, Severity::Warning)]);
+    }
+}
