@@ -21,6 +21,7 @@ mod kerberos;
 mod layering;
 mod messages;
 mod migrate;
+mod mistakes;
 mod newest_release;
 mod oauth;
 mod old_cluster;
