@@ -245,6 +245,22 @@ impl PlanReport {
         }
     }
 
+    /// Adds the findings of another check, before those of the same severity.
+    pub(crate) fn with_check(
+        self,
+        name: &'static str,
+        findings: Vec<Finding>,
+        accepted: &[Acceptance],
+    ) -> PlanReport {
+        let mut report = PlanReport::new(vec![(name, findings, None)], accepted);
+        report.checks.extend(self.checks);
+        report.blockers += self.blockers;
+        report.accepted += self.accepted;
+        report.findings.extend(self.findings);
+        report.findings.sort_by_key(|finding| Reverse(finding.severity));
+        report
+    }
+
     /// Returns true if there are no blockers.
     pub(crate) fn is_clear(&self) -> bool {
         self.blockers == 0

@@ -116,8 +116,12 @@ fn plan_with_a_blocker_is_written_and_not_overwritten() {
     let output = stdout(plan(dir.path(), "offline", &[1, 2]).arg("--json"), 1);
 
     let output: Value = serde_json::from_str(&output).unwrap();
-    assert_eq!(output["findings"][0]["code"], "broker-config-missing");
-    assert_eq!(output["findings"][0]["path"], "/brokers/ids/3");
+    let findings = output["findings"].as_array().unwrap().iter();
+    let blockers = findings.filter(|finding| finding["severity"] == "blocker");
+    let blockers: Vec<_> = blockers
+        .map(|finding| [&finding["code"], &finding["path"]])
+        .collect();
+    assert_eq!(blockers, [["broker-config-missing", "/brokers/ids/3"]]);
     let written = tree(&dir.path().join("plan"));
     assert!(written.contains_key(Path::new("plan.json")));
     stdout(&mut plan(dir.path(), "offline", &[1, 2, 3]), 2);

@@ -49,7 +49,7 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
 }
 
 /// Reports the brokers that are registered or have replicas, but are not in the plan.
-pub(crate) fn missing_brokers(manifest: &Manifest, cluster: &LegacyCluster) -> Vec<Finding> {
+fn missing_brokers(manifest: &Manifest, cluster: &LegacyCluster) -> Vec<Finding> {
     let partitions = cluster
         .live_topics()
         .flat_map(|(_, topic)| topic.partitions.values());

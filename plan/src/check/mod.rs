@@ -41,7 +41,6 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-pub(crate) use self::cluster::missing_brokers;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;
 use self::file::{File, config_finding, error_finding};

@@ -12,15 +12,13 @@ use super::broker::Broker;
 use super::clients::{JAAS, sasl_settings};
 use super::translate::PRINCIPAL_BUILDER;
 use super::{Context, Generator};
-use crate::check::missing_brokers;
 use crate::document::Document;
 use crate::{Method, Node, Stage};
 
 type Configs = BTreeMap<(NodeId, Stage), Document>;
 
 pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Configs) -> Vec<Finding> {
-    let mut findings = missing_brokers(&context.manifest, generator.cluster);
-    findings.extend(context.shared.disagreements());
+    let mut findings = Vec::from_iter(context.shared.disagreements());
     let first = &generator.brokers[0];
     let mut credentials = BTreeSet::new();
     if !context.options.has_command_config {

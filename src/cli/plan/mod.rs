@@ -6,7 +6,7 @@ mod summary;
 use std::collections::BTreeMap;
 use std::path::{self, PathBuf};
 
-use anyhow::{anyhow, ensure};
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_bridge_metadata::release::Release;
@@ -17,10 +17,11 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::summary::Summary;
 use super::Outcome;
-use crate::Acceptance;
-use crate::accept::{accept, parse_accepted};
+use crate::accept::parse_accepted;
 use crate::output::Output;
 use crate::workflows::plan::{PlanRequest, create_plan};
+use crate::workflows::plan_check::check_plan_with;
+use crate::{Acceptance, Source};
 
 /// Generate the configuration and the steps to migrate a cluster.
 ///
@@ -99,11 +100,26 @@ impl Plan {
             command_config: self.command_config,
             source_release: self.source_release,
         };
-        let (plan, mut generated) = create_plan(&request, &self.output)?;
-        accept(&mut generated.findings, &parse_accepted(&plan.manifest)?);
-        let summary = Summary::new(plan, generated);
+        let (plan, generated) = create_plan(&request, &self.output)?;
+        let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
+        let report = check_plan_with(&plan, &source, &[]).with_context(|| {
+            format!(
+                "cannot check the plan that was written to {}; run `kraft-bridge preflight` on it",
+                plan.path.display()
+            )
+        })?;
+        let summary = Summary {
+            changes: changes::distinct(&generated),
+            report: report.with_check(
+                "the brokers' files",
+                generated.findings,
+                &parse_accepted(&plan.manifest)?,
+            ),
+            path: plan.path,
+            manifest: plan.manifest,
+        };
         out.print(&summary)?;
-        Ok(Outcome::from_success(summary.is_clear()))
+        Ok(Outcome::from_success(summary.report.is_clear()))
     }
 }
 

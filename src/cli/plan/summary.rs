@@ -4,42 +4,27 @@ use std::fmt;
 use std::path::PathBuf;
 
 use itertools::Itertools;
-use kraft_bridge_migration::finding::Finding;
-use kraft_bridge_plan::generate::Generated;
-use kraft_bridge_plan::{Manifest, Plan};
+use kraft_bridge_plan::Manifest;
 use kraft_bridge_protocol::text::{counted, shell_quoted};
 use serde::Serialize;
 
-use super::changes::{self, Change};
-use crate::accept::count_blockers;
-use crate::output::{Diagnostic, FindingsText, Terminal};
+use super::changes::Change;
+use crate::output::{Diagnostic, Terminal};
+use crate::workflows::plan_check::PlanReport;
 
 /// A plan that was written. Serializes as `kraft-bridge plan --json`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Summary {
     /// Absolute path of the plan directory.
-    path: PathBuf,
-    manifest: Manifest,
-    changes: Vec<Change>,
-    /// Problems with the inputs.
-    findings: Vec<Finding>,
+    pub(super) path: PathBuf,
+    pub(super) manifest: Manifest,
+    pub(super) changes: Vec<Change>,
+    #[serde(flatten)]
+    pub(super) report: PlanReport,
 }
 
 impl Summary {
-    pub(super) fn new(plan: Plan, generated: Generated) -> Summary {
-        Summary {
-            path: plan.path,
-            manifest: plan.manifest,
-            changes: changes::distinct(&generated),
-            findings: generated.findings,
-        }
-    }
-
-    pub(super) fn is_clear(&self) -> bool {
-        count_blockers(&self.findings) == 0
-    }
-
     fn fields(&self) -> Vec<(&'static str, String)> {
         let manifest = &self.manifest;
         let (from, to) = (&manifest.source_release, manifest.release);
@@ -75,7 +60,7 @@ impl Summary {
 
     fn conclusion(&self) -> Diagnostic {
         let path = shell_quoted(&self.path.display().to_string());
-        match count_blockers(&self.findings) {
+        match self.report.blockers {
             0 => Diagnostic::ok(format!("wrote the plan to {path}; it contains secrets"))
                 .line("next", format!("`kraft-bridge rehearse {path} --kafka-home DIR`"))
                 .line("next", format!("`kraft-bridge apply {path}`")),
@@ -98,6 +83,6 @@ impl fmt::Display for Summary {
         for change in &self.changes {
             writeln!(f, "{change}")?;
         }
-        write!(f, "{}{}", FindingsText::new(&self.findings), self.conclusion())
+        write!(f, "{}{}", self.report, self.conclusion())
     }
 }

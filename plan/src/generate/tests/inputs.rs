@@ -37,10 +37,6 @@ fn file_without_an_id_is_matched_by_its_listeners() {
         Stage::Final,
         &["node.id=1002", "broker.id.generation.enable"],
     );
-    assert_eq!(
-        generated.problems(Code::BrokerConfigMissing),
-        ["broker 1001 is running, but no --broker-config belongs to it"]
-    );
     setup.files = vec!["zookeeper.connect=zk".to_owned()];
     assert!(
         setup
