@@ -40,7 +40,8 @@ pub(super) fn write_plan(cluster: &DualWrite) -> PathBuf {
     plan
 }
 
-/// Waits until `status` shows the phase and the brokers' modes, with all replicas in sync.
+/// Waits until `status` shows the phase and the brokers' modes. A throttled reassignment keeps some replicas
+/// out of sync, so there may be no broker to restart.
 pub(super) fn assert_plan_status(plan: &Path, phase: &str, modes: [&str; 3]) {
     let run = |options: &[&str]| {
         let mut command = Command::new(crate::PROGRAM);
@@ -51,7 +52,7 @@ pub(super) fn assert_plan_status(plan: &Path, phase: &str, modes: [&str; 3]) {
             .output()
             .unwrap()
     };
-    let waited = run(&["--wait", "in-sync", "--timeout", "2m"]);
+    let waited = run(&["--wait", phase, "--timeout", "2m"]);
     assert!(waited.status.success(), "{waited:?}");
     let shown = wait_for(Duration::from_mins(1), || {
         let status = report(&run(&[]));
@@ -63,7 +64,7 @@ pub(super) fn assert_plan_status(plan: &Path, phase: &str, modes: [&str; 3]) {
         };
         let is_shown = status["phase"] == phase
             && (0..3).all(has_mode)
-            && status["nextToRestart"].is_number()
+            && status["nextToRestart"].is_number() == (status["underReplicatedPartitions"] == 0)
             && status["controllers"][0]["isKraftBridge"] == true
             && status["problems"] == json!([]);
         is_shown.then_some(()).ok_or_else(|| format!("{status:#}"))
