@@ -85,11 +85,11 @@ pub(super) fn migrate_and_check(version: &'static str) {
 impl OldCluster {
     fn start(version: &'static str) -> OldCluster {
         // The last broker cannot move its leaderships, and would retry for 15 s.
-        let old = Properties::new().with("controlled.shutdown.retry.backoff.ms", 100);
-        let new = Properties::new()
+        let settings = Properties::new()
+            .with("controlled.shutdown.retry.backoff.ms", 100)
             .with("transaction.state.log.num.partitions", 1)
             .with("transaction.state.log.replication.factor", 2);
-        let mut cluster = Cluster::new(version, version, &old, &new);
+        let mut cluster = Cluster::new(version, version, &settings, &settings);
         cluster.start(&[1, 2]);
         OldCluster {
             tools: OldTools::new(version, &cluster.path("")).unwrap(),

@@ -77,6 +77,7 @@ impl Cluster {
                 .with("log.dirs", data.display())
                 .with("log.cleaner.dedupe.buffer.size", 4 << 20)
                 .with("log.cleaner.backoff.ms", 500)
+                .with("group.initial.rebalance.delay.ms", 0)
                 .with("offsets.topic.num.partitions", 1)
                 .with("offsets.topic.replication.factor", 1);
             let zookeeper_mode = Properties::new()
@@ -84,7 +85,6 @@ impl Cluster {
                 .and(self.old_listener(id))
                 .with("zookeeper.connect", &self.zookeeper.address)
                 .with("zookeeper.session.timeout.ms", 30_000)
-                .with("group.initial.rebalance.delay.ms", 0)
                 .with("auto.leader.rebalance.enable", false);
             write(
                 &format!("old-{id}.properties"),
