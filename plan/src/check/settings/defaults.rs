@@ -7,7 +7,7 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use super::value::{Setting, settings_of};
 use super::{CONTROLLERS_ONLY, NOT_COMPARED, TIERED_STORAGE, ZOOKEEPER_ONLY, is_in, scopes};
 use crate::Stage;
-use crate::check::context::Context;
+use crate::check::context::{Context, Scope};
 use crate::check::definitions::{self, LAST_SOURCE};
 use crate::check::file::File;
 
@@ -65,4 +65,29 @@ fn is_unused_feature(file: &File<'_>, name: &str) -> bool {
             .properties
             .flag(TIERED_STORAGE)
             .is_ok_and(|is_enabled| is_enabled)
+}
+
+/// Reports a plan's file that leaves the limit on message timestamps at a new default. Unlike the other new
+/// defaults, it makes the broker reject requests that succeed today, so `plan` sets the old one.
+pub(super) fn rejected_timestamps(
+    file: &File<'_>,
+    old: &Properties,
+    context: &Context<'_>,
+) -> Option<Finding> {
+    let key = "log.message.timestamp.after.max.ms";
+    let setting = Setting::new(key, vec![String::new()]);
+    let get = |key: &str| {
+        context
+            .cluster
+            .broker_config(file.id, key)
+            .or(old.get(key))
+            .or(file.properties.get(key))
+    };
+    let [was, now] = [LAST_SOURCE, file.line()].map(|line| setting.default(line).normalized);
+    let is_changed = context.scope == Scope::Plan && was != now && setting.lookup(LAST_SOURCE, get).is_none();
+    let problem = format!(
+        "Kafka {} changes the default of {key} from {was} to {now}",
+        file.release
+    );
+    is_changed.then(|| file.at(Code::SettingChanged, key, problem))
 }

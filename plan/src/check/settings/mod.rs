@@ -41,9 +41,11 @@ const NOT_COMPARED: [&str; 30] = [
 /// Keys that only matter while a node connects to ZooKeeper.
 const ZOOKEEPER_ONLY: [&str; 3] = ["authorizer.zookeeper.", "password.encoder.", "zookeeper."];
 /// Keys that a controller needs while it connects to ZooKeeper.
-#[rustfmt::skip]
 const ZOOKEEPER_CONNECTION: [&str; 4] = [
-    "password.encoder.secret", "zookeeper.connect", "zookeeper.set.acl", "zookeeper.ssl.client.enable",
+    "password.encoder.",
+    "zookeeper.connect",
+    "zookeeper.set.acl",
+    "zookeeper.ssl.",
 ];
 /// Keys that differ between brokers.
 const PER_BROKER: [&str; 4] = [
@@ -59,10 +61,10 @@ const CONTROLLERS_ONLY: [&str; 3] = [
 ];
 /// Settings that both controllers and brokers apply.
 #[rustfmt::skip]
-const BOTH_ROLES: [&str; 8] = [
+const BOTH_ROLES: [&str; 9] = [
     "default.replication.factor", "min.insync.replicas", "num.partitions", "unclean.leader.election.enable",
     "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms", "delegation.token.secret.key",
-    TIERED_STORAGE,
+    "delegation.token.expiry.check.interval.ms", TIERED_STORAGE,
 ];
 const TIERED_STORAGE: &str = "remote.log.storage.system.enable";
 /// Settings against which controllers validate tiered topics. They read them from their files only.
@@ -88,6 +90,7 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     if let Some(old) = file.original.filter(|_| file.is_broker) {
         findings.extend(of_broker(file, old, context));
         findings.extend(lost_jmx_reporter(file, &old.properties));
+        findings.extend(defaults::rejected_timestamps(file, &old.properties, context));
         originals = vec![old];
     } else if file.is_controller {
         findings.extend(of_controller(file, context));
@@ -192,7 +195,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     }
     // During an online migration, policies are suspended.
     if file.uses_zookeeper() {
-        names.extend(ZOOKEEPER_CONNECTION);
+        names.extend(definitions::names(LAST_SOURCE).filter(|name| is_in(&ZOOKEEPER_CONNECTION, name)));
     } else {
         names.extend(POLICIES);
     }
@@ -207,7 +210,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
             change(file, context, &setting, was, now)
         });
         let mut finding = changes.collect::<Option<Vec<_>>>()?.into_iter().next()?;
-        if !ZOOKEEPER_CONNECTION.contains(&name) {
+        if !is_in(&ZOOKEEPER_CONNECTION, name) {
             finding.problem += ": in KRaft mode, the controllers apply this setting";
         }
         Some(finding)
