@@ -116,6 +116,11 @@ impl Plan {
         self.state().join("journal.jsonl")
     }
 
+    /// Returns the path of the empty file that `apply` creates before its first change to the cluster.
+    pub fn started(&self) -> PathBuf {
+        self.state().join("started")
+    }
+
     /// Returns the path of the capture that an offline migration takes after the brokers have stopped.
     pub fn capture(&self) -> PathBuf {
         self.state().join("cluster.capture")

@@ -21,7 +21,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kraft_bridge_network::clock::{Clock, pause, wall};
-use kraft_bridge_plan::sequencer::{self, Action, Effect, Ending, Goal, Input, Launch, Progress, Sequencer};
+use kraft_bridge_plan::sequencer::{
+    self, Action, Effect, Ending, Goal, Input, Launch, Operation, Progress, Sequencer, Task,
+};
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
@@ -31,7 +33,7 @@ use self::console::{Console, Event};
 use self::executor::{Executor, Service, Verb};
 pub(crate) use self::executor::{ExecutorOptions, quoted};
 use self::summary::Summary;
-use crate::journal::Journal;
+use crate::journal::{Journal, open_for_append};
 use crate::observe::Observer;
 use crate::output::{Output, error_message};
 
@@ -54,6 +56,8 @@ struct Driver<'a> {
     observer: Observer,
     executor: Executor<'a>,
     console: Console,
+    /// True if the cluster can have been unobserved for a while: between two runs, or during the question.
+    has_paused: bool,
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
@@ -83,6 +87,7 @@ pub(crate) fn run(
     }
     let mut driver = Driver {
         plan,
+        has_paused: !options.is_confirmed || !journal.entries().is_empty(),
         journal,
         observer: Observer::new(plan)?,
         executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
@@ -150,6 +155,12 @@ impl<'a> Driver<'a> {
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<()> {
+        if !matches!(
+            action,
+            Action::Cluster(Operation::Preflight) | Action::Run(Task::Check, _)
+        ) {
+            open_for_append(&self.plan.started())?;
+        }
         match action {
             Action::Stop(nodes) => {
                 let running = sequencer::position(&self.plan.manifest, self.journal.entries())?.running;
@@ -158,6 +169,9 @@ impl<'a> Driver<'a> {
             }
             Action::Start(launches) => self.control(Verb::Start, &launches),
             Action::Run(task, nodes) => {
+                if task == Task::CheckPrepared && self.has_paused {
+                    operations::check_capture(self.plan)?;
+                }
                 let nodes = nodes
                     .into_iter()
                     .map(|id| self.node(id))

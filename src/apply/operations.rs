@@ -94,6 +94,23 @@ pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
         .map(drop)
 }
 
+fn captured(plan: &Plan) -> Source {
+    Source {
+        old_config: Some(plan.old_config()),
+        ..Source::new(plan.capture().to_string_lossy())
+    }
+}
+
+/// Fails if ZooKeeper no longer has the metadata of the capture.
+pub(super) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
+    ensure!(
+        Source::for_plan(plan).read()?.cluster == captured(plan).read()?.cluster,
+        "ZooKeeper has changed since the capture, because a broker or a tool has written to it, and the \
+         controllers lack those changes; roll back, then apply the plan again"
+    );
+    Ok(())
+}
+
 fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
     let method = MigrationMethod::Online {
         quorum: plan.quorum().parse()?,
@@ -111,10 +128,7 @@ fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
 pub(crate) fn verify_inputs(plan: &Plan, with_data: bool) -> (Source, VerifyOptions) {
     let source = match plan.manifest.method {
         Method::Online => Source::for_plan(plan),
-        Method::Offline => Source {
-            old_config: Some(plan.old_config()),
-            ..Source::new(plan.capture().to_string_lossy())
-        },
+        Method::Offline => captured(plan),
     };
     let data_check = with_data.then(|| DataCheckOptions {
         offsets: vec![files::offsets(plan)],

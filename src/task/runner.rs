@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_raft::storage::atomic_file::FileError;
@@ -66,6 +67,11 @@ impl<'a> Runner<'a> {
 
     fn check(&mut self) -> anyhow::Result<()> {
         let config = self.load(Stage::Final)?;
+        let mut findings = on_host(&config);
+        if self.plan.manifest.method == Method::Online {
+            findings.extend(on_host(&self.load(self.first_kraft_stage())?));
+        }
+        self.require_no_blockers(findings)?;
         self.check_controller_port()?;
         if self.node.broker.is_some() {
             self.execute(self.prepare_broker(Stage::Final)?)?;

@@ -148,7 +148,7 @@ fn metadata_findings(plan: &Plan, captured: &CapturedCluster, is_live: bool) -> 
         release: plan.manifest.release,
         min_insync_replicas: broker.map(|broker| broker.min_insync_replicas),
     };
-    let (report, is_started) = (report(captured, &target), plan.journal().exists());
+    let (report, is_started) = (report(captured, &target), plan.started().exists());
     let mut findings = match plan.manifest.method {
         Method::Offline => report.findings,
         Method::Online => report.for_online_migration().findings,
@@ -198,7 +198,7 @@ fn connection_findings(plan: &Plan, running: &[NodeId]) -> Vec<Finding> {
         let error = client.connect(endpoint).err()?;
         let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
         // A broker that `apply` has just stopped stays registered until its session expires.
-        Some(if plan.journal().exists() && is_closed(endpoint) {
+        Some(if plan.started().exists() && is_closed(endpoint) {
             finding.with_severity(Severity::Warning)
         } else {
             finding
@@ -339,7 +339,7 @@ mod tests {
         assert_eq!(check(), [(Code::BrokerUnreachable, Severity::Blocker)]);
 
         fs::create_dir(plan.state()).unwrap();
-        fs::write(plan.journal(), "").unwrap();
+        fs::write(plan.started(), "").unwrap();
 
         assert_eq!(check(), [(Code::BrokerUnreachable, Severity::Warning)]);
     }

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod acl_store;
+mod apply;
 mod bench;
 mod canaries;
 mod captures;

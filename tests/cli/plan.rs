@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::support::{assert_private, kraft_bridge, names, tree};
 
-const CAPTURE: &str = "fixtures/captures/kafka-2.8.2.capture";
+pub(crate) const CAPTURE: &str = "fixtures/captures/kafka-2.8.2.capture";
 const JAAS: &str = "KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required \
                     username=\"broker\" password=\"made-up-password\"; };";
 
@@ -25,7 +25,7 @@ fn broker(dir: &Path, id: u8) -> PathBuf {
 }
 
 /// Returns a command that writes a plan for these brokers to `dir/plan`.
-fn plan(dir: &Path, method: &str, brokers: &[u8]) -> Command {
+pub(crate) fn plan(dir: &Path, method: &str, brokers: &[u8]) -> Command {
     fs::write(dir.join("jaas.conf"), JAAS).unwrap();
     let mut command = kraft_bridge();
     command

@@ -22,7 +22,7 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
     }
     let mut findings = missing_brokers(manifest, cluster);
     // `apply` stops brokers and replaces their files.
-    let is_started = plan.journal().exists();
+    let is_started = plan.started().exists();
     let known = known_brokers(cluster);
     for node in manifest.brokers() {
         let (id, path) = (node.id, format!("/brokers/ids/{}", node.id));

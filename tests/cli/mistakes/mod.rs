@@ -375,7 +375,7 @@ fn plan_must_match_the_cluster_until_apply_changes_it() {
 
     cluster.register(&[(1, 9001)], &[("/controller", controller)]);
     fs::create_dir_all(plan.state()).unwrap();
-    fs::write(plan.journal(), "").unwrap();
+    fs::write(plan.started(), "").unwrap();
 
     assert_eq!(cluster.blockers(""), [""; 0]);
     replace(&plan.path.join("plan.json"), "my-cluster", "another");

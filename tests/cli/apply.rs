@@ -1,0 +1,146 @@
+//! `apply` and the node tasks, as far as they need no cluster.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use crate::plan::{CAPTURE, plan};
+use crate::support::{kraft_bridge, names, tree};
+
+/// Writes an offline plan for a cluster that is not running, and returns its path.
+fn offline_plan(dir: &Path) -> PathBuf {
+    plan(dir, "offline", &[1, 2, 3]).assert().success();
+    dir.join("plan")
+}
+
+/// Runs a command on a plan, and returns its exit code and all its output.
+fn run(command: &str, plan: &Path, options: &[&str]) -> (i32, String) {
+    let output = kraft_bridge()
+        .arg(command)
+        .arg(plan)
+        .args(options)
+        .output()
+        .unwrap();
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    (output.status.code().unwrap(), text)
+}
+
+/// Returns a request for controller 3000 with all files of the plan.
+fn request(plan: &Path, task: &str) -> Value {
+    let mut files = tree(plan);
+    files.insert("state/cluster.capture".into(), fs::read(CAPTURE).unwrap());
+    let manifest: Value = serde_json::from_slice(&files[Path::new("plan.json")]).unwrap();
+    let files = files
+        .iter()
+        .map(|(name, bytes)| (name.display().to_string(), json!(STANDARD.encode(bytes))));
+    json!({
+        "id": "1", "version": env!("CARGO_PKG_VERSION"), "task": task, "node": 3000, "plan": "/the/plan",
+        "manifest": manifest, "files": files.collect::<serde_json::Map<_, _>>(),
+    })
+}
+
+fn run_task(request: &Value) -> Value {
+    let result = kraft_bridge()
+        .arg("run-task")
+        .write_stdin(request.to_string())
+        .assert()
+        .success();
+    serde_json::from_slice(&result.get_output().stdout).unwrap()
+}
+
+#[test]
+fn no_hook_runs_while_the_cluster_cannot_be_observed() {
+    let dir = tempfile::tempdir().unwrap();
+    let (plan, hook) = (offline_plan(dir.path()), dir.path().join("hook"));
+    fs::write(&hook, "#!/bin/sh\ntouch \"$0.ran\"\n").unwrap();
+    let options = ["--hook", hook.to_str().unwrap(), "--yes", "--timeout", "1s"];
+
+    let (code, text) = run("apply", &plan, &options);
+    assert!(code == 2 && text.contains("is not an executable file"), "{text}");
+
+    fs::set_permissions(&hook, fs::Permissions::from_mode(0o755)).unwrap();
+    let (code, text) = run("apply", &plan, &options);
+    assert!(
+        code == 1 && text.contains("ZooKeeper") && text.contains("kraft-bridge apply"),
+        "{text}"
+    );
+    assert!(!dir.path().join("hook.ran").exists());
+}
+
+#[test]
+fn plan_that_was_not_applied_cannot_be_finalized_or_verified() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    for (command, options, expected_code, expected) in [
+        (
+            "finalize",
+            &["--apply", "--yes"][..],
+            1,
+            "has not reached the last point of rollback",
+        ),
+        ("verify", &[], 2, "nothing to compare"),
+        ("rollback", &[], 0, "nothing to do"),
+    ] {
+        let (code, text) = run(command, &plan, options);
+        assert!(
+            code == expected_code && text.contains(expected),
+            "{command}: {text}"
+        );
+    }
+}
+
+#[test]
+fn controller_tasks_can_be_repeated_and_undone() {
+    let dir = tempfile::tempdir().unwrap();
+    let (plan, log_dir) = (offline_plan(dir.path()), dir.path().join("controllers/3000"));
+
+    let first = run_task(&request(&plan, "prepare"));
+    assert!(
+        first["problem"].is_null() && first["digest"].is_string(),
+        "{first:#}"
+    );
+    assert_eq!(run_task(&request(&plan, "prepare"))["digest"], first["digest"]);
+    assert!(log_dir.join("__cluster_metadata-0").is_dir());
+
+    for _ in 0..2 {
+        assert_eq!(run_task(&request(&plan, "undo"))["problem"], Value::Null);
+    }
+    let aside = [".kraft-bridge-aside.attempt-1", ".kraft-bridge-aside.attempt-2"];
+    assert_eq!(names(&log_dir), aside);
+}
+
+#[test]
+fn failed_task_names_the_file_in_the_plan() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut request = request(&offline_plan(dir.path()), "prepare");
+    request["files"]["nodes/3000/server.properties"] = json!("");
+
+    let problem = run_task(&request)["problem"].to_string();
+
+    assert!(
+        problem.contains("/the/plan/nodes/3000/server.properties"),
+        "{problem}"
+    );
+}
+
+#[test]
+fn request_cannot_write_outside_its_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    let (mut request, outside) = (
+        request(&offline_plan(dir.path()), "undo"),
+        dir.path().join("outside"),
+    );
+    request["files"][outside.to_str().unwrap()] = json!("");
+
+    kraft_bridge()
+        .arg("run-task")
+        .write_stdin(request.to_string())
+        .assert()
+        .code(2);
+
+    assert!(!outside.exists());
+}
