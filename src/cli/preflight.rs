@@ -61,7 +61,7 @@ pub(crate) struct Preflight {
 
 /// A plan's report, followed by the verdict.
 #[derive(Serialize)]
-struct PlanOutput(PlanReport);
+pub(super) struct PlanOutput(pub(super) PlanReport);
 
 impl Preflight {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {

@@ -8,8 +8,10 @@ use clap::Args;
 use kraft_bridge_plan::Plan;
 
 use super::Outcome;
+use super::preflight::PlanOutput;
 use crate::output::Output;
 use crate::rehearsal::{Installation, rehearse};
+use crate::workflows::plan_check::check_plan;
 
 /// Boot the target Kafka on this host with a plan's files, and check it.
 ///
@@ -37,6 +39,11 @@ impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = Plan::load(&self.plan)?;
         let kafka = Installation::find(&self.kafka_home, plan.manifest.release)?;
+        let checked = check_plan(&plan)?;
+        if !checked.is_clear() {
+            out.print(&PlanOutput(checked))?;
+            return Ok(Outcome::ProblemsFound);
+        }
         let report = rehearse(&plan, &kafka, &mut |check| {
             if out.is_json() { Ok(()) } else { out.print(check) }
         })?;

@@ -14,7 +14,13 @@ use serde_json::{Value, json};
 use crate::{PROGRAM, fresh_dir};
 
 /// The blockers with which `preflight` would reject the broken plans before they are started.
-const ACCEPTED: [&str; 1] = ["setting-changed"];
+const ACCEPTED: [&str; 5] = [
+    "class-not-found",
+    "controllers-differ",
+    "credentials-rejected",
+    "setting-changed",
+    "tls-store-unreadable",
+];
 
 #[test]
 #[ignore = "starts many JVMs: ./test soak rehearse"]
@@ -30,6 +36,8 @@ fn generated_plans_pass_and_broken_ones_fail_in_the_right_check() {
     assert!(!scratch(&cluster).exists());
     assert_nodes_stop_with(&cluster, Signal::KILL);
     assert_missing_class_fails(&cluster);
+    set(&cluster, 1, "num.partition=4");
+    assert!(run(&cluster, "", 1).contains("error[unknown-key]"));
 
     plan(&cluster, "offline", &[1], "--dynamic-quorum");
     assert_all_pass(&cluster);
@@ -42,15 +50,14 @@ fn generated_plans_pass_and_broken_ones_fail_in_the_right_check() {
 }
 
 fn assert_all_pass(cluster: &HookedCluster) {
-    let report = rehearse(cluster, 0);
-    let checks = report["checks"].as_array().unwrap();
-    assert!(checks.iter().all(|check| check["status"] == "passed"));
+    let text = run(cluster, "", 0);
+    assert!(!text.contains("not checked"));
     for expected in [
         "EXTERNAL of nodes 1, 2 accepts TLS for its host and SCRAM-SHA-512 as broker",
         "INTERNAL of nodes 1, 2 accepts SCRAM-SHA-512 as broker",
         "a new topic gets 4 partitions, 2 replicas",
     ] {
-        assert!(report.to_string().contains(expected), "{expected}");
+        assert!(text.contains(expected), "{expected}");
     }
     assert!(!scratch(cluster).exists());
 }
@@ -61,7 +68,7 @@ fn assert_missing_class_fails(cluster: &HookedCluster) {
         3000,
         "create.topic.policy.class.name=com.example.Missing",
     );
-    let report = rehearse(cluster, 1);
+    let report = rehearse(cluster);
     let [quorum] = failures(&report, ["quorum"]);
     assert_eq!(quorum["file"], json!(file(cluster, 3000)));
     assert!(quorum["log"].to_string().contains("com.example.Missing"));
@@ -82,7 +89,7 @@ fn assert_changed_settings_fail(cluster: &HookedCluster) {
     }
     set(cluster, 2, "ssl.keystore.location=/none/keystore.jks");
     set(cluster, 3000, "num.partitions=1");
-    let report = rehearse(cluster, 1);
+    let report = rehearse(cluster);
     let [listener, acls, topic] = failures(&report, ["listeners", "acls", "new-topic"]);
     let message = |check: &Value| check["message"].as_str().unwrap().to_owned();
     assert!(message(listener).starts_with("INTERNAL of node 1 rejected authentication"));
@@ -136,16 +143,21 @@ fn plan(cluster: &HookedCluster, method: &str, controllers: &[i32], options: &st
     assert!(output.status.success(), "{output:?}");
 }
 
-fn rehearse(cluster: &HookedCluster, status: i32) -> Value {
-    let mut command = cluster.command(&cluster.rehearse_arguments().unwrap());
-    let output = command.arg("--json").stderr(Stdio::inherit()).output().unwrap();
+/// Returns the JSON output of a rehearsal that exits with 1.
+fn rehearse(cluster: &HookedCluster) -> Value {
+    serde_json::from_str(&run(cluster, "--json", 1)).unwrap()
+}
+
+fn run(cluster: &HookedCluster, options: &str, status: i32) -> String {
+    let mut command = cluster.command(&format!("{} {options}", cluster.rehearse_arguments().unwrap()));
+    let output = command.stderr(Stdio::inherit()).output().unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     println!("{text}");
     assert_eq!(output.status.code(), Some(status));
     for secret in [STORE_PASSWORD, KEY_PASSWORD, "broker-password"] {
         assert!(!text.contains(secret), "the output contains {secret}");
     }
-    serde_json::from_str(&text).unwrap()
+    text
 }
 
 /// Asserts that exactly these checks failed, and returns them.
