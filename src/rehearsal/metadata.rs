@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, ensure};
-use itertools::Itertools;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::records::{MetadataRecord, RegisterBrokerRecord};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -11,10 +10,12 @@ use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, encode, ids};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_protocol::text::grouped;
-use kraft_bridge_protocol::{BrokerEpoch, NodeId, Timestamp};
+use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty, format_with_snapshot};
 
-use crate::offline::{controllers, log_dir_paths};
+use crate::offline::{bootstrap_records, controllers, log_dir_paths};
+use crate::workflows::min_insync_replicas;
+use crate::workflows::source::CapturedCluster;
 
 /// Maximum number of partitions. Each replica on a started broker needs a directory, five files and heap.
 const PARTITIONS_MAX: usize = 1000;
@@ -57,9 +58,9 @@ pub(super) fn limit_partitions(cluster: &mut LegacyCluster) -> Option<String> {
 pub(super) fn format(
     manifest: &Manifest,
     configs: &[KafkaConfig],
-    cluster: &LegacyCluster,
-    last_modified: Timestamp,
+    captured: &CapturedCluster,
 ) -> anyhow::Result<()> {
+    let (cluster, last_modified) = (&captured.cluster, captured.last_modified);
     let cluster_id = ids::cluster_id(cluster).context("/cluster/id is missing")?;
     ensure!(
         cluster_id == manifest.cluster_id,
@@ -70,13 +71,9 @@ pub(super) fn format(
         .iter()
         .cloned()
         .partition(|config| config.roles.controller);
-    let minimums: Vec<_> = voters
-        .iter()
-        .map(KafkaConfig::min_insync_replicas)
-        .try_collect()?;
     let target = Target {
         release: manifest.release,
-        min_insync_replicas: minimums.into_iter().flatten().max(),
+        min_insync_replicas: min_insync_replicas(&voters, captured.legacy_broker.as_ref())?,
     };
     let translation = Translation::new(cluster, &cluster_id, &target).without_expired(last_modified);
     let mut records: Vec<MetadataRecord> = translation.records().collect();
@@ -108,7 +105,7 @@ pub(super) fn format(
             allow_topic_data: true,
             voters: VoterSet::Static(Vec::new()),
             timestamp: last_modified,
-            bootstrap: Vec::new(),
+            bootstrap: bootstrap_records(target.metadata_version(), target.features()),
         })?;
     }
     Ok(())

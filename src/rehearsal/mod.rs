@@ -23,9 +23,8 @@ use std::process::Command;
 
 use anyhow::{Context, bail};
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::{Manifest, Method, Plan};
-use kraft_bridge_protocol::{Secret, Timestamp};
+use kraft_bridge_protocol::Secret;
 use tokio::signal::unix::{SignalKind, signal};
 
 use self::checks::{Cluster, Probes};
@@ -34,6 +33,7 @@ pub(crate) use self::report::{Check, Report};
 use self::sandbox::{Sandbox, SandboxNode};
 use self::scratch::Scratch;
 use crate::Source;
+use crate::workflows::source::CapturedCluster;
 
 /// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
 /// runtime.
@@ -46,17 +46,17 @@ pub(crate) fn rehearse(
     kafka: &Installation,
     on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
 ) -> anyhow::Result<Report> {
-    let captured = Source::for_plan(plan).read()?;
-    let mut cluster = captured.cluster;
+    let mut captured = Source::for_plan(plan).read()?;
     let mut omitted = unrehearsed_steps(&plan.manifest);
-    let all = nodes::load(plan, &cluster)?;
+    let all = nodes::load(plan, &captured.cluster)?;
     let started = nodes::select(&all, &mut omitted);
     started.iter().try_for_each(|node| node.require_stores())?;
-    omitted.extend(metadata::limit_partitions(&mut cluster));
+    omitted.extend(metadata::limit_partitions(&mut captured.cluster));
     let super_users = captured
         .legacy_broker
+        .as_ref()
         .map(|broker| broker.decision_options().super_users);
-    let probes = Probes::new(&cluster.acls, super_users.unwrap_or_default());
+    let probes = Probes::new(&captured.cluster.acls, super_users.unwrap_or_default());
 
     // From here on, a signal must not prevent the cleanup.
     let runtime = crate::admin::runtime()?;
@@ -65,14 +65,14 @@ pub(crate) fn rehearse(
     let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;
     let sandbox = sandbox.with_local_name(&local_name()?);
     let options = sandbox.jvm_options(&std::env::var("KAFKA_OPTS").unwrap_or_default(), &mut omitted);
-    let nodes = sandbox.rewrite(&started, &probes.users(), &mut cluster, &mut omitted);
-    sandbox.guard(&nodes, &cluster, &options)?;
-    write_nodes(plan, &scratch, &nodes, &cluster, captured.last_modified)?;
+    let nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
+    sandbox.guard(&nodes, &captured.cluster, &options)?;
+    write_nodes(plan, &scratch, &nodes, &captured)?;
     let launcher = kafka.launcher(&scratch.work(), &sandbox.hosts_file(), options)?;
 
     let running = Cluster {
         plan,
-        legacy: &cluster,
+        legacy: &captured.cluster,
         probes: &probes,
         sandbox: &sandbox,
         nodes: &nodes,
@@ -118,8 +118,7 @@ fn write_nodes(
     plan: &Plan,
     scratch: &Scratch,
     nodes: &[SandboxNode<'_>],
-    cluster: &LegacyCluster,
-    last_modified: Timestamp,
+    captured: &CapturedCluster,
 ) -> anyhow::Result<()> {
     let mut configs = Vec::new();
     for node in nodes {
@@ -128,7 +127,7 @@ fn write_nodes(
             .with_context(|| format!("cannot write {}", file.display()))?;
         configs.push(KafkaConfig::load(&file)?);
     }
-    metadata::format(&plan.manifest, &configs, cluster, last_modified)
+    metadata::format(&plan.manifest, &configs, captured)
 }
 
 /// Installs signal handlers, and returns a future that completes at the first signal.

@@ -9,8 +9,6 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use itertools::Itertools;
 
-use super::nodes::Settings;
-
 /// Runs its arguments, and kills their process group when stdin is closed. The kernel closes it however
 /// kraft-bridge exits, also after SIGKILL.
 const WATCHDOG: &str = r#"exec 3<&0; (read -r _ <&3; kill -s KILL 0) & exec "$@" </dev/null 3<&-"#;
@@ -63,7 +61,10 @@ impl Drop for Process {
 }
 
 /// Returns the first distinct errors and causes in a log, else its last warnings, without the secrets in `settings`.
-pub(super) fn excerpt(output: &str, settings: &Settings) -> Vec<String> {
+pub(super) fn excerpt<'a>(
+    output: &str,
+    settings: impl IntoIterator<Item = (&'a String, &'a String)>,
+) -> Vec<String> {
     // Timestamps would make repeated messages distinct.
     let lines = output.lines().map(|line| match line.split_once("] ") {
         Some((_, message)) if line.starts_with('[') => message,
@@ -89,7 +90,7 @@ pub(super) fn excerpt(output: &str, settings: &Settings) -> Vec<String> {
 }
 
 /// Returns the passwords in a configuration, longest first. Kafka's JAAS parser quotes them in some errors.
-fn secrets(settings: &Settings) -> Vec<&str> {
+fn secrets<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<&'a str> {
     let is_secret = |name: &str| {
         ["password", "secret", "user_"]
             .iter()
@@ -114,6 +115,7 @@ mod tests {
     use std::os::unix::process::ExitStatusExt;
 
     use super::*;
+    use crate::rehearsal::nodes::Settings;
 
     #[test]
     fn program_is_killed_when_its_parent_closes_the_pipe() {

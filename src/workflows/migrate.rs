@@ -236,7 +236,7 @@ fn write_controllers(
 
 /// Returns the static `min.insync.replicas`: the highest in the controllers' configurations, else the old
 /// broker's.
-fn min_insync_replicas(
+pub(crate) fn min_insync_replicas(
     configs: &[KafkaConfig],
     broker: Option<&ZkBrokerConfig>,
 ) -> anyhow::Result<Option<u32>> {

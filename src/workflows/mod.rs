@@ -8,6 +8,7 @@ mod preflight;
 pub(crate) mod source;
 mod verify;
 
+pub(crate) use migrate::min_insync_replicas;
 pub use migrate::{Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate};
 pub use preflight::{MigrationMethod, PreflightOutput, ShadowStatus, preflight};
 pub use source::Source;

@@ -115,7 +115,7 @@ impl<'a> Cluster<'a> {
     fn failure(&self, name: &'static str, node: &SandboxNode<'_>, message: String) -> anyhow::Result<Check> {
         let output = self.processes[&node.planned.id()].output()?;
         Ok(Check {
-            log: excerpt(&output, &node.settings),
+            log: excerpt(&output, node.settings.iter().chain(&node.planned.dynamic)),
             ..Check::failed(name, message, node.planned.file())
         })
     }

@@ -23,6 +23,8 @@ use crate::rehearsal::client::Connection;
 const REQUESTS_MAX: u64 = 20_000;
 /// Maximum number of users. Each needs a connection to each broker.
 const USERS_MAX: usize = 500;
+/// A user and a topic without ACLs, which show `allow.everyone.if.no.acl.found`. A sample may have none.
+const UNNAMED: &str = "kraft-bridge-unnamed";
 /// Maximum length of a topic name.
 const TOPIC_LENGTH_MAX: usize = 249;
 
@@ -85,11 +87,12 @@ impl Probes {
             )
         });
         let mut users = BTreeMap::<String, BTreeSet<Resource>>::new();
-        for (principal, resource) in super_users
-            .into_iter()
-            .map(|user| (user, cluster.clone()))
-            .chain(sampled)
-        {
+        let unnamed = (
+            format!("User:{UNNAMED}"),
+            (ResourceType::Topic, UNNAMED.to_owned()),
+        );
+        let super_users = super_users.into_iter().map(|user| (user, cluster.clone()));
+        for (principal, resource) in [unnamed].into_iter().chain(super_users).chain(sampled) {
             // Only these names survive a JAAS file and SASL's normalization unchanged.
             let is_plain =
                 |user: &&str| !user.is_empty() && user.chars().all(|char| matches!(char, ' '..='~'));

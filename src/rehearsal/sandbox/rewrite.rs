@@ -17,13 +17,14 @@ use super::{
 use crate::rehearsal::nodes::{PlannedNode, Settings, is_store, settings};
 
 /// Keys that are removed, and why. Their defaults disable the feature.
-const DISABLED: [(&str, &str); 4] = [
+const DISABLED: [(&str, &str); 5] = [
     ("metric.reporters", "reporters connect to other systems"),
     ("kafka.metrics.reporters", "reporters write to other systems"),
     (
         "remote.log.storage.system.enable",
         "remote storage contains production data",
     ),
+    ("max.connections.per.ip", "all connections come from one address"),
     ("max.connections.per.ip.overrides", "it names other hosts"),
 ];
 /// The log cleaner allocates this buffer at startup, and a production size does not fit into the heap.
