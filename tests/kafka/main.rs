@@ -28,6 +28,7 @@ mod network;
 mod offline;
 mod online;
 mod pages;
+mod plan;
 mod rehearse;
 mod tables;
 mod verify;

@@ -1,0 +1,112 @@
+//! Runs the commands of a migration on a [`HookedCluster`], and checks its result.
+
+use std::path::Path;
+use std::process::Stdio;
+
+use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, timed};
+
+use crate::{PROGRAM, fresh_dir};
+
+/// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
+pub(super) const APPLY: &str = "apply plan --hook ./hook --timeout 4m";
+
+/// A cluster and the ids of its future controllers.
+pub(super) struct Migration {
+    pub(super) cluster: HookedCluster,
+    controllers: Vec<i32>,
+}
+
+impl Migration {
+    /// Starts the old cluster in the directory `name`.
+    pub(super) fn start(name: &str, options: HookedOptions, controllers: &[i32]) -> Migration {
+        Migration {
+            cluster: HookedCluster::start(&fresh_dir(name), Path::new(PROGRAM), options).unwrap(),
+            controllers: controllers.to_vec(),
+        }
+    }
+
+    /// Runs kraft-bridge with an empty stdin and returns its stdout and stderr. It must exit with `status`, and
+    /// print no secret.
+    pub(super) fn run(&self, arguments: &str, status: i32) -> String {
+        let mut command = self.cluster.command(arguments);
+        let (output, elapsed) = timed(|| command.stdin(Stdio::null()).output().unwrap());
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        println!("$ kraft-bridge {arguments}\n{text}({elapsed:.1?})\n");
+        assert_eq!(output.status.code(), Some(status), "kraft-bridge {arguments}");
+        for secret in [STORE_PASSWORD, KEY_PASSWORD, "broker-password", "made-up-secret"] {
+            assert!(!text.contains(secret), "the output contains {secret}");
+        }
+        text
+    }
+
+    /// Writes the plan, with additional `options`.
+    pub(super) fn plan(&self, method: &str, options: &str) {
+        let arguments = self.cluster.plan_arguments(method, &self.controllers).unwrap();
+        self.run(&format!("{arguments} {options}"), 0);
+    }
+
+    /// Rehearses the plan, which must not stop or start a node.
+    pub(super) fn rehearse(&self) {
+        let before = self.history();
+        self.run(&self.cluster.rehearse_arguments().unwrap(), 0);
+        assert_eq!(self.history(), before);
+    }
+
+    /// Runs the migration to its end.
+    pub(super) fn apply(&self) -> String {
+        self.run(&format!("{APPLY} --yes"), 0)
+    }
+
+    /// Returns each start and stop of a node so far.
+    pub(super) fn history(&self) -> Vec<String> {
+        self.cluster.hook.history().unwrap()
+    }
+
+    /// Returns the programs and files that a node was started with, such as `kafka-new server.properties`.
+    pub(super) fn starts_of(&self, id: i32) -> Vec<String> {
+        let prefix = format!("start {id} ");
+        let start = |line: &String| line.strip_prefix(&prefix).map(str::to_owned);
+        self.history().iter().filter_map(start).collect()
+    }
+
+    /// Asserts that each of the nodes runs `program`, or is stopped if that is `None`.
+    pub(super) fn assert_running(&self, nodes: &[i32], program: Option<&str>) {
+        for &id in nodes {
+            let running = self.cluster.hook.program(id).unwrap();
+            assert_eq!(running.as_deref(), program, "node {id}");
+        }
+    }
+
+    /// Asserts that every node runs the newest Apache Kafka, and that the cluster is otherwise unchanged. Returns
+    /// the features and the quorum as Kafka's tools describe them.
+    pub(super) fn assert_complete(&self) -> String {
+        self.assert_running(&self.cluster.broker_ids(), Some("kafka-new"));
+        self.assert_running(&self.controllers, Some("kafka-new"));
+        self.run("status plan --wait in-sync --timeout 1m", 0);
+        let status = self.run("status plan", 0);
+        assert!(status.contains("finalized"), "{status}");
+        self.run("verify plan", 0);
+
+        self.cluster.clients.check_unchanged().unwrap();
+        let described = self.cluster.clients.check_upgraded().unwrap();
+        let voters = described.lines().find(|line| line.starts_with("CurrentVoters"));
+        for id in &self.controllers {
+            assert!(voters.unwrap().contains(&format!("\"id\": {id},")), "{described}");
+        }
+
+        let before = self.history();
+        self.apply();
+        assert_eq!(self.history(), before, "a second run must change nothing");
+        described
+    }
+}
+
+/// Asserts that the producer is still served, and that no acknowledged record was lost.
+pub(super) fn assert_no_loss(mut load: Load) {
+    load.wait_for_acknowledgement().unwrap();
+    let result = load.finish().unwrap();
+    let (records, pause) = (result.acknowledged.len(), result.longest_pause);
+    println!("{records} records were acknowledged; the longest pause was {pause:?}");
+    result.assert_no_loss();
+}

@@ -1,0 +1,21 @@
+//! Migrates whole clusters with `plan`, `rehearse` and `apply`, without editing a generated file. Kafka's own
+//! clients check the result.
+//!
+//! `./test soak plan` covers the online method, rollback, other releases and the other executors.
+
+mod migration;
+mod soak;
+
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedOptions, cluster_lock};
+use migration::Migration;
+
+#[test]
+fn three_commands_migrate_a_secured_cluster_offline() {
+    let _guard = cluster_lock();
+    let migration = Migration::start("plan-offline", HookedOptions::new(KAFKA_3_9, 2), &[3000]);
+    migration.plan("offline", "");
+    migration.rehearse();
+    migration.apply();
+    migration.assert_complete();
+}

@@ -1,0 +1,4 @@
+//! The slow tests of whole migrations: `./test soak plan`.
+
+mod offline;
+mod online;
