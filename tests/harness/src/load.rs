@@ -116,16 +116,28 @@ impl Load {
             .wait_until(LAG_MAX, |printed| Ok(count(printed) > before))
     }
 
+    /// Returns the longest gap between two acknowledgements so far.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the producer's output cannot be read.
+    pub fn longest_pause(&self) -> anyhow::Result<Duration> {
+        let acknowledgements = acknowledgements(&self.producer.output()?);
+        let times: Vec<u64> = acknowledgements.into_keys().collect();
+        let pauses = times.windows(2).map(|pair| pair[1] - pair[0]);
+        Ok(Duration::from_millis(pauses.max().unwrap_or(0)))
+    }
+
     /// Stops the producer, lets the consumer catch up, stops it, and reads the whole topic.
     ///
     /// # Errors
     ///
     /// Fails if a Kafka tool cannot be run or has exited early, or if no record can be read.
     pub fn finish(mut self) -> anyhow::Result<LoadResult> {
+        let longest_pause = self.longest_pause()?;
         let printed = self.producer.output()?;
         self.producer.stop()?;
-        let acknowledgements = acknowledgements(&printed);
-        let acknowledged: BTreeSet<u64> = acknowledgements.values().flatten().copied().collect();
+        let acknowledged: BTreeSet<u64> = acknowledgements(&printed).into_values().flatten().collect();
         let mut missed = acknowledged.clone();
         // A timeout is reported through `missed`; only a consumer that exited is an error.
         let waited = self.consumer.wait_until(LAG_MAX, |printed| {
@@ -151,13 +163,11 @@ impl Load {
             self.topic,
             tail(&String::from_utf8_lossy(&output.stderr))
         );
-        let times: Vec<u64> = acknowledgements.into_keys().collect();
-        let pauses = times.windows(2).map(|pair| pair[1] - pair[0]);
         Ok(LoadResult {
             lost: acknowledged.difference(&readable).copied().collect(),
             acknowledged,
             missed,
-            longest_pause: Duration::from_millis(pauses.max().unwrap_or(0)),
+            longest_pause,
         })
     }
 }

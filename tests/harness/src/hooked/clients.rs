@@ -68,11 +68,11 @@ impl Clients {
     ///
     /// Fails if a tool fails.
     pub fn populate(&mut self) -> anyhow::Result<()> {
-        let (count, replicas) = (self.brokers.len(), self.brokers[0].replicas);
+        let replicas = self.brokers[0].replicas;
         let witness = |command: &str| self.witness("admin", command);
         let acl = |rule: &str| self.admin(Tool::Acls, &format!("--add {rule}"));
         let mut calls = vec![
-            witness(&format!("await {count} 120 isr")),
+            self.await_isr(),
             witness(&format!("create orders 6 {replicas} retention.ms=604800000")),
             witness(&format!("create events 3 {replicas}")),
             witness(&format!("create audit 1 {replicas}")),
@@ -83,7 +83,7 @@ impl Clients {
                 Tool::Configs,
                 "--alter --user alice --add-config producer_byte_rate=10485760",
             ),
-            witness(&format!("await {count} 120 isr")),
+            self.await_isr(),
             witness("produce orders 100 200 100"),
             witness("consume billing orders 600"),
         ];
@@ -93,6 +93,15 @@ impl Clients {
         let partitions = self.data[0].matches(": 100 records").count();
         ensure!(partitions == 6, "records are missing: {:?}", self.data);
         Ok(())
+    }
+
+    /// Waits until all brokers are live and all replicas are in sync.
+    ///
+    /// # Errors
+    ///
+    /// Fails after two minutes.
+    pub fn wait_until_in_sync(&self) -> anyhow::Result<()> {
+        Tools::new(WITNESS)?.run(&[self.await_isr()]).map(drop)
     }
 
     /// Starts a producer and a consumer of the topic `events`, as `alice`, and waits for an acknowledgement.
@@ -129,7 +138,7 @@ impl Clients {
         checks.extend(DECISIONS.map(|(user, topic, decision)| {
             (self.witness(user, &format!("write {topic}")), decision.to_owned())
         }));
-        let mut calls = vec![witness(&format!("await {} 120 isr", self.brokers.len()))];
+        let mut calls = vec![self.await_isr()];
         calls.extend(checks.iter().map(|(call, _)| call.clone()));
         let outputs = Tools::new(WITNESS)?.run(&calls)?;
         for ((call, expected), output) in checks.iter().zip(&outputs[1..]) {
@@ -173,6 +182,10 @@ impl Clients {
     /// Returns the path of a user's properties file.
     pub fn file(&self, user: &str) -> PathBuf {
         self.dir.join(format!("client-{user}.properties"))
+    }
+
+    fn await_isr(&self) -> Call {
+        self.witness("admin", &format!("await {} 120 isr", self.brokers.len()))
     }
 
     fn bootstrap_servers(&self, user: &str) -> String {

@@ -126,7 +126,12 @@ impl HookedCluster {
         Ok(cluster)
     }
 
-    fn start_brokers(&self) -> anyhow::Result<()> {
+    /// Starts the old brokers and waits for them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a broker does not start.
+    pub fn start_brokers(&self) -> anyhow::Result<()> {
         for broker in &self.brokers {
             let file = self.dir.join(self.file_name(broker));
             if self.options.has_environment_files {
