@@ -24,6 +24,10 @@ test-kafka *FILTER:
 soak *FILTER:
     ./test soak {{ FILTER }}
 
+# Start a ZooKeeper-mode cluster with traffic on this host, and migrate it online
+demo:
+    ./test demo
+
 # Regenerate the config, record and RPC fixtures from Kafka's classes
 fixtures:
     ./test fixtures
