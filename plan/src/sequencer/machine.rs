@@ -287,7 +287,8 @@ impl Sequencer {
             let waited = span(self.now.0.saturating_sub(self.progress_at.0));
             return self.fail(format!("timed out after {waited}: {reason}"));
         }
-        if self.reason.as_ref() != Some(&reason) {
+        // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
+        if self.reason.as_deref().and_then(|last| last.lines().next()) != reason.lines().next() {
             self.reason = Some(reason.clone());
             self.report(Progress::Waiting(reason));
         }
