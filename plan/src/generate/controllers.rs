@@ -60,8 +60,8 @@ pub(super) fn set_cluster_id(document: &mut Document, context: &Context<'_>) {
     }
 }
 
-/// Returns the directory of a controller's metadata log.
-pub(super) fn log_dir(context: &Context<'_>, node: &Node) -> String {
+/// Returns the directory of a dedicated controller's metadata log.
+fn log_dir(context: &Context<'_>, node: &Node) -> String {
     let (options, id) = (context.options, node.id.to_string());
     let host = &options.controllers[&node.id].host;
     let on_host = options.controllers.values().filter(|other| other.host == *host);

@@ -107,7 +107,6 @@ fn add_controller_role(document: &mut Document, context: &Context<'_>, broker: &
         document.set(LISTENERS, DEFAULT_LISTENER);
     }
     document.push(LISTENERS, ',', &format!("{}://{endpoint}", quorum.listener));
-    document.set("metadata.log.dir", &controllers::log_dir(context, node));
     quorum.accept_credentials(document);
     // A custom builder might not return the principal that is in `super.users`.
     if document.values().non_empty(PRINCIPAL_BUILDER).is_some() {

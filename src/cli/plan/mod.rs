@@ -40,7 +40,7 @@ pub(crate) struct Plan {
     #[arg(long, value_name = "ID@HOST:PORT", required = true, num_args = 1.., value_delimiter = ',', value_parser = controller)]
     controller: Vec<(NodeId, Endpoint)>,
     /// Directory of a controller's metadata log, in which {id} stands for its id. Controllers that share a host
-    /// get DIR/ID.
+    /// get DIR/ID. A combined node uses its first log directory instead.
     #[arg(long, value_name = "DIR", default_value = "/var/lib/kafka-controller")]
     controller_log_dir: PathBuf,
     /// One full shutdown, or rolling restarts.

@@ -213,7 +213,7 @@ fn combined_node_overrides_generic_security_keys() {
         ["principal.builder.class is a.B"]
     );
     generated.assert(1, Final, &[
-        "process.roles=broker,controller", "listeners=INTERNAL://b1:9092,CONTROLLER://b1:9093", "metadata.log.dir=/meta",
+        "process.roles=broker,controller", "listeners=INTERNAL://b1:9092,CONTROLLER://b1:9093",
         "principal.builder.class=a.B", &format!("super.users=User:admin;{USER}"),
         "listener.name.controller.sasl.client.callback.handler.class=org.apache.kafka.common.security.authenticator.SaslClientCallbackHandler",
     ]);
