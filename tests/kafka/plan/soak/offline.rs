@@ -8,22 +8,33 @@ use std::process::Stdio;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{HookedCluster, HookedOptions, Tool, Tools, cluster_lock};
+use kraft_bridge_plan::Plan;
 use serde_json::Value;
 
+use super::mistakes;
 use crate::plan::migration::{APPLY, Migration, assert_no_loss};
+
+const UNCLEAN: &str = "unclean.leader.election.enable";
 
 #[test]
 #[ignore = "soak test"]
 fn secured_2_8_migrates_without_losing_records() {
     let _guard = cluster_lock();
     let migration = Migration::start("plan-offline-2.8", HookedOptions::new("2.8.2", 2), &[3000]);
+    let cluster = &migration.cluster;
+    // With unclean election, the first broker to start could become leader with an incomplete log.
+    configure_events(cluster, &format!("--alter --add-config {UNCLEAN}=true"));
     migration.plan("offline", "");
+    let plan = Plan::load(&cluster.dir.join("plan")).unwrap();
+    let preflight = || cluster.command("preflight plan --json").output().unwrap();
+    assert!(mistakes::assert_all_are_caught(&plan, preflight) >= 40);
     migration.rehearse();
-    let load = migration.cluster.clients.start_load().unwrap();
+    let load = cluster.clients.start_load().unwrap();
     let output = migration.apply();
     assert!(output.contains("downtime"), "{output}");
     assert_no_loss(load);
     migration.assert_complete();
+    assert!(configure_events(cluster, "--describe").contains(&format!("{UNCLEAN}=true")));
     assert_eq!(
         migration.starts_of(1),
         ["kafka-old broker-1.properties", "kafka-new server.properties"]
@@ -76,17 +87,17 @@ fn containers_become_combined_nodes_with_a_dynamic_quorum() {
         ..HookedOptions::new(KAFKA_3_9, 3)
     };
     let migration = Migration::start("plan-offline-combined", options, &[1, 2, 3]);
-    let tools = Tools::new(WITNESS).unwrap();
-    let configs = |arguments: &str| {
-        let call = migration.cluster.clients.admin(Tool::Configs, arguments);
-        tools.run(&[call]).unwrap().concat()
-    };
-    // With unclean election, the first broker to start could become leader with an incomplete log.
-    let unclean = "unclean.leader.election.enable=true";
-    configs(&format!("--topic events --alter --add-config {unclean}"));
+    let cluster = &migration.cluster;
+    configure_events(cluster, &format!("--alter --add-config {UNCLEAN}=true"));
     migration.plan("offline", "--dynamic-quorum");
     migration.rehearse();
-    let load = migration.cluster.clients.start_load().unwrap();
+    let load = cluster.clients.start_load().unwrap();
+
+    // Combined nodes need each other for a quorum, so no start order prevents an unclean election.
+    let output = migration.run(&format!("{APPLY} --yes"), 1);
+    assert!(output.contains(&format!("{UNCLEAN}=false")), "{output}");
+    migration.assert_running(&[1, 2, 3], Some("kafka-old"));
+    configure_events(cluster, &format!("--alter --delete-config {UNCLEAN}"));
     migration.apply();
     assert_no_loss(load);
 
@@ -96,11 +107,17 @@ fn containers_become_combined_nodes_with_a_dynamic_quorum() {
         feature.unwrap().contains("FinalizedVersionLevel: 1"),
         "{described}"
     );
-    assert!(configs("--topic events --describe").contains(unclean));
     assert_eq!(
         migration.starts_of(1),
         ["kafka-old broker-1.env", "kafka-new server.env"]
     );
+}
+
+/// Runs `kafka-configs` for the topic that the load writes to.
+fn configure_events(cluster: &HookedCluster, arguments: &str) -> String {
+    let arguments = format!("--topic events {arguments}");
+    let call = cluster.clients.admin(Tool::Configs, &arguments);
+    Tools::new(WITNESS).unwrap().run(&[call]).unwrap().concat()
 }
 
 /// Runs `apply` without an executor, follows its instructions, and confirms.
