@@ -6,7 +6,7 @@
 #   kraft_bridge_zookeeper_jaas  the plan's JAAS file, or null
 #   kraft_bridge_nodes           the nodes of the action. Each has `id` and `host`, and
 #                                  for stop and start: `program`, and `config`, the file in the plan
-#                                  for run: the files `request` and `response`, and `programs` to check
+#                                  for run: the files `request` and `response`, and in the first task the `programs` to check
 #
 # See docs/executors.md.
 

@@ -29,7 +29,7 @@ pub(super) fn run(
     let directory = files::tasks(plan);
     files::recreate(&directory)?;
     let exchanges = write_requests(plan, task, nodes)?;
-    executor.deliver(&exchanges, console)?;
+    executor.deliver(task, &exchanges, console)?;
     let mut responses = Vec::new();
     for exchange in &exchanges {
         let response = read_response(exchange)?;

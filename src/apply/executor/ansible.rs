@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use anyhow::ensure;
 use itertools::Itertools;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::programs;
+use kraft_bridge_plan::sequencer::{Task, programs};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde_json::{Value, json};
 
@@ -50,11 +50,22 @@ pub(super) fn control(
     job(plan, inventory, verb.name(), nodes.collect())
 }
 
-/// Returns the job that runs the tasks.
-pub(super) fn deliver(plan: &Plan, inventory: &Path, exchanges: &[Exchange<'_>]) -> anyhow::Result<Job> {
-    let nodes = exchanges.iter().map(|Exchange { node, request, response, .. }| {
-        let programs = programs(&plan.manifest, node);
-        json!({"id": node.id, "host": node.host, "programs": programs, "request": request, "response": response})
+/// Returns the job that runs the task on each node.
+pub(super) fn deliver(
+    plan: &Plan,
+    inventory: &Path,
+    task: Task,
+    exchanges: &[Exchange<'_>],
+) -> anyhow::Result<Job> {
+    let nodes = exchanges.iter().map(|exchange| {
+        let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
+        let mut variables =
+            json!({"id": node.id, "host": node.host, "request": request, "response": response});
+        // Later, checking the units would extend the downtime, and could block a rollback.
+        if task == Task::Check {
+            variables["programs"] = json!(programs(&plan.manifest, node));
+        }
+        variables
     });
     job(plan, inventory, "run", nodes.collect())
 }

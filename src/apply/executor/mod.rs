@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Node, Plan, Program};
 use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
@@ -166,11 +167,16 @@ impl<'a> Executor<'a> {
     }
 
     /// Delivers each request to its node, and returns when all responses have been written.
-    pub(super) fn deliver(&self, exchanges: &[Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
+    pub(super) fn deliver(
+        &self,
+        task: Task,
+        exchanges: &[Exchange<'_>],
+        console: &mut Console,
+    ) -> anyhow::Result<()> {
         if let Some(inventory) = &self.options.ansible {
             return self
                 .supervisor
-                .run(vec![ansible::deliver(self.plan, inventory, exchanges)?]);
+                .run(vec![ansible::deliver(self.plan, inventory, task, exchanges)?]);
         }
         if let Some(script) = &self.options.node_hook {
             let jobs = exchanges
