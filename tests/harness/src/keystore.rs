@@ -26,10 +26,19 @@ pub fn create(path: &Path, password: &str) -> anyhow::Result<()> {
 ///
 /// See [`create`].
 pub fn create_for_localhost(path: &Path, password: &str, key_password: &str) -> anyhow::Result<()> {
+    create_for(path, password, key_password, "dns:localhost")
+}
+
+/// Like [`create_for_localhost`], but for other subject alternative names, such as `ip:192.0.2.1,dns:broker`.
+///
+/// # Errors
+///
+/// See [`create`].
+pub fn create_for(path: &Path, password: &str, key_password: &str, names: &str) -> anyhow::Result<()> {
     keytool(
         path,
         password,
-        &format!("{GENERATE},dns:localhost -keypass {key_password}"),
+        &format!("{GENERATE},{names} -keypass {key_password}"),
     )
 }
 

@@ -202,7 +202,11 @@ impl HookedCluster {
 }
 
 /// Writes the JAAS file of ZooKeeper and its clients, and returns the JVM argument that selects it.
-fn write_jaas(dir: &Path) -> anyhow::Result<String> {
+///
+/// # Errors
+///
+/// Fails if the file cannot be written.
+pub fn write_jaas(dir: &Path) -> anyhow::Result<String> {
     let module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
     let file = dir.join(JAAS_FILE);
     let sections = format!(

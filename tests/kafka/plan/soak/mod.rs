@@ -1,5 +1,6 @@
 //! The slow tests of whole migrations: `./test soak plan`.
 
+mod ansible;
 #[path = "../../../cli/mistakes/catalogue.rs"]
 mod mistakes;
 mod offline;
