@@ -15,8 +15,8 @@ use crate::{PROGRAM, fresh_dir};
 
 /// The blockers with which `preflight` would reject the broken plans before they are started.
 const ACCEPTED: [&str; 5] = [
+    "allow-everyone-enabled",
     "class-not-found",
-    "controllers-differ",
     "credentials-rejected",
     "setting-changed",
     "tls-store-unreadable",
@@ -90,7 +90,8 @@ fn assert_changed_settings_fail(cluster: &HookedCluster) {
     set(cluster, 2, "ssl.keystore.location=/none/keystore.jks");
     set(cluster, 3000, "num.partitions=1");
     let report = rehearse(cluster);
-    let [listener, acls, topic] = failures(&report, ["listeners", "acls", "new-topic"]);
+    // EXTERNAL is tried with the same password.
+    let [listener, _, acls, topic] = failures(&report, ["listeners", "listeners", "acls", "new-topic"]);
     let message = |check: &Value| check["message"].as_str().unwrap().to_owned();
     assert!(message(listener).starts_with("INTERNAL of node 1 rejected authentication"));
     assert!(message(acls).contains("may now"));
