@@ -13,7 +13,7 @@ use crate::output::Output;
 use crate::rehearsal::{Installation, rehearse};
 use crate::workflows::plan_check::check_plan;
 
-/// Boot the target Kafka on this host with a plan's files, and check it.
+/// Boot and check the target Kafka with a plan's files.
 ///
 /// Reads the live cluster's metadata, and starts the controllers and the brokers on loopback with the final
 /// configuration files and empty replicas. Checks that the quorum forms, that the brokers register and open their
