@@ -20,6 +20,8 @@ const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The shortest interval between the attempts of an operation.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The shortest interval between reports of one wait, whose reason changes with every partition that catches up.
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
 
 /// The effect whose result is the next input.
@@ -55,8 +57,8 @@ pub struct Sequencer {
     progress_at: Timestamp,
     /// When the current step started; `None` until it is reported.
     step_since: Option<Timestamp>,
-    /// The last reported reason to wait.
-    reason: Option<String>,
+    /// The last reported reason to wait, and when it was reported.
+    reason: Option<(String, Timestamp)>,
     effects: Vec<Effect>,
 }
 
@@ -288,8 +290,11 @@ impl Sequencer {
             return self.fail(format!("timed out after {waited}: {reason}"));
         }
         // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
-        if self.reason.as_deref().and_then(|last| last.lines().next()) != reason.lines().next() {
-            self.reason = Some(reason.clone());
+        let is_due = |(last, at): &(String, Timestamp)| {
+            last.lines().next() != reason.lines().next() && elapsed(*at, self.now) >= REPORT_INTERVAL
+        };
+        if self.reason.as_ref().is_none_or(is_due) {
+            self.reason = Some((reason.clone(), self.now));
             self.report(Progress::Waiting(reason));
         }
         // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
