@@ -6,7 +6,7 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::online::blocker::BlockerCode;
+use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_plan::Method;
@@ -136,7 +136,12 @@ pub(super) fn migration_state(response: &OnlineMigrationResponse) -> MigrationSt
         let blockers = status.assessment.blockers.iter();
         // This blocker only restates that the phase is `shadow`.
         let blockers = blockers.filter(|blocker| blocker.code != BlockerCode::CopyPending);
-        blockers.map(ToString::to_string).collect()
+        let describe = |blocker: &Blocker| match blocker.code {
+            // The rolling restarts resolve these, so the manual procedure would mislead.
+            BlockerCode::KraftModeBrokers | BlockerCode::ZookeeperModeBrokers => blocker.message.clone(),
+            _ => blocker.to_string(),
+        };
+        blockers.map(describe).collect()
     };
     let status = MigrationStatus::for_finalize(response.clone());
     let is_unchecked =

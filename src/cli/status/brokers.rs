@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, ReplicaCounts};
+use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, Phase, ReplicaCounts};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::Observation;
 use kraft_bridge_protocol::NodeId;
@@ -67,13 +67,23 @@ impl BrokersStatus {
                 replicas: counts.get(&id).copied().unwrap_or_default(),
             }
         });
-        let next = health.next_to_restart(seen.phase?, seen.zookeeper_controller);
+        let parity_problem = seen
+            .migration
+            .as_ref()
+            .and_then(|state| state.parity_problem.as_ref());
+        let next = match (seen.phase?, parity_problem) {
+            (Phase::RollingBack, _) => Err("a rollback is in progress".to_owned()),
+            (Phase::DualWrite, Some(problem)) => Err(format!("parity is not confirmed: {problem}")),
+            (phase, _) => health
+                .next_to_restart(phase, seen.zookeeper_controller)
+                .map_err(|reason| reason.to_string()),
+        };
         Some(BrokersStatus {
             brokers: brokers.collect(),
             under_replicated_partitions: health.under_replicated()?,
-            next_to_restart: next.ok(),
-            restart_blocker: next.err().map(|reason| reason.to_string()),
-            restart_warning: next.ok().and_then(|id| restart_warning(health, id)),
+            next_to_restart: next.clone().ok(),
+            restart_warning: next.as_ref().ok().and_then(|id| restart_warning(health, *id)),
+            restart_blocker: next.err(),
         })
     }
 
