@@ -10,6 +10,7 @@
 
 mod alerts;
 pub mod check;
+mod controller_keys;
 mod directory;
 pub mod document;
 pub mod generate;

@@ -1,15 +1,13 @@
 //! Kafka's definitions of broker configs: which keys a release has, and which values are valid or equal.
 
+use crate::controller_keys::SUPER_USERS;
 use itertools::Itertools;
 use kraft_bridge_controller::{BrokerConfig, ReleaseLine, broker_config_history, release_line};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_protocol::rpc::ConfigType;
 
-pub(super) const SUPER_USERS: &str = "super.users";
 pub(super) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
-/// The policy plugins, which only Apache Kafka controllers can run.
-pub(super) const POLICIES: [&str; 2] = ["alter.config.policy.class.name", "create.topic.policy.class.name"];
 /// The last release with ZooKeeper mode.
 pub(super) const LAST_SOURCE: ReleaseLine = (3, 9);
 

@@ -15,6 +15,7 @@ use super::addresses::{self, PROTOCOL_MAP};
 use super::context::Context;
 use super::definitions::{self, Key, list, suggestion};
 use super::file::File;
+use crate::controller_keys::SUPER_USERS;
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut findings = duplicates(file);
@@ -163,8 +164,7 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
 
 /// Returns `key=value`, unless the value may be or contain a secret.
 pub(super) fn entry(key: &str, value: &str) -> String {
-    let is_public =
-        [ALLOW_EVERYONE, definitions::SUPER_USERS].contains(&key) || !is_sensitive_broker_config(key);
+    let is_public = [ALLOW_EVERYONE, SUPER_USERS].contains(&key) || !is_sensitive_broker_config(key);
     let has_user_info = value.contains("://") && value.contains('@');
     format!(
         "{key}={}",

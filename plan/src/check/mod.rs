@@ -80,6 +80,7 @@ pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>
     }
     findings.extend(files.iter().flat_map(|file| file_findings(file, &context)));
     findings.extend(settings::changed_defaults(&files, &context));
+    findings.extend(settings::disagreements(&originals, cluster));
     findings.extend(topology::differing_controllers(&files, &context));
     findings.extend(topology::findings(manifest, &files, local_hosts));
     // `connections` reports only the added super users that are not the principal of a node.

@@ -18,7 +18,7 @@ use crate::{Method, Node, Stage};
 type Configs = BTreeMap<(NodeId, Stage), Document>;
 
 pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Configs) -> Vec<Finding> {
-    let mut findings = Vec::from_iter(context.shared.disagreements());
+    let mut findings = Vec::new();
     let first = &generator.brokers[0];
     let mut credentials = BTreeSet::new();
     if !context.options.has_command_config {

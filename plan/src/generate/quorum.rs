@@ -12,10 +12,10 @@ use kraft_bridge_protocol::Secret;
 
 use super::broker::Broker;
 use super::{Generator, Options, clients};
+use crate::controller_keys::SUPER_USERS;
 use crate::document::Document;
 use crate::{Method, Stage};
 
-pub(super) const SUPER_USERS: &str = "super.users";
 const VOTERS: &str = "controller.quorum.voters";
 
 /// The settings of the controller listener.

@@ -7,8 +7,8 @@ use kraft_bridge_migration::finding::{Code, Finding};
 
 use super::{Client, Connections, MECHANISMS, is_unresolved};
 use crate::Stage;
-use crate::check::definitions::{POLICIES, SUPER_USERS};
 use crate::check::file::File;
+use crate::controller_keys::{POLICIES, SUPER_USERS};
 
 /// Reports the settings with which `kraft-bridge serve` would not start.
 pub(super) fn serve_errors(file: &File<'_>) -> Vec<Finding> {

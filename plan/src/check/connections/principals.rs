@@ -8,9 +8,9 @@ use kraft_bridge_config::{AUTHORIZER_CLASS, ClientAuth, SaslCredentials, super_u
 use kraft_bridge_migration::finding::{Code, Severity};
 
 use super::{Client, Connections, Server};
-use crate::check::definitions::SUPER_USERS;
 use crate::check::file::File;
 use crate::check::stores::Store;
+use crate::controller_keys::SUPER_USERS;
 
 impl Connections<'_> {
     /// Checks that a client is a super user of a controller. ACLs do not apply until a controller has loaded them.

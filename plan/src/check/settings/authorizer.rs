@@ -8,8 +8,8 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
 use crate::check::context::{Context, Scope};
-use crate::check::definitions::SUPER_USERS;
 use crate::check::file::File;
+use crate::controller_keys::SUPER_USERS;
 
 /// Reports another authorizer, and access that all of `originals` grant and the file does not. `security` and
 /// `connections` report access that is added.

@@ -5,6 +5,7 @@
 
 mod authorizer;
 mod defaults;
+mod disagreements;
 #[cfg(test)]
 mod tests;
 mod value;
@@ -19,11 +20,15 @@ use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
 use self::authorizer::of_authorizer;
 pub(super) use self::defaults::changed_defaults;
+pub(super) use self::disagreements::disagreements;
 use self::value::{Setting, Value, settings_of};
 use super::context::Context;
-use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, POLICIES, SUPER_USERS, list};
+use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, list};
 use super::file::File;
 use super::{addresses, classes};
+use crate::controller_keys::{
+    BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SUPER_USERS, TIERED_LIMITS, TIERED_STORAGE,
+};
 
 /// Keys that the migration must change, that only KRaft uses, or that another check compares. A final dot makes
 /// an entry a prefix.
@@ -53,25 +58,6 @@ const PER_BROKER: [&str; 4] = [
     "sasl.jaas.config",
     "ssl.key.password",
     "ssl.keystore.",
-];
-/// Settings that only the controllers apply in KRaft mode, besides [`POLICIES`].
-#[rustfmt::skip]
-const CONTROLLERS_ONLY: [&str; 3] = [
-    "auto.leader.rebalance.enable", "delete.topic.enable", "leader.imbalance.check.interval.seconds",
-];
-/// Settings that both controllers and brokers apply.
-#[rustfmt::skip]
-const BOTH_ROLES: [&str; 9] = [
-    "default.replication.factor", "min.insync.replicas", "num.partitions", "unclean.leader.election.enable",
-    "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms", "delegation.token.secret.key",
-    "delegation.token.expiry.check.interval.ms", TIERED_STORAGE,
-];
-const TIERED_STORAGE: &str = "remote.log.storage.system.enable";
-/// Settings against which controllers validate tiered topics. They read them from their files only.
-#[rustfmt::skip]
-const TIERED_LIMITS: [&str; 5] = [
-    "log.cleanup.policy", "log.local.retention.bytes", "log.local.retention.ms", "log.retention.bytes",
-    "log.retention.ms",
 ];
 /// Values that are safer during a migration, and only get a warning.
 const SAFER: [(&str, &str); 2] = [
@@ -183,7 +169,7 @@ fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<String>> {
     scopes
 }
 
-/// Reports the settings in which a controller differs from every broker. The brokers may differ from each other.
+/// Reports the settings in which a controller differs from every broker. [`disagreements`] compares the brokers.
 fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut names = [&CONTROLLERS_ONLY[..], &BOTH_ROLES].concat();
     if file

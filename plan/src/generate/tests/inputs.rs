@@ -46,25 +46,6 @@ fn file_without_an_id_is_matched_by_its_listeners() {
 }
 
 #[test]
-fn disagreement_names_the_brokers_but_no_secret() {
-    let first = format!(
-        "{PLAIN}num.partitions=1\nsuper.users=a;b\ndelegation.token.secret.key=hush1\nlog.retention.ms=1"
-    );
-    let second = PLAIN.replace("id=1", "id=2")
-        + "default.replication.factor=3\nsuper.users=b; a\ndelegation.token.secret.key=hush2";
-
-    assert_eq!(
-        Setup::new(&[&first, &second])
-            .generate()
-            .problems(Code::BrokersDisagree),
-        [
-            "default.replication.factor is 1 on broker 1, but 3 on broker 2",
-            "delegation.token.secret.key is secret 1 on broker 1, but secret 2 on broker 2"
-        ]
-    );
-}
-
-#[test]
 fn broker_client_has_the_credentials_of_the_jaas_file() {
     let file = format!(
         "{PLAIN}listeners=SASL_PLAINTEXT://b1:9092\nsecurity.inter.broker.protocol=SASL_PLAINTEXT\n\
