@@ -80,7 +80,7 @@ fn metrics_and_status_report_the_leader() {
         let leader = format!("kafka_server_raftmetrics_current_leader {node_id}\n");
         assert!(response.contains(&leader), "{response}");
         let status = get(metrics, "/status").unwrap();
-        let expected = format!(r#"{{"node":{node_id},"leader":{node_id},"epoch":1,"#);
+        let expected = format!(r#","node":{node_id},"leader":{node_id},"epoch":1,"#);
         assert!(
             status.contains(&expected) && status.contains(r#""finalize":{"phase":null,"state":"None""#),
             "{status}"

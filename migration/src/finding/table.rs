@@ -806,7 +806,7 @@ codes! {
         impact: "a broker in KRaft mode would get no metadata, and exit after a minute",
         fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the phase dual-write";
 
-    "Keys, values and plans":
+    "Settings and plans":
 
     ConfigFileInvalid = "config-file-invalid", Blocker(Never("the file must be fixed first")),
         summary: "a file of the plan is missing or invalid",

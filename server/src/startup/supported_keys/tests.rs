@@ -90,7 +90,9 @@ fn documented_defaults_change_no_setting() {
 fn keys_in(path: &Path) -> Vec<String> {
     if path.is_dir() {
         let entries = fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path());
-        let entries = entries.filter(|entry| entry.file_stem().is_some_and(|stem| stem != "tests"));
+        // `environment` has the container images' spellings and file names.
+        let is_skipped = |stem: &std::ffi::OsStr| stem == "tests" || stem == "environment";
+        let entries = entries.filter(|entry| !entry.file_stem().is_some_and(is_skipped));
         return entries.flat_map(|entry| keys_in(&entry)).collect();
     }
     let text = fs::read_to_string(path).unwrap();
