@@ -10,6 +10,7 @@ use kraft_bridge_plan::sequencer::{self, Ending, Goal, Sequencer};
 use serde::Serialize;
 
 use super::Outcome;
+use super::plan_args::PlanArgs;
 use super::verify::duration;
 use crate::apply::{self, ApplyOptions, ExecutorOptions, quoted};
 use crate::journal;
@@ -26,8 +27,8 @@ use crate::output::{Diagnostic, Output, Terminal};
 /// Exit status: 0 if the migration is complete, 1 if it is paused or a step failed, 2 if it could not start.
 #[derive(Debug, Args)]
 pub(crate) struct Apply {
-    /// The directory that `plan` wrote.
-    plan: PathBuf,
+    #[command(flatten)]
+    plan: PlanArgs,
     /// Pass the last point of rollback without asking.
     #[arg(long)]
     yes: bool,
@@ -75,7 +76,7 @@ pub(super) struct Preview<T> {
 
 impl Apply {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let plan = Plan::load(&self.plan)?;
+        let plan = self.plan.load()?;
         let executor = self.executor.given();
         self.executor.drive(&plan, Goal::Migrate, executor, self.yes, out)
     }

@@ -24,6 +24,7 @@ mod migrate;
 mod migration_args;
 mod offsets;
 mod plan;
+mod plan_args;
 mod preflight;
 mod prepare_broker;
 mod quorum;

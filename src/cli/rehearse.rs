@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::bail;
 use clap::Args;
-use kraft_bridge_plan::Plan;
 
 use super::Outcome;
+use super::plan_args::PlanArgs;
 use super::preflight::PlanOutput;
 use crate::output::Output;
 use crate::rehearsal::{Installation, rehearse};
@@ -27,9 +27,8 @@ use crate::workflows::plan_check::check_plan;
 /// Exit status: 0 if no check failed, 1 if one did or the plan has blockers, 2 if the rehearsal could not be run.
 #[derive(Debug, Args)]
 pub(crate) struct Rehearse {
-    /// The directory that `plan` wrote.
-    #[arg(value_name = "PLAN")]
-    plan: PathBuf,
+    #[command(flatten)]
+    plan: PlanArgs,
     /// Installation of the target Kafka release. Only its libs directory is used.
     #[arg(long, value_name = "DIR")]
     kafka_home: PathBuf,
@@ -37,7 +36,7 @@ pub(crate) struct Rehearse {
 
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let plan = Plan::load(&self.plan)?;
+        let plan = self.plan.load()?;
         let kafka = Installation::find(&self.kafka_home, plan.manifest.release)?;
         let checked = check_plan(&plan)?;
         if !checked.is_clear() {

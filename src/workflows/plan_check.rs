@@ -276,7 +276,7 @@ impl PlanReport {
             ))
             .line(
                 "next",
-                "`apply` accepts only the blockers that \"accepted\" in plan.json lists",
+                "if you passed --accept here, also pass it to `rehearse` or `apply`",
             ),
             (blockers, _) => Diagnostic::error(format!(
                 "the plan has {}",

@@ -94,6 +94,21 @@ fn plan_that_was_not_applied_cannot_be_finalized_or_verified() {
 }
 
 #[test]
+fn accepted_blocker_is_saved_in_the_plan() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+
+    run(
+        "apply",
+        &plan,
+        &["--accept", "setting-changed@num.partitions", "--hook", "missing"],
+    );
+
+    let manifest: Value = serde_json::from_slice(&fs::read(plan.join("plan.json")).unwrap()).unwrap();
+    assert_eq!(manifest["accepted"], json!(["setting-changed@num.partitions"]));
+}
+
+#[test]
 fn controller_tasks_can_be_repeated_and_undone() {
     let dir = tempfile::tempdir().unwrap();
     let (plan, log_dir) = (offline_plan(dir.path()), dir.path().join("controllers/3000"));

@@ -17,11 +17,12 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::summary::Summary;
 use super::Outcome;
+use super::plan_args::acceptance;
+use crate::Source;
 use crate::accept::parse_accepted;
 use crate::output::Output;
 use crate::workflows::plan::{PlanRequest, create_plan};
 use crate::workflows::plan_check::check_plan_with;
-use crate::{Acceptance, Source};
 
 /// Generate the configuration and the steps to migrate a cluster.
 ///
@@ -139,11 +140,6 @@ fn method() -> impl TypedValueParser<Value = Method> {
         "online" => Method::Online,
         _ => Method::Offline,
     })
-}
-
-/// Validates an override, and returns its text for the manifest.
-fn acceptance(text: &str) -> Result<String, String> {
-    text.parse().map(|_: Acceptance| text.to_owned())
 }
 
 /// Fails if two controllers have the same id or the same address.

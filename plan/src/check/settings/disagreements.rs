@@ -75,7 +75,11 @@ mod tests {
             &[(NodeId(1), old(first)), (NodeId(2), old(second))],
             &LegacyCluster::default(),
         );
-        assert!(findings.iter().all(|finding| finding.code == Code::BrokersDisagree));
+        assert!(
+            findings
+                .iter()
+                .all(|finding| finding.code == Code::BrokersDisagree)
+        );
         findings.into_iter().map(|finding| finding.problem).collect()
     }
 

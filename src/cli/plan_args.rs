@@ -1,0 +1,44 @@
+//! The arguments of `rehearse` and `apply` that specify a plan.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use itertools::Itertools;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_raft::storage::atomic_file;
+
+use crate::Acceptance;
+
+/// A plan, and blockers to add to those that it accepts.
+#[derive(Debug, Args)]
+pub(super) struct PlanArgs {
+    /// The directory that `plan` wrote.
+    plan: PathBuf,
+    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key. The plan
+    /// remembers it; can be repeated.
+    #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
+    accept: Vec<String>,
+}
+
+impl PlanArgs {
+    /// Loads the plan, and saves the accepted blockers in it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `plan.json` cannot be read or written.
+    pub(super) fn load(self) -> anyhow::Result<Plan> {
+        let mut plan = Plan::load(&self.plan)?;
+        if !self.accept.is_empty() {
+            let accepted = plan.manifest.accepted.drain(..).chain(self.accept);
+            plan.manifest.accepted = accepted.sorted().dedup().collect();
+            let manifest = serde_json::to_string_pretty(&plan.manifest)? + "\n";
+            atomic_file::replace(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
+        }
+        Ok(plan)
+    }
+}
+
+/// Validates an override, and returns its text for the manifest.
+pub(super) fn acceptance(text: &str) -> Result<String, String> {
+    text.parse().map(|_: Acceptance| text.to_owned())
+}
