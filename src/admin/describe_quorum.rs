@@ -283,8 +283,7 @@ fn leader(
 
 fn not_leader(cluster: Option<&DescribeClusterResponse>) -> QueryResult {
     let Some(cluster) = cluster else {
-        let hint =
-            "is not the leader, and its release does not list the other controllers; specify all of them";
+        let hint = "is not the leader and does not list the other controllers, so all must be specified";
         return QueryResult::NotLeader(hint.to_owned(), Vec::new());
     };
     let reason = match cluster.controller_id {

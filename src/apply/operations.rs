@@ -117,6 +117,12 @@ fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
         command_config: Some(plan.controller_client()),
     };
     let output = crate::preflight(&Source::for_plan(plan), &method, &parse_accepted(&plan.manifest)?)?;
+    let shadow = output.shadow.as_ref();
+    let is_reading = shadow.is_some_and(|shadow| !shadow.is_ready && shadow.waiting_for.is_empty());
+    ensure!(
+        output.blockers > 0 || !is_reading,
+        "the controllers are still reading ZooKeeper"
+    );
     ensure!(
         output.is_clear(),
         "the controllers are not ready for the takeover:\n{output}"
