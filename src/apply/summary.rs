@@ -46,7 +46,7 @@ impl Summary<'_> {
         Diagnostic::ok(format!(
             "the cluster runs Kafka {release} in KRaft mode, on {controllers} controllers"
         ))
-        .lines("downtime", downtime_ms.map(span))
+        .lines("downtime", downtime_ms.map(downtime))
         .line("report", files::report(plan).display())
         .line(
             "next",
@@ -89,6 +89,14 @@ impl Summary<'_> {
                 format!("fix the problem, then run {}", self.apply_command()),
             )
             .line("roll back", rollback)
+    }
+}
+
+/// Formats a downtime in milliseconds. [`span`] alone would report 119 s as `1 min`.
+fn downtime(millis: i64) -> String {
+    match millis / 1_000 {
+        ..60 => span(millis),
+        seconds => format!("{} min {} s", seconds / 60, seconds % 60),
     }
 }
 
