@@ -76,7 +76,7 @@ impl fmt::Display for Event {
             Event::Progress(Progress::Waiting(reason)) => (String::new(), format!("waiting: {reason}")),
             Event::Progress(Progress::Warning(text)) => (String::new(), format!("warning: {text}")),
             Event::Progress(Progress::Finished { elapsed_ms }) => {
-                (String::new(), format!("done in {}", span(*elapsed_ms)))
+                (String::new(), format!("done in {}", exact_span(*elapsed_ms)))
             }
             Event::Instruction { text, .. } => ("to do:".to_owned(), text.clone()),
             Event::Question(question) => (String::new(), question.clone()),
@@ -86,5 +86,13 @@ impl fmt::Display for Event {
             .map(|line| Terminal::stdout().wrap(line, INDENT, INDENT));
         let text = itertools::join(lines, &format!("\n{:INDENT$}", ""));
         write!(f, "{margin:width$} {text}", width = INDENT - 1)
+    }
+}
+
+/// Formats a duration in milliseconds, to the second even if it is long.
+pub(super) fn exact_span(millis: i64) -> String {
+    match millis / 1000 {
+        ..60 => span(millis),
+        seconds => format!("{} min {} s", seconds / 60, seconds % 60),
     }
 }

@@ -4,9 +4,9 @@ use std::fmt;
 
 use kraft_bridge_plan::sequencer::{Ending, Goal};
 use kraft_bridge_plan::{Method, Plan};
-use kraft_bridge_protocol::text::span;
 use serde::Serialize;
 
+use super::console::exact_span;
 use super::executor::{ExecutorOptions, quoted};
 use super::files;
 use crate::output::{Diagnostic, Terminal};
@@ -46,7 +46,7 @@ impl Summary<'_> {
         Diagnostic::ok(format!(
             "the cluster runs Kafka {release} in KRaft mode, on {controllers} controllers"
         ))
-        .lines("downtime", downtime_ms.map(downtime))
+        .lines("downtime", downtime_ms.map(exact_span))
         .line("report", files::report(plan).display())
         .line(
             "next",
@@ -89,14 +89,6 @@ impl Summary<'_> {
                 format!("fix the problem, then run {}", self.apply_command()),
             )
             .line("roll back", rollback)
-    }
-}
-
-/// Formats a downtime in milliseconds. [`span`] alone would report 119 s as `1 min`.
-fn downtime(millis: i64) -> String {
-    match millis / 1_000 {
-        ..60 => span(millis),
-        seconds => format!("{} min {} s", seconds / 60, seconds % 60),
     }
 }
 
