@@ -22,6 +22,11 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut removed = Vec::new();
     for (key, value) in file.properties.with_prefix("") {
         let name = Key::parse(key).name;
+        if let Some(known) = without_separator(file, key, value).filter(|_| !context.had_key(key)) {
+            // The rest of the line is the value, which can be a secret.
+            findings.push(file.at(Code::UnknownKey, known, format!("the line of {known} has no `=`")));
+            continue;
+        }
         findings.extend(invalid_value(file, key, value));
         if is_removed(file, name) && (context.had_key(key) || context.originals.is_empty()) {
             removed.push(key);
@@ -45,6 +50,13 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         findings.push(Code::RemovedKey.at(file.properties.path().display().to_string(), problem));
     }
     findings
+}
+
+/// Returns the key that an unknown key without a value starts with.
+fn without_separator<'a>(file: &File<'_>, key: &'a str, value: &str) -> Option<&'a str> {
+    let is_defined = |key: &&str| !definitions::history(Key::parse(key).name).is_empty();
+    let mut prefixes = key.char_indices().rev().map(|(end, _)| &key[..end]);
+    (value.is_empty() && unknown(file, key).is_some()).then(|| prefixes.find(is_defined))?
 }
 
 /// Returns whether a config of ZooKeeper mode has no effect on a node in KRaft mode.

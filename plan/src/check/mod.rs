@@ -20,6 +20,7 @@ mod controllers;
 mod definitions;
 mod dynamic_listeners;
 mod file;
+mod hazards;
 mod keys;
 mod oauth;
 mod remote_storage;
@@ -79,6 +80,11 @@ pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>
         }
     }
     findings.extend(files.iter().flat_map(|file| file_findings(file, &context)));
+    findings.extend(
+        files
+            .iter()
+            .flat_map(|file| hazards::findings(plan, file, &context)),
+    );
     findings.extend(settings::changed_defaults(&files, &context));
     findings.extend(settings::disagreements(&originals, cluster));
     findings.extend(topology::differing_controllers(&files, &context));

@@ -16,6 +16,7 @@ use kraft_bridge_migration::finding::{Code, Finding};
 
 use self::certificates::certificate_problem;
 use self::migration::serve_errors;
+use self::principals::unused_logins;
 use super::addresses::{PROTOCOL_MAP, protocol};
 use super::context::{Context, Scope};
 use super::definitions::list;
@@ -261,6 +262,13 @@ impl<'a> Connections<'a> {
                 self.findings
                     .push(file.at(Code::TopologyMismatch, "controller.listener.names", problem));
             }
+        }
+        if self.context.scope == Scope::Plan {
+            self.findings.extend(
+                servers
+                    .iter()
+                    .filter_map(|server| unused_logins(server, &clients)),
+            );
         }
         for client in &clients {
             // One cause per client is enough: the controllers' files are usually the same.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use kraft_bridge_config::keystore::{pem_certificates, subject};
-use kraft_bridge_config::{AUTHORIZER_CLASS, ClientAuth, SaslCredentials, super_users};
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_config::{AUTHORIZER_CLASS, ClientAuth, SaslCredentials, listener_prefix, super_users};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
 use super::{Client, Connections, Server};
 use crate::check::file::File;
@@ -82,6 +82,25 @@ impl Connections<'_> {
             self.findings.push(finding.with_severity(severity));
         }
     }
+}
+
+/// Reports the PLAIN users of a controller listener that no node uses. A client with such a password has the rights of
+/// the cluster's user with that name.
+pub(super) fn unused_logins(server: &Server<'_>, clients: &[Client<'_>]) -> Option<Finding> {
+    let used = clients
+        .iter()
+        .map(|client| client.config.as_ref()?.principal().ok());
+    let used: BTreeSet<String> = used.collect::<Option<_>>()?;
+    let users = server.config.as_ref()?.sasl.as_ref()?.plain_users.keys();
+    let unused = users
+        .filter(|user| !used.contains(&format!("User:{user}")))
+        .join(", ");
+    let key =
+        server.file.properties.keys().find(|key| {
+            key.starts_with(&listener_prefix(server.name)) && key.ends_with("sasl.jaas.config")
+        })?;
+    let problem = format!("{key} accepts a login as {unused}, which no node of the plan uses");
+    (!unused.is_empty()).then(|| server.file.at(Code::SettingChanged, key, problem))
 }
 
 /// Returns the principal of a client on a controller listener; `None` if it cannot be determined here.
