@@ -184,7 +184,7 @@ fn describe_task(task: Task) -> &'static str {
     match task {
         Task::Check | Task::CheckKraft => "This changes nothing.",
         Task::Prepare => "The written log is read back and verified, and each broker's offsets are recorded.",
-        Task::CheckPrepared => "An unprepared broker would start with empty replicas.",
+        Task::CheckPrepared | Task::CheckRestart => "An unprepared broker would start with empty replicas.",
         Task::Format => "Their log directories must be empty.",
         Task::Undo => "What the controllers wrote is set aside.",
     }

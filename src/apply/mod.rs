@@ -9,6 +9,7 @@
 //! ```
 
 mod console;
+pub(crate) mod edits;
 mod executor;
 mod files;
 pub(crate) mod operations;
@@ -24,7 +25,7 @@ use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
     self, Action, Effect, Ending, Goal, Input, Launch, Operation, Progress, Sequencer, Task,
 };
-use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_raft::storage::atomic_file::FileError;
@@ -58,6 +59,8 @@ struct Driver<'a> {
     console: Console,
     /// True if the cluster can have been unobserved for a while: between two runs, or during the question.
     has_paused: bool,
+    /// True once this run has checked that all brokers are prepared.
+    has_checked_brokers: bool,
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
@@ -82,12 +85,10 @@ pub(crate) fn run(
     )?;
     let logs = files::logs(plan);
     fs::create_dir_all(&logs).map_err(FileError::at(&logs, "create"))?;
-    if goal == Goal::Migrate {
-        operations::check_edits(plan)?;
-    }
     let mut driver = Driver {
         plan,
-        has_paused: !options.is_confirmed || !journal.entries().is_empty(),
+        has_paused: !journal.entries().is_empty(),
+        has_checked_brokers: false,
         journal,
         observer: Observer::new(plan)?,
         executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
@@ -97,6 +98,9 @@ pub(crate) fn run(
         },
     };
     driver.wait_for_orphans()?;
+    if goal == Goal::Migrate && !sequencer.remaining().is_empty() {
+        edits::check(plan, &mut driver.observer)?;
+    }
     let ending = driver.drive(&mut sequencer)?;
     driver.console.lines.line(&Summary {
         ending: &ending,
@@ -141,7 +145,10 @@ impl<'a> Driver<'a> {
                     Effect::Confirm(question) => {
                         let is_confirmed = self.console.confirm(question)?;
                         // The question can stay open for hours.
-                        operations::check_edits(self.plan)?;
+                        if is_confirmed && !self.console.is_confirmed {
+                            self.has_paused = true;
+                            edits::check(self.plan, &mut self.observer)?;
+                        }
                         input = Some(Input::Answered(is_confirmed));
                     }
                     Effect::Sleep(duration) => {
@@ -161,28 +168,57 @@ impl<'a> Driver<'a> {
         ) {
             open_for_append(&self.plan.started())?;
         }
+        let is_last_check = matches!(
+            action,
+            Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _)
+        );
+        if self.has_paused && is_last_check {
+            operations::check_capture(self.plan)?;
+        }
         match action {
             Action::Stop(nodes) => {
                 let running = sequencer::position(&self.plan.manifest, self.journal.entries())?.running;
                 let launches: Vec<Launch> = nodes.iter().filter_map(|id| running.get(id).copied()).collect();
                 self.control(Verb::Stop, &launches)
             }
-            Action::Start(launches) => self.control(Verb::Start, &launches),
+            Action::Start(launches) => {
+                self.check_restart(&launches)?;
+                edits::record(self.plan, &launches)?;
+                self.control(Verb::Start, &launches)
+            }
             Action::Run(task, nodes) => {
-                if task == Task::CheckPrepared && self.has_paused {
-                    operations::check_capture(self.plan)?;
-                }
-                let nodes = nodes
-                    .into_iter()
-                    .map(|id| self.node(id))
-                    .collect::<anyhow::Result<Vec<_>>>()?;
-                tasks::run(self.plan, &self.executor, task, &nodes, &mut self.console)
+                self.run_task(task, nodes)?;
+                self.has_checked_brokers |= task == Task::CheckPrepared;
+                Ok(())
             }
             Action::Cluster(operation) => match operations::run(self.plan, operation)? {
                 Some(warning) => self.report(Progress::Warning(warning)),
                 None => Ok(()),
             },
         }
+    }
+
+    /// Checks the brokers' directories again if the run that checked them ended before it had started the brokers.
+    fn check_restart(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
+        let manifest = &self.plan.manifest;
+        let is_broker = |id: &NodeId| manifest.brokers().any(|node| node.id == *id);
+        let in_kraft_mode = launches.iter().filter(|launch| launch.stage == Stage::Final);
+        let brokers: Vec<NodeId> = in_kraft_mode
+            .map(|launch| launch.node)
+            .filter(is_broker)
+            .collect();
+        if manifest.method == Method::Online || self.has_checked_brokers || brokers.is_empty() {
+            return Ok(());
+        }
+        self.run_task(Task::CheckRestart, brokers)
+    }
+
+    fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {
+        let nodes = nodes
+            .into_iter()
+            .map(|id| self.node(id))
+            .collect::<anyhow::Result<Vec<_>>>()?;
+        tasks::run(self.plan, &self.executor, task, &nodes, &mut self.console)
     }
 
     fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {

@@ -11,7 +11,7 @@ use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_plan::sequencer::Operation;
+use kraft_bridge_plan::sequencer::{Operation, position};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{
@@ -25,7 +25,7 @@ use crate::admin::{QuorumUri, send_migration_request, upgrade_features};
 use crate::report::{ReportDocument, write_page};
 use crate::task::BuildingBlock;
 use crate::workflows::plan_check::check_plan;
-use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions};
+use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal};
 
 /// Runs an operation. Returns a warning for the operator, if there is one.
 ///
@@ -54,22 +54,8 @@ pub(crate) fn run(plan: &Plan, operation: Operation) -> anyhow::Result<Option<St
     Ok(None)
 }
 
-/// Runs `preflight PLAN` if a file was edited since it last passed.
-///
-/// # Errors
-///
-/// Fails with the blockers.
-pub(super) fn check_edits(plan: &Plan) -> anyhow::Result<()> {
-    let path = files::checked_digest(plan);
-    match if_exists(fs::read_to_string(&path)).map_err(FileError::at(&path, "read"))? {
-        Some(checked) if checked != files::config_digest(plan)? => {
-            preflight(plan).context("files of the plan were edited")
-        }
-        _ => Ok(()),
-    }
-}
-
-fn preflight(plan: &Plan) -> anyhow::Result<()> {
+/// Checks the plan against the cluster, and records the files that passed.
+pub(super) fn preflight(plan: &Plan) -> anyhow::Result<()> {
     let digest = files::config_digest(plan)?;
     let report = check_plan(plan)?;
     ensure!(
@@ -101,8 +87,17 @@ fn captured(plan: &Plan) -> Source {
     }
 }
 
-/// Fails if ZooKeeper no longer has the metadata of the capture.
-pub(super) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
+/// Checks that ZooKeeper still has the metadata of the capture, while an offline migration can be rolled back.
+///
+/// # Errors
+///
+/// Fails if it has not, or if either cannot be read.
+pub(crate) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
+    if plan.manifest.method == Method::Online
+        || position(&plan.manifest, &journal::read(plan)?)?.is_past_rollback
+    {
+        return Ok(());
+    }
     ensure!(
         Source::for_plan(plan).read()?.cluster == captured(plan).read()?.cluster,
         "ZooKeeper has changed since the capture, because a broker or a tool has written to it, and the \

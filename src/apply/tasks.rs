@@ -42,14 +42,14 @@ pub(super) fn run(
     match task {
         Task::Check => check_owners(&responses),
         Task::Prepare => check_digests(&responses).and_then(|()| store_offsets(plan, &responses)),
-        Task::CheckPrepared | Task::Format | Task::CheckKraft | Task::Undo => Ok(()),
+        Task::CheckPrepared | Task::CheckRestart | Task::Format | Task::CheckKraft | Task::Undo => Ok(()),
     }
 }
 
 fn write_requests<'a>(plan: &Plan, task: Task, nodes: &[&'a Node]) -> anyhow::Result<Vec<Exchange<'a>>> {
     let directory = files::tasks(plan);
     let capture = match task {
-        Task::Prepare | Task::CheckPrepared => Some(plan.capture()),
+        Task::Prepare | Task::CheckPrepared | Task::CheckRestart => Some(plan.capture()),
         // One read of ZooKeeper serves all nodes.
         Task::Check | Task::CheckKraft => {
             let live = directory.join("live.capture");

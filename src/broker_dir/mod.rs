@@ -48,7 +48,7 @@ pub(crate) use expected::ExpectedState;
 pub(crate) use journal::FILE_NAME as JOURNAL;
 use kraft_bridge_protocol::NodeId;
 pub(crate) use offsets::{epoch_end_offset, replica_offsets};
-pub(crate) use plan::{DirectoryPlan, PreparePlan};
+pub(crate) use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};
 pub(crate) use scan::{HIGH_WATERMARKS, LogDir, log_dirs};
 pub(crate) use step::{FileChange, FileStep};
 pub(crate) use undo::UndoPlan;

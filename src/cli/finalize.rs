@@ -10,8 +10,9 @@ use super::Outcome;
 use super::apply::{ExecutorArgs, Preview};
 use super::migration_args::{ActionOutput, MigrationArgs, send};
 use super::target::Target;
-use crate::apply::{operations, plain_text, quoted};
+use crate::apply::{edits, operations, plain_text, quoted};
 use crate::journal;
+use crate::observe::Observer;
 use crate::output::Output;
 
 /// Finalize a migration. This cannot be undone.
@@ -90,6 +91,9 @@ fn preview(plan: &Plan) -> anyhow::Result<Preview<String>> {
         }
         Method::Offline => Operation::VerifyMetadata,
     };
-    let problem = operations::run(plan, check).err().map(|error| plain_text(&error));
+    let checked = edits::check(plan, &mut Observer::new(plan)?)
+        .and_then(|()| operations::check_capture(plan))
+        .and_then(|()| operations::run(plan, check));
+    let problem = checked.err().map(|error| plain_text(&error));
     Ok(preview.checked(None, problem))
 }

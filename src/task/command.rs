@@ -55,6 +55,11 @@ impl BuildingBlock {
         let output = self.command.output();
         let output = output.with_context(|| format!("cannot run `kraft-bridge {name}`"))?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        // The command's next step is for an operator who runs it by hand.
+        let text: String = text
+            .split_inclusive('\n')
+            .filter(|line| !line.starts_with("  next:"))
+            .collect();
         ensure!(
             output.status.success(),
             "`kraft-bridge {name}` failed ({}):\n{text}",

@@ -58,7 +58,10 @@ impl<'a> Runner<'a> {
         match task {
             Task::Check => self.check(),
             Task::Prepare => self.prepare(),
-            Task::CheckPrepared => self.execute(self.prepare_broker(Stage::Final)?.flag("--check")),
+            Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
+            Task::CheckPrepared | Task::CheckRestart => {
+                self.execute(self.prepare_broker(Stage::Final)?.flag("--check"))
+            }
             Task::Format => self.format(),
             Task::CheckKraft => self.execute(self.prepare_broker(Stage::Kraft)?.flag("--online")),
             Task::Undo => self.undo(),

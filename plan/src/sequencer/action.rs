@@ -41,6 +41,8 @@ pub enum Task {
     Prepare,
     /// Offline, a stopped broker: fail unless it is prepared. Changes nothing.
     CheckPrepared,
+    /// Offline, a stopped broker that an earlier run tried to start: like `CheckPrepared`, unless it did start.
+    CheckRestart,
     /// Online, a controller: format its directory.
     Format,
     /// Online, a running broker during dual write: check that it can run in KRaft mode. Changes nothing.

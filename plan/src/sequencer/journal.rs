@@ -67,7 +67,7 @@ pub enum Rejection {
     },
     /// The cluster is past the point of no return.
     #[error(
-        "the migration cannot be rolled back, because KRaft is the only source of truth; continue with `kraft-bridge apply PLAN`"
+        "the migration cannot be rolled back, because it is past the confirmation; `kraft-bridge apply PLAN` runs any steps that remain"
     )]
     PastRollback,
     /// A rollback has begun.

@@ -287,7 +287,7 @@ impl Step {
             Step::Run(task, _) => match task {
                 Task::Check => "Check the directories and key stores of every node",
                 Task::Prepare => "Write the metadata log and prepare the brokers",
-                Task::CheckPrepared => "Check that every broker is prepared",
+                Task::CheckPrepared | Task::CheckRestart => "Check that every broker is prepared",
                 Task::Format => "Format the controllers",
                 Task::CheckKraft => "Check that the brokers can run in KRaft mode",
                 Task::Undo => "Revert the changes to the directories",

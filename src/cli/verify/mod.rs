@@ -17,7 +17,7 @@ use watch::Watch;
 
 use super::Outcome;
 use super::source::SourceArgs;
-use crate::apply::operations::verify_inputs;
+use crate::apply::operations::{check_capture, verify_inputs};
 use crate::output::Output;
 use crate::report::ReportWriter;
 use crate::{DataCheckOptions, Source, VerifyOptions, journal};
@@ -160,6 +160,7 @@ fn plan_inputs(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOption
         has_controllers && (position.goal == Goal::Migrate || position.next.is_some()),
         "the plan's controllers are not running, so there is nothing to compare; run `kraft-bridge apply` first"
     );
+    check_capture(plan)?;
     let with_data = plan.manifest.method == Method::Offline && position.is_past_rollback && !watch;
     Ok(verify_inputs(plan, with_data))
 }

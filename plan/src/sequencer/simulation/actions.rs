@@ -179,7 +179,7 @@ impl Cluster {
     fn run(&mut self, task: Task, node: NodeId) {
         let is_stopped = !self.processes.contains_key(&node);
         match task {
-            Task::Check | Task::CheckKraft | Task::CheckPrepared => return,
+            Task::Check | Task::CheckKraft | Task::CheckPrepared | Task::CheckRestart => return,
             Task::Prepare | Task::Format => {
                 if task == Task::Format || self.has_valid_capture {
                     self.prepared.insert(node);
