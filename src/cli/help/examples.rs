@@ -21,6 +21,23 @@ pub(super) const GROUPS: &[CommandGroup] = &[
              "--broker-config kafka.env --controller 1@kafka:9093 --method offline --output plan"),
         ]),
         ("rehearse", &[("Boot the new cluster on this host", "plan --kafka-home /opt/kafka-4.4")]),
+        ("apply", &[
+            ("Migrate with Ansible", "plan --ansible inventory.ini"),
+            ("Migrate with your own scripts, without the question",
+             "plan --hook ./service.sh --node-hook ./ssh.sh --yes"),
+        ]),
+        ("rollback", &[
+            ("List and rehearse the steps that revert a plan", "plan"),
+            ("Run them", "plan --apply"),
+            ("Check whether rollback is possible", "kafka://c1:9093,c2:9093"),
+            ("Also rehearse it on a copy of ZooKeeper", "kafka://c1:9093,c2:9093 --from server.properties"),
+            ("Roll back", "kafka://c1:9093,c2:9093 --apply"),
+        ]),
+        ("finalize", &[
+            ("Complete a plan that is paused at the confirmation", "plan --apply"),
+            ("List the blockers, or get the confirmation token", "kafka://c1:9093,c2:9093"),
+            ("Finalize with that token", "kafka://c1:9093,c2:9093 --apply --confirm TOKEN"),
+        ]),
     ]},
     CommandGroup { title: "Prepare a migration", commands: &[
         ("preflight", &[
@@ -42,7 +59,7 @@ pub(super) const GROUPS: &[CommandGroup] = &[
             ("Revert them", "--config kraft-broker.properties --undo"),
         ]),
     ]},
-    CommandGroup { title: "Offline migration (brokers are stopped)", commands: &[
+    CommandGroup { title: "Individual steps on a node", commands: &[
         ("migrate", &[
             ("Write the log directories of three controllers",
              "--from server.properties --config c1.properties --config c2.properties --config c3.properties"),
@@ -52,26 +69,7 @@ pub(super) const GROUPS: &[CommandGroup] = &[
         ("record-offsets", &[
             ("Record this broker's offsets in ./offsets", "--config server.properties --output offsets"),
         ]),
-    ]},
-    CommandGroup { title: "Online migration (brokers keep running; start it with format and serve)", commands: &[
-        ("apply", &[
-            ("Migrate with Ansible", "plan --ansible inventory.ini"),
-            ("Migrate with your own scripts, without the question",
-             "plan --hook ./service.sh --node-hook ./ssh.sh --yes"),
-        ]),
         ("run-task", &[("Run a request that `apply` wrote", "< request-1.json > response-1.json")]),
-        ("rollback", &[
-            ("List and rehearse the steps that revert a plan", "plan"),
-            ("Run them", "plan --apply"),
-            ("Check whether rollback is possible", "kafka://c1:9093,c2:9093"),
-            ("Also rehearse it on a copy of ZooKeeper", "kafka://c1:9093,c2:9093 --from server.properties"),
-            ("Roll back", "kafka://c1:9093,c2:9093 --apply"),
-        ]),
-        ("finalize", &[
-            ("Complete a plan that is paused at the confirmation", "plan --apply"),
-            ("List the blockers, or get the confirmation token", "kafka://c1:9093,c2:9093"),
-            ("Finalize with that token", "kafka://c1:9093,c2:9093 --apply --confirm TOKEN"),
-        ]),
     ]},
     CommandGroup { title: "Verify and clean up", commands: &[
         ("verify", &[
