@@ -49,7 +49,6 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
     let own_samples = [
         "migration_phase{phase=\"dual-write\"} 1".to_owned(),
         "parity_established 1".to_owned(),
-        "under_replicated_partitions 0".to_owned(),
         format!("rollback_ready {}", u8::from(kraft_mode.is_empty())),
     ];
     let shown = wait_for(STATUS_TIMEOUT, || {
@@ -69,6 +68,10 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
             && page["phase"] == "dual-write"
             && shows_brokers(&page, "migration", zookeeper_mode)
             && shows_brokers(&page, "kraft", kraft_mode)
+            && metrics.contains(&format!(
+                "_under_replicated_partitions {}\n",
+                page["health"]["underReplicated"]
+            ))
             && own_samples
                 .iter()
                 .all(|sample| metrics.contains(&format!("kraft_bridge_{sample}\n")))
@@ -80,7 +83,7 @@ pub(crate) fn assert_dual_write_status(cluster: &DualWrite, zookeeper_mode: &[i3
     shown.unwrap();
 }
 
-/// Waits until the active controller's page shows these brokers from ZooKeeper, and names the next one.
+/// Waits until the active controller's page shows these brokers from ZooKeeper.
 pub(crate) fn assert_shadow_status(cluster: &DualWrite, zookeeper_mode: &[i32], migration_mode: &[i32]) {
     let shown = wait_for(STATUS_TIMEOUT, || {
         let controllers = cluster.kraft.controllers.iter();
@@ -91,9 +94,9 @@ pub(crate) fn assert_shadow_status(cluster: &DualWrite, zookeeper_mode: &[i32], 
             page["phase"] == "shadow"
                 && shows_brokers(page, "zookeeper", zookeeper_mode)
                 && shows_brokers(page, "migration", migration_mode)
-                && zookeeper_mode
-                    .iter()
-                    .any(|id| page["health"]["restart"]["broker"] == *id)
+                // The fixture has a throttled reassignment, whose two new replicas never catch up.
+                && page["health"]["underReplicated"] == 2
+                && page["health"]["restart"]["advice"] == "wait"
         };
         pages
             .iter()
