@@ -241,7 +241,7 @@ pub(super) mod tests {
 
     fn status(seen: Observation) -> ClusterStatus {
         let position = kraft_bridge_plan::sequencer::position(&manifest(), &[]).unwrap();
-        ClusterStatus::new(seen, Some(&manifest()), Some(Progress::new(position, "plan")))
+        ClusterStatus::new(seen, Some(&manifest()), Some(Progress::new(position, "plan", "")))
     }
 
     #[test]

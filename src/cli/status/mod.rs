@@ -16,7 +16,6 @@ use clap::Args;
 use kraft_bridge_migration::health::Phase;
 use kraft_bridge_plan::sequencer::{Observation, Position, Scope, position};
 use kraft_bridge_plan::{Manifest, Plan};
-use kraft_bridge_protocol::text::shell_quoted;
 use serde::Serialize;
 
 use self::cluster::ClusterStatus;
@@ -25,6 +24,7 @@ use self::progress::Progress;
 use super::Outcome;
 use super::target::{Target, TargetArgs};
 use super::verify::duration;
+use crate::apply::{ExecutorOptions, quoted};
 use crate::journal;
 use crate::observe::Observer;
 use crate::output::Output;
@@ -126,13 +126,13 @@ impl Subject {
 
     fn status(&mut self) -> anyhow::Result<ClusterStatus> {
         let (seen, position) = self.observe(Scope::Partitions)?;
-        let path = self
-            .plan
-            .as_ref()
-            .map(|plan| shell_quoted(&plan.path.to_string_lossy()));
-        let progress = position
-            .zip(path)
-            .map(|(position, path)| Progress::new(position, &path));
+        let progress = match position.zip(self.plan.as_ref()) {
+            Some((position, plan)) => {
+                let executor = ExecutorOptions::last_used(plan)?.arguments();
+                Some(Progress::new(position, &quoted(&plan.path), &executor))
+            }
+            None => None,
+        };
         Ok(ClusterStatus::new(seen, self.manifest(), progress))
     }
 

@@ -21,12 +21,14 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// `plan` is the plan directory, quoted for a shell.
-    pub(super) fn new(position: Position, plan: &str) -> Progress {
+    /// `plan` is the plan directory, quoted for a shell, and `executor` has the options of its last `apply`.
+    pub(super) fn new(position: Position, plan: &str, executor: &str) -> Progress {
         let next_command = match (position.goal, &position.next) {
             (Goal::Migrate, None) => None,
             (Goal::RollBack, Some(_)) => Some(format!("kraft-bridge rollback {plan} --apply")),
-            (Goal::Migrate, Some(_)) | (Goal::RollBack, None) => Some(format!("kraft-bridge apply {plan}")),
+            (Goal::Migrate, Some(_)) | (Goal::RollBack, None) => {
+                Some(format!("kraft-bridge apply {plan}{executor}"))
+            }
         };
         Progress {
             goal: position.goal,
@@ -81,14 +83,19 @@ mod tests {
                 is_past_rollback: false,
                 running: [].into(),
             };
-            Progress::new(position, "p").next_command.unwrap_or_default()
+            Progress::new(position, "p", " --hook h")
+                .next_command
+                .unwrap_or_default()
         };
-        assert_eq!(command(Goal::Migrate, Some("step")), "kraft-bridge apply p");
+        assert_eq!(
+            command(Goal::Migrate, Some("step")),
+            "kraft-bridge apply p --hook h"
+        );
         assert_eq!(command(Goal::Migrate, None), "");
         assert_eq!(
             command(Goal::RollBack, Some("step")),
             "kraft-bridge rollback p --apply"
         );
-        assert_eq!(command(Goal::RollBack, None), "kraft-bridge apply p");
+        assert_eq!(command(Goal::RollBack, None), "kraft-bridge apply p --hook h");
     }
 }
