@@ -106,6 +106,11 @@ impl Plan {
         self.path.join("zookeeper-jaas.conf")
     }
 
+    /// Returns that path if the file exists.
+    pub fn existing_zookeeper_jaas(&self) -> Option<PathBuf> {
+        Some(self.zookeeper_jaas()).filter(|file| file.exists())
+    }
+
     /// Returns the path of the directory that `apply` writes.
     pub fn state(&self) -> PathBuf {
         self.path.join("state")

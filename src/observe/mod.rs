@@ -213,8 +213,8 @@ impl Planned {
         let manifest = plan.manifest.clone();
         let old = ZkBrokerConfig::load(&plan.old_config())?;
         let (mut options, _) = old.connections()?;
-        if plan.zookeeper_jaas().exists() {
-            options.credentials = Some(zookeeper_credentials(&plan.zookeeper_jaas())?);
+        if let Some(file) = plan.existing_zookeeper_jaas() {
+            options.credentials = Some(zookeeper_credentials(&file)?);
         }
         let load = |node| Properties::load(&plan.config(node, Stage::Original));
         let files: Vec<Properties> = manifest.brokers().map(load).collect::<Result<_, _>>()?;

@@ -39,9 +39,9 @@ impl BuildingBlock {
 
     /// Adds `--zookeeper-jaas` if the plan has such a file.
     pub(crate) fn zookeeper_jaas(self, plan: &Plan) -> BuildingBlock {
-        match plan.zookeeper_jaas() {
-            file if file.exists() => self.option("--zookeeper-jaas", file),
-            _ => self,
+        match plan.existing_zookeeper_jaas() {
+            Some(file) => self.option("--zookeeper-jaas", file),
+            None => self,
         }
     }
 

@@ -80,7 +80,7 @@ impl Request {
         if node.controller.is_some() {
             paths.extend(runner::controller_inputs(plan));
         }
-        paths.extend(Some(plan.zookeeper_jaas()).filter(|path| path.exists()));
+        paths.extend(plan.existing_zookeeper_jaas());
         let copies = paths.iter().map(|path| (path.clone(), path.as_path()));
         let mut files = BTreeMap::new();
         for (name, path) in copies.chain(capture.map(|path| (plan.capture(), path))) {

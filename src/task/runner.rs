@@ -241,7 +241,7 @@ impl<'a> Runner<'a> {
     }
 
     fn load(&self, stage: Stage) -> anyhow::Result<KafkaConfig> {
-        let jaas = Some(self.plan.zookeeper_jaas()).filter(|file| file.exists());
+        let jaas = self.plan.existing_zookeeper_jaas();
         let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
         Ok(KafkaConfig::decode(properties)?)
     }

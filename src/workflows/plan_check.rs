@@ -112,7 +112,7 @@ pub(crate) fn check_plan_with(
     if source.legacy_broker()?.is_none() {
         source.old_config = Some(plan.old_config());
     }
-    source.zookeeper_jaas = source.zookeeper_jaas.or(Source::for_plan(plan).zookeeper_jaas);
+    source.zookeeper_jaas = source.zookeeper_jaas.or(plan.existing_zookeeper_jaas());
     let is_live = matches!(source.locate()?.0, SourceLocation::Live { .. });
     let captured = source.read()?;
 
@@ -177,7 +177,7 @@ fn metadata_findings(plan: &Plan, captured: &CapturedCluster, is_live: bool) -> 
 }
 
 /// Returns the nodes' hosts that are addresses of this host.
-fn local_hosts(plan: &Plan) -> BTreeSet<String> {
+pub(crate) fn local_hosts(plan: &Plan) -> BTreeSet<String> {
     let mut hosts: BTreeSet<String> = plan.manifest.nodes.iter().map(|node| node.host.clone()).collect();
     hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
     hosts

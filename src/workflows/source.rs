@@ -95,7 +95,7 @@ impl Source {
     /// Returns the live ensemble of a plan's cluster.
     pub(crate) fn for_plan(plan: &Plan) -> Source {
         Source {
-            zookeeper_jaas: Some(plan.zookeeper_jaas()).filter(|file| file.exists()),
+            zookeeper_jaas: plan.existing_zookeeper_jaas(),
             ..Source::new(plan.old_config().to_string_lossy())
         }
     }

@@ -84,7 +84,7 @@ fn job(plan: &Plan, inventory: &Path, action: &str, nodes: Vec<Value>) -> anyhow
     let variables = json!({
         "kraft_bridge_action": action,
         "kraft_bridge_local_binary": std::env::current_exe()?,
-        "kraft_bridge_zookeeper_jaas": Some(plan.zookeeper_jaas()).filter(|file| file.exists()),
+        "kraft_bridge_zookeeper_jaas": plan.existing_zookeeper_jaas(),
         "kraft_bridge_nodes": nodes,
     });
     let (directory, variables) = (plan.state().join("ansible"), variables.to_string());

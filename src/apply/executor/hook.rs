@@ -19,9 +19,10 @@ pub(super) fn control(plan: &Plan, script: &Path, verb: Verb, service: &Service<
         .env("KRAFT_BRIDGE_CONFIG", &service.config)
         .env("KRAFT_BRIDGE_PROGRAM", service.program.to_string())
         .stdin(Stdio::null());
-    if plan.zookeeper_jaas().exists() {
-        command.env("KRAFT_BRIDGE_ZOOKEEPER_JAAS", plan.zookeeper_jaas());
-    }
+    command.envs(
+        plan.existing_zookeeper_jaas()
+            .map(|file| ("KRAFT_BRIDGE_ZOOKEEPER_JAAS", file)),
+    );
     Job {
         title: format!("{} {} {}", script.display(), verb.name(), service.node.id),
         command,

@@ -1,7 +1,6 @@
 //! Tasks for nodes whose directories are on this host.
 
 use std::collections::BTreeSet;
-use std::net::TcpListener;
 use std::process::Command;
 
 use itertools::Itertools;
@@ -12,6 +11,7 @@ use kraft_bridge_protocol::NodeId;
 use super::Exchange;
 use super::hook::task_job;
 use crate::apply::process::Job;
+use crate::workflows::plan_check::local_hosts;
 
 /// Returns the nodes whose directories are on this host.
 ///
@@ -23,16 +23,14 @@ pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
     for broker in plan.manifest.brokers() {
         directories.extend(log_dirs(&Properties::load(&plan.config(broker, Stage::Final))?)?);
     }
+    let hosts = local_hosts(plan);
+    let has_local_address = |node: &Node| hosts.contains(&node.host);
     let shares_file_system = directories.iter().all_unique()
         && directories.iter().all(|path| path.is_dir())
         && !plan.manifest.brokers().all(has_local_address);
     let nodes = plan.manifest.nodes.iter();
     let local = nodes.filter(|node| shares_file_system || has_local_address(node));
     Ok(local.map(|node| node.id).collect())
-}
-
-fn has_local_address(node: &Node) -> bool {
-    TcpListener::bind((node.host.as_str(), 0)).is_ok()
 }
 
 /// Returns the job `kraft-bridge run-task`.
