@@ -19,7 +19,7 @@ fn sandbox(nodes: &[PlannedNode]) -> Sandbox {
     let mut ports = 9092..;
     let started = nodes.iter().collect_vec();
     let password = Secret("pw".to_owned());
-    Sandbox::new(nodes, &started, Path::new("/plan/work"), password, || {
+    Sandbox::new(nodes, &started, Path::new("/plan/scratch"), password, || {
         Ok(ports.next().unwrap())
     })
     .unwrap()
@@ -72,9 +72,9 @@ fn names_are_kept_and_ports_and_directories_are_replaced() {
     assert_eq!(broker[VOTERS], "100@c1:9097");
     assert_eq!(
         broker["log.dirs"],
-        "/plan/work/1/dir_-data_-a,/plan/work/1/dir_-data_-b"
+        "/plan/scratch/1/dir_-data_-a,/plan/scratch/1/dir_-data_-b"
     );
-    assert_eq!(broker["metadata.log.dir"], "/plan/work/1/dir_-data_-b");
+    assert_eq!(broker["metadata.log.dir"], "/plan/scratch/1/dir_-data_-b");
     assert!(!broker.contains_key("ssl.endpoint.identification.algorithm"));
     assert_eq!(omitted, "");
     assert_eq!(
@@ -229,7 +229,7 @@ fn guard_rejects_what_the_rewriting_missed() {
         (VOTERS, "100@192.0.2.1:9097"),
         ("plugin.url", "http://localhost/secret"),
         ("log.dirs", "/elsewhere"),
-        ("log.dirs", "/plan/work/../../elsewhere"),
+        ("log.dirs", "/plan/scratch/../../elsewhere"),
         ("plugin.file", "file:/data/100/x"),
     ] {
         let mut settings = valid.clone();
