@@ -24,7 +24,7 @@ pub struct Plan {
     pub manifest: Manifest,
 }
 
-/// Why a directory cannot be used as a plan.
+/// The reason why a directory cannot be used as a plan.
 #[derive(Debug, thiserror::Error)]
 pub enum PlanError {
     /// `plan.json` cannot be read.
@@ -40,7 +40,7 @@ pub enum PlanError {
     Invalid {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// The problem.
         problem: String,
     },
 }

@@ -1,4 +1,4 @@
-//! What `apply` prints while it runs, and its one question.
+//! The progress output of `apply`, and its one question.
 
 use std::fmt;
 use std::io::{self, BufRead, IsTerminal, Write};

@@ -41,13 +41,13 @@ use crate::output::{Output, error_message};
 /// Options of [`run`].
 #[derive(Debug)]
 pub(crate) struct ApplyOptions {
-    /// Who stops and starts the nodes.
+    /// The executor of node actions.
     pub(crate) executor: ExecutorOptions,
     /// True to pass the last point of rollback without asking.
     pub(crate) is_confirmed: bool,
-    /// How long to wait at each gate. There is no limit if the operator stops and starts the nodes.
+    /// The timeout of each gate. There is no limit if the operator stops and starts the nodes.
     pub(crate) timeout: Duration,
-    /// How long a hook or task may run.
+    /// The timeout of a hook or task.
     pub(crate) hook_timeout: Duration,
 }
 

@@ -65,7 +65,7 @@ pub(super) struct ExecutorArgs {
 pub(super) struct Preview<T> {
     /// The steps that `--apply` would run.
     steps: Vec<String>,
-    /// Why they cannot run; `None` if they can.
+    /// The reason why they cannot run; `None` if they can.
     problem: Option<String>,
     /// The result of the checks.
     #[serde(skip_serializing_if = "Option::is_none")]

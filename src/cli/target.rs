@@ -20,7 +20,7 @@ pub(super) struct TargetArgs {
     command_config: Option<PathBuf>,
 }
 
-/// What a command works on.
+/// The subject of a command.
 #[derive(Debug)]
 pub(super) enum Target {
     Plan(Plan),

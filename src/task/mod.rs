@@ -51,9 +51,9 @@ pub(crate) struct Request {
 pub(crate) struct Response {
     /// The id of the request.
     pub(crate) id: String,
-    /// Why the task failed; `None` if it succeeded.
+    /// The reason why the task failed; `None` if it succeeded.
     pub(crate) problem: Option<String>,
-    /// What the commands printed.
+    /// The output of the commands.
     pub(crate) log: String,
     /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
     pub(crate) is_owned_by_root: Option<bool>,

@@ -1,4 +1,4 @@
-//! What each task does on a broker, a controller or a combined node.
+//! The work of each task on a broker, a controller or a combined node.
 
 use std::fs;
 use std::net::TcpListener;

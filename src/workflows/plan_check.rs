@@ -83,7 +83,7 @@ struct Check {
     name: &'static str,
     blockers: usize,
     warnings: usize,
-    /// Why the check was skipped in whole or in part; `None` if it is complete.
+    /// The reason why the check was skipped in whole or in part; `None` if it is complete.
     not_checked: Option<&'static str>,
 }
 

@@ -34,7 +34,7 @@ pub enum Phase {
     Finalized,
 }
 
-/// Where a broker gets its metadata from, in the order of a migration.
+/// The source of a broker's metadata, in the order of a migration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BrokerMode {
@@ -87,7 +87,7 @@ pub struct PartitionHealth {
     pub allows_unclean_election: bool,
 }
 
-/// What stopping one broker would do, as partition names.
+/// The effect of stopping one broker, as partition names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RestartRisk {

@@ -34,7 +34,7 @@ pub struct ReportedVersions {
     pub protocol: Option<Version>,
 }
 
-/// What is known about one broker's release.
+/// The detected release of one broker.
 #[derive(Clone, Copy)]
 pub(super) struct BrokerRelease {
     /// The oldest release that the broker can be running.

@@ -1,4 +1,4 @@
-//! What the sequencer can request. Every task and operation can be repeated after an interruption.
+//! The actions that the sequencer can request. Every task and operation can be repeated after an interruption.
 
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ pub enum Action {
     Cluster(Operation),
 }
 
-/// How to start a node.
+/// The software and configuration that a node starts with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Launch {
     /// The node.

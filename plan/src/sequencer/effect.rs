@@ -19,7 +19,7 @@ pub enum Goal {
 /// The settings of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// How long to wait at each gate; `None` waits without a limit, for an operator who executes the actions.
+    /// The timeout of each gate; `None` waits without a limit, for an operator who executes the actions.
     pub timeout: Option<Duration>,
 }
 
@@ -71,7 +71,7 @@ pub enum Progress {
         /// Its title.
         title: String,
     },
-    /// Why the step cannot continue yet, such as `broker 2 is not live`. Reported when the reason changes.
+    /// The reason to wait, such as `broker 2 is not live`. Reported when the reason changes.
     Waiting(String),
     /// A consequence of the next action.
     Warning(String),
@@ -82,7 +82,7 @@ pub enum Progress {
     },
 }
 
-/// How a run ended.
+/// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case", rename_all_fields = "camelCase")]
 pub enum Ending {

@@ -14,7 +14,7 @@ use crate::{Program, Stage};
 /// A value, or the reason to wait for it.
 pub(super) type Gate<T = ()> = Result<T, Wait>;
 
-/// Why a gate is closed.
+/// The reason why a gate is closed.
 #[derive(Debug)]
 pub(super) struct Wait {
     pub(super) reason: String,

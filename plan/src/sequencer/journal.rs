@@ -14,7 +14,7 @@ use crate::Manifest;
 /// One line of the journal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// When the entry was recorded.
+    /// The time of the entry.
     pub time: Timestamp,
     #[serde(flatten)]
     pub(super) event: Event,
@@ -52,7 +52,7 @@ pub(super) struct Order {
     pub(super) leaderless: Vec<String>,
 }
 
-/// Why a plan cannot be applied or rolled back.
+/// The reason why a plan cannot be applied or rolled back.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
     /// The journal was edited, or was written for another manifest.
@@ -62,7 +62,7 @@ pub enum Rejection {
     Journal {
         /// The number of the entry, from 1.
         line: usize,
-        /// What is wrong.
+        /// The problem.
         problem: String,
     },
     /// The cluster is past the point of no return.
@@ -83,7 +83,7 @@ pub enum Rejection {
     Unsupported(&'static str),
 }
 
-/// How far a plan has been applied.
+/// The progress of a plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Position {
     /// The number of finished steps.
@@ -98,7 +98,7 @@ pub struct Position {
     pub is_at_confirmation: bool,
     /// True if the journal shows that a rollback is impossible. False if the outcome of `finalize` is unknown.
     pub is_past_rollback: bool,
-    /// What each node was last started with. A controller that was never started is missing.
+    /// The last launch of each node. A controller that was never started is missing.
     pub running: BTreeMap<NodeId, Launch>,
 }
 

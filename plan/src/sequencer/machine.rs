@@ -51,11 +51,11 @@ pub struct Sequencer {
     pending: Pending,
     done: Done,
     now: Timestamp,
-    /// When the pending effect was returned.
+    /// The time at which the pending effect was returned.
     pending_since: Timestamp,
-    /// When the run last made progress. The timeout counts from here.
+    /// The time of the last progress. The timeout counts from here.
     progress_at: Timestamp,
-    /// When the current step started; `None` until it is reported.
+    /// The start time of the current step; `None` until it is reported.
     step_since: Option<Timestamp>,
     /// The last reported reason to wait, and when it was reported.
     reason: Option<(String, Timestamp)>,

@@ -1,4 +1,4 @@
-//! What the sequencer and `status` know about the live cluster. Anything that could not be read is `None`.
+//! The live cluster as the sequencer and `status` see it. Anything that could not be read is `None`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use kraft_bridge_migration::health::{ClusterHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
-/// How much of the cluster to read.
+/// The parts of the cluster to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
     /// Everything but the partitions. Takes milliseconds at any cluster size, even if nodes are down.
@@ -35,7 +35,7 @@ pub struct Observation {
     pub controllers: Option<BTreeMap<NodeId, ControllerState>>,
     /// The online migration, if the leader is a kraft-bridge controller.
     pub migration: Option<MigrationState>,
-    /// Why parts of this observation are missing.
+    /// The reasons why parts of this observation are missing.
     pub problems: Vec<String>,
 }
 
@@ -57,10 +57,10 @@ pub struct ControllerState {
 pub struct MigrationState {
     /// Number of committed records that are not in ZooKeeper yet; `None` outside of dual write.
     pub zookeeper_lag: Option<i64>,
-    /// Why ZooKeeper is not known to match the metadata log; `None` if it does, or outside of dual write.
+    /// The reason why ZooKeeper is not known to match the metadata log; `None` if it does, or outside of dual write.
     pub parity_problem: Option<String>,
-    /// What blocks the next phase: the takeover in the shadow phase, and `finalize` during dual write.
+    /// The blockers of the next phase: the takeover in the shadow phase, and `finalize` during dual write.
     pub blockers: Vec<String>,
-    /// What blocks `rollback`.
+    /// The blockers of `rollback`.
     pub rollback_blockers: Vec<String>,
 }

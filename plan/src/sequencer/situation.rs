@@ -13,13 +13,13 @@ use super::step::{Condition, Group, Step};
 use super::{Action, Goal, Observation, Options, Task};
 use crate::{Manifest, Method};
 
-/// How long a node that an earlier run started may take to come up, before it is stopped and started again.
+/// The time that a node started by an earlier run has to come up, before it is stopped and started again.
 const START_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
-/// How long an action may still take effect after it failed or its run was killed.
+/// The time in which an action may still take effect after it failed or its run was killed.
 pub(super) const LATE_EFFECT_PERIOD: Duration = Duration::from_secs(10);
 
-/// What to do when no gate is closed.
+/// The decision when no gate is closed.
 #[derive(Debug)]
 pub(super) enum Decision {
     /// Report the warnings, then execute the action.
@@ -31,7 +31,7 @@ pub(super) enum Decision {
     Fail(String),
 }
 
-/// What this run has done in the current step. It limits a run to one stop and one start of each node.
+/// The actions of this run in the current step. It limits a run to one stop and one start of each node.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Done {
     pub(super) stopped: BTreeSet<NodeId>,

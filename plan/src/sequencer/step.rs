@@ -52,7 +52,7 @@ pub(crate) struct Setup {
     pub(crate) stage: Stage,
 }
 
-/// What a rollback has to revert.
+/// The changes that a rollback has to revert.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Changes {
     /// A broker was stopped.

@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use crate::output::{Diagnostic, Terminal};
 
-/// How far a plan has been applied or rolled back.
+/// The progress of a plan's migration or rollback.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Progress {

@@ -1,4 +1,4 @@
-//! What a kraft-bridge controller needs: supported settings, and access to the brokers in migration mode.
+//! The requirements of a kraft-bridge controller: supported settings, and access to the brokers in migration mode.
 
 use kraft_bridge_config::{SaslCredentials, legacy_control_listener, listener_prefix, super_users};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission};

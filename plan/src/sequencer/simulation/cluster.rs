@@ -36,7 +36,7 @@ pub(super) struct Process {
     pub(super) listens_at: i64,
     pub(super) registers_at: i64,
     pub(super) catches_up_at: i64,
-    /// When a process that has closed its port exits.
+    /// The exit time of a process that has closed its port.
     pub(super) exits_at: Option<i64>,
 }
 
@@ -59,7 +59,7 @@ pub(super) struct Cluster {
     pub(super) partitions: Vec<PartitionHealth>,
     pub(super) zookeeper_controller: Option<NodeId>,
     pub(super) leader: Option<NodeId>,
-    /// When the next parity check passes. Each election of a controller delays it.
+    /// The time at which the next parity check passes. Each election of a controller delays it.
     pub(super) parity_at: i64,
     /// True if no broker has run in ZooKeeper mode since the last capture.
     pub(super) has_valid_capture: bool,
