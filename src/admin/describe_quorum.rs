@@ -334,7 +334,7 @@ mod tests {
     fn follower_before_3_7_requires_all_controllers() {
         let (reason, discovered) =
             expect_not_leader(&error_response(ErrorCode::NotLeaderOrFollower, None), None);
-        assert!(reason.ends_with("specify all of them"), "{reason}");
+        assert!(reason.ends_with("all must be specified"), "{reason}");
         assert!(discovered.is_empty());
     }
 
