@@ -41,6 +41,12 @@ impl TargetArgs {
                 command_config: self.command_config,
             }));
         }
+        ensure!(
+            path.exists(),
+            "{} is neither a plan nor a quorum; pass a directory that `kraft-bridge plan` wrote, or controller \
+             listeners as kafka://host1:9093,host2:9093",
+            path.display()
+        );
         let plan = Plan::load(path)?;
         ensure!(
             self.command_config.is_none(),
