@@ -51,10 +51,10 @@ pub(super) struct ExecutorArgs {
     /// Control the nodes with the built-in Ansible role and this inventory.
     #[arg(long, value_name = "INVENTORY", conflicts_with_all = ["hook", "node_hook"])]
     ansible: Option<PathBuf>,
-    /// How long to wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
+    /// Maximum wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "30m")]
     timeout: Duration,
-    /// How long a script, a playbook or a step on data directories may run.
+    /// Maximum run time of a script, a playbook or a step on data directories.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     hook_timeout: Duration,
 }

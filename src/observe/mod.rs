@@ -46,7 +46,7 @@ use crate::output::error_message;
 const FIRST_WAIT: Duration = Duration::from_secs(5);
 /// Time that later observations wait for a new connection.
 const WAIT: Duration = Duration::from_secs(1);
-/// The same for [`Scope::Nodes`], which is polled during the downtime of an offline migration.
+/// The timeout for [`Scope::Nodes`], which is polled during the downtime of an offline migration.
 const NODES_WAIT: Duration = Duration::from_millis(100);
 
 /// A read-only client of a whole cluster. It must not be used or dropped inside an async runtime.
