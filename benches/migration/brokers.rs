@@ -15,16 +15,12 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::wire::Reader;
 
-use crate::controllers::CLUSTER_ID;
-
-/// Number of brokers in the synthetic cluster.
-const BROKERS: i32 = 5;
 /// 3.9-IV0
 const METADATA_VERSION: i16 = MetadataVersion::LAST_WITH_ZOOKEEPER.0;
 
-/// Starts the brokers, registers them with the controllers at these ports, and unfences them.
-pub(crate) fn start(controllers: &[u16]) -> anyhow::Result<Vec<NodeId>> {
-    let registered = (0..BROKERS).map(NodeId).map(|id| {
+/// Starts `count` brokers, registers them with the controllers at these ports, and unfences them.
+pub(crate) fn start(controllers: &[u16], cluster_id: &str, count: i32) -> anyhow::Result<Vec<NodeId>> {
+    let registered = (0..count).map(NodeId).map(|id| {
         let mut broker = BrokerRegistrationRequest {
             is_migrating_zk_broker: true,
             features: vec![SupportedFeature::new(
@@ -32,7 +28,7 @@ pub(crate) fn start(controllers: &[u16]) -> anyhow::Result<Vec<NodeId>> {
                 METADATA_VERSION,
                 METADATA_VERSION,
             )],
-            ..registration(id, CLUSTER_ID)
+            ..registration(id, cluster_id)
         };
         broker.listeners[0].port = listen()?;
         register(controllers, broker)?;

@@ -8,9 +8,8 @@ use kraft_bridge_harness::{Process, Properties, free_port, wait_for};
 use kraft_bridge_migration::online::driver::event;
 
 use crate::KRAFT_BRIDGE;
+use crate::ensemble::Ensemble;
 
-/// Id of the synthetic cluster.
-pub(crate) const CLUSTER_ID: &str = "bWFkZS11cC1jbHVzdGVyLQ";
 const COUNT: usize = 3;
 /// Timeout for a parity check.
 const PARITY_TIMEOUT: Duration = Duration::from_mins(10);
@@ -27,7 +26,7 @@ pub(crate) struct Controllers {
 }
 
 impl Controllers {
-    pub(crate) fn start(program: Program, dir: &Path, zookeeper: &str) -> anyhow::Result<Controllers> {
+    pub(crate) fn start(program: Program, dir: &Path, ensemble: &Ensemble) -> anyhow::Result<Controllers> {
         let ports: Vec<u16> = (0..COUNT).map(|_| free_port()).collect::<anyhow::Result<_>>()?;
         let settings = Properties::new()
             .with(
@@ -35,8 +34,8 @@ impl Controllers {
                 "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
             )
             .with("zookeeper.metadata.migration.enable", true)
-            .with("zookeeper.connect", zookeeper);
-        let configs = format(KRAFT_BRIDGE, dir, &ports, CLUSTER_ID, "3.9", &settings)?;
+            .with("zookeeper.connect", ensemble.address());
+        let configs = format(KRAFT_BRIDGE, dir, &ports, &ensemble.cluster_id, "3.9", &settings)?;
         let processes = configs.iter().map(|config| {
             let mut command = program.command(config)?;
             command.env("RUST_LOG", "info");

@@ -1,4 +1,4 @@
-//! A real ZooKeeper server with a synthetic cluster of any size.
+//! A real ZooKeeper server with a cluster of any size.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, now, pause};
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_protocol::NodeId;
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
@@ -46,11 +45,12 @@ pub(crate) struct Ensemble {
     server: Zookeeper,
     runtime: Runtime,
     client: Client,
+    pub(crate) cluster_id: String,
 }
 
 impl Ensemble {
-    pub(crate) fn start(dir: &Path, partitions: u32) -> anyhow::Result<Ensemble> {
-        write_synthetic(&dir.join("zookeeper"), partitions)?;
+    /// Starts a server on the data directory `zookeeper` in `dir`.
+    pub(crate) fn start(dir: &Path) -> anyhow::Result<Ensemble> {
         let options = ZookeeperOptions {
             jvm_arguments: JVM_OPTIONS.map(str::to_owned).to_vec(),
             ..ZookeeperOptions::default()
@@ -60,7 +60,13 @@ impl Ensemble {
         let client = runtime.block_on(Client::connect(&server.address))?;
         runtime.block_on(warm_up(&server.address))?;
         server.collect_garbage()?;
+        let (cluster, _) = runtime.block_on(client.get_data("/cluster/id"))?;
+        let cluster: serde_json::Value = serde_json::from_slice(&cluster)?;
         Ok(Ensemble {
+            cluster_id: cluster["id"]
+                .as_str()
+                .context("/cluster/id has no id")?
+                .to_owned(),
             server,
             runtime,
             client,

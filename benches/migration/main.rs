@@ -42,10 +42,13 @@ use ensemble::Ensemble;
 use kraft_bridge_harness::controllers::Program;
 use kraft_bridge_harness::timed;
 use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_migration::capture::data_dir::write_synthetic;
 
 /// Last Kafka release that supports migration.
 const KAFKA: &str = KAFKA_3_9;
 const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
+/// Number of brokers in the synthetic cluster.
+const BROKERS: i32 = 5;
 
 /// Command-line options.
 struct Options {
@@ -127,11 +130,16 @@ struct Run {
     backlog: Duration,
 }
 
+fn start_ensemble(dir: &Path, partitions: u32) -> anyhow::Result<Ensemble> {
+    write_synthetic(&dir.join("zookeeper"), partitions)?;
+    Ensemble::start(dir)
+}
+
 fn migrate(program: Program, partitions: u32, data_dir: &Path) -> anyhow::Result<Run> {
     let dir = tempfile::tempdir_in(data_dir)?;
-    let mut ensemble = Ensemble::start(dir.path(), partitions)?;
-    let controllers = Controllers::start(program, dir.path(), ensemble.address())?;
-    let brokers = brokers::start(&controllers.ports)?;
+    let mut ensemble = start_ensemble(dir.path(), partitions)?;
+    let controllers = Controllers::start(program, dir.path(), &ensemble)?;
+    let brokers = brokers::start(&controllers.ports, &ensemble.cluster_id, BROKERS)?;
     let begin = || {
         ensemble.register_brokers(&brokers)?;
         ensemble.wait_for_dual_write()
@@ -160,7 +168,7 @@ fn migrate(program: Program, partitions: u32, data_dir: &Path) -> anyhow::Result
 /// Measures the baseline: ZooKeeper without controllers.
 fn measure_baseline(label: &str, is_watched: bool, data_dir: &Path) -> anyhow::Result<DualWrite> {
     let dir = tempfile::tempdir_in(data_dir)?;
-    let written = baseline::measure(&Ensemble::start(dir.path(), 1)?, is_watched)?;
+    let written = baseline::measure(&start_ensemble(dir.path(), 1)?, is_watched)?;
     println!("{label}: {written}");
     Ok(written)
 }
