@@ -5,6 +5,7 @@
 //! cargo bench --bench controller -- --partitions 100000   maximum cluster size (default 1000000)
 //! cargo bench --bench controller -- --rows create,failover
 //! cargo bench --bench controller -- --kraft-bridge-only   kraft-bridge only: quick, no ratios
+//! cargo bench --bench controller -- --binary FILE         another build of kraft-bridge
 //! ```
 //!
 //! The two run one after the other in separate directories. Brokers are simulated by a client that registers
@@ -66,8 +67,9 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
     let mut options = Options {
         rows: Vec::new(),
         partitions: 1_000_000,
-        programs: vec![Program::Kafka(KAFKA), Program::KraftBridge(KRAFT_BRIDGE)],
+        programs: vec![Program::Kafka(KAFKA)],
     };
+    let mut binary = KRAFT_BRIDGE;
     while let Some(argument) = arguments.next() {
         let mut value = || {
             arguments
@@ -77,16 +79,18 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
         match argument.as_str() {
             "--rows" => options.rows = value()?.split(',').map(str::to_owned).collect(),
             "--partitions" => options.partitions = value()?.parse()?,
-            "--kraft-bridge-only" => options.programs = vec![Program::KraftBridge(KRAFT_BRIDGE)],
+            "--kraft-bridge-only" => options.programs.clear(),
+            "--binary" => binary = value()?.leak(),
             // `cargo bench` passes this to every benchmark.
             "--bench" => {}
             other => {
                 bail!(
-                    "unknown argument {other}; expected --rows create,failover,large, --partitions N or \
-                     --kraft-bridge-only"
+                    "unknown argument {other}; expected --rows create,failover,large, --partitions N, \
+                     --binary FILE or --kraft-bridge-only"
                 )
             }
         }
     }
+    options.programs.push(Program::KraftBridge(binary));
     Ok(options)
 }

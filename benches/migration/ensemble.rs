@@ -125,6 +125,7 @@ impl Ensemble {
                 took.push((start, start.elapsed()));
                 tokio::time::sleep(WRITE_INTERVAL).await;
             }
+            client.delete(WRITER_PATH, None).await?;
             anyhow::Ok(took)
         });
         pause(WARMUP);
