@@ -3,7 +3,6 @@
 pub mod pair;
 pub mod peak;
 pub mod server;
-pub mod sinks;
 
 use std::error::Error;
 use std::process::Command;
