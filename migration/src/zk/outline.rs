@@ -1,13 +1,19 @@
 //! A compact summary of one pass, kept for comparison with the next: about 15 bytes per znode.
 //!
 //! Names, depths and fingerprints are stored in subtree order, which determines the paths. Two passes are
-//! compared like two sorted lists, while the second is running.
+//! compared like two sorted lists, while the second is running. The first is freed as the second grows, so
+//! the memory of one outline is enough.
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use itertools::Itertools;
+
 use crate::znode::Stat;
+
+/// Number of znodes per [`Chunk`]. Small in tests, so that their trees span several chunks.
+const CHUNK_ZNODES: usize = if cfg!(test) { 4 } else { 4096 };
 
 /// A hash of a znode's version. Different versions almost certainly have different fingerprints.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,11 +35,38 @@ impl Fingerprint {
 /// The paths of one pass, in subtree order, each with its fingerprint.
 #[derive(Debug, Default)]
 pub(crate) struct Outline {
+    /// No chunk is empty.
+    chunks: VecDeque<Chunk>,
+    unreadable: BTreeSet<String>,
+}
+
+/// Consecutive znodes of an outline.
+#[derive(Debug, Default)]
+struct Chunk {
     /// The names, each followed by a slash, which no name contains.
     names: String,
     depths: Vec<u16>,
     fingerprints: Vec<Fingerprint>,
-    unreadable: BTreeSet<String>,
+}
+
+impl Chunk {
+    fn push(&mut self, path: &str, fingerprint: Fingerprint) {
+        let depth = match path {
+            "/" => 0,
+            _ => path.bytes().filter(|&byte| byte == b'/').count(),
+        };
+        self.names.push_str(path.rsplit('/').next().unwrap_or_default());
+        self.names.push('/');
+        self.depths.push(u16::try_from(depth).unwrap_or(u16::MAX));
+        self.fingerprints.push(fingerprint);
+        if self.is_full() {
+            self.names.shrink_to_fit();
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.depths.len() == CHUNK_ZNODES
+    }
 }
 
 impl Outline {
@@ -43,14 +76,14 @@ impl Outline {
     }
 
     fn push(&mut self, path: &str, fingerprint: Fingerprint) {
-        let depth = match path {
-            "/" => 0,
-            _ => path.matches('/').count(),
-        };
-        self.names.push_str(path.rsplit('/').next().unwrap_or_default());
-        self.names.push('/');
-        self.depths.push(u16::try_from(depth).unwrap_or(u16::MAX));
-        self.fingerprints.push(fingerprint);
+        match self.chunks.back_mut() {
+            Some(chunk) if !chunk.is_full() => chunk.push(path, fingerprint),
+            _ => {
+                let mut chunk = Chunk::default();
+                chunk.push(path, fingerprint);
+                self.chunks.push_back(chunk);
+            }
+        }
         if fingerprint == Fingerprint::UNREADABLE {
             self.unreadable.insert(path.to_owned());
         }
@@ -123,10 +156,12 @@ impl PassComparison {
     }
 }
 
-/// A cursor over an outline.
+/// A cursor that consumes an outline.
 #[derive(Debug, Default)]
 struct Cursor {
-    outline: Outline,
+    /// The chunks after `chunk`.
+    later: VecDeque<Chunk>,
+    chunk: Chunk,
     next: usize,
     next_name: usize,
     path: String,
@@ -137,7 +172,7 @@ struct Cursor {
 impl Cursor {
     fn new(outline: Outline) -> Cursor {
         let mut reader = Cursor {
-            outline,
+            later: outline.chunks,
             ..Cursor::default()
         };
         reader.advance();
@@ -145,14 +180,18 @@ impl Cursor {
     }
 
     fn advance(&mut self) {
-        self.current = self.outline.fingerprints.get(self.next).copied();
-        let Some(depth) = self.outline.depths.get(self.next) else {
+        if self.next == self.chunk.depths.len() {
+            self.chunk = self.later.pop_front().unwrap_or_default();
+            (self.next, self.next_name) = (0, 0);
+        }
+        self.current = self.chunk.fingerprints.get(self.next).copied();
+        let Some(depth) = self.chunk.depths.get(self.next) else {
             return;
         };
-        let rest = &self.outline.names[self.next_name..];
+        let rest = &self.chunk.names[self.next_name..];
         let name = rest.split('/').next().unwrap_or_default();
         let levels_kept = usize::from(*depth).saturating_sub(1);
-        let mut slashes = self.path.match_indices('/').map(|(at, _)| at);
+        let mut slashes = self.path.bytes().positions(|byte| byte == b'/');
         let parent_length = slashes.nth(levels_kept).unwrap_or(self.path.len());
         self.path.truncate(parent_length);
         self.path.push('/');
