@@ -8,10 +8,10 @@
 //! A pass without changes proves a consistent cut. Let T be the time at which it starts. Every znode was read
 //! before T and is read again after T with the same stat. A transaction that changes a znode or its list of
 //! children leaves its zxid or a higher version in the stat, and no transaction reverts that. So each znode
-//! had the delivered contents between its two reads, and therefore at T. The list of children was read after
-//! the first stat and before T, so it is also the list at T. Reads never go back in time (the session syncs
-//! after each reconnect), so the capture is one state of the ensemble: the state at the newest zxid in any
-//! stat, because later transactions before T changed nothing in the tree.
+//! had the delivered contents between its two reads, and therefore at T. The list of children is no older
+//! than the first stat and was read before T, so it is also the list at T. Reads never go back in time (the
+//! session syncs after each reconnect), so the capture is one state of the ensemble: the state at the newest
+//! zxid in any stat, because later transactions before T changed nothing in the tree.
 //!
 //! This applies to Kafka's znodes. Znodes of other programs in the same chroot are delivered too, but they
 //! count neither as changes nor toward the newest zxid.
@@ -162,7 +162,7 @@ mod tests {
             mzxid: Zxid(mzxid),
             ..Stat::default()
         };
-        let (data, children) = (vec![0; 10], Vec::new());
+        let (data, children) = (vec![0; 10], 0);
         step(path, ReadResult::Read { data, stat, children })
     }
 

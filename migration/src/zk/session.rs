@@ -24,17 +24,17 @@ use super::chunked_read::ChunkedRead;
 use super::connect::{RECONNECT_BACKOFF, connect, connector, ensemble_error, with_connection_timeout};
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
-use super::reads::{Extent, multi_read, single_reads};
+use super::reads::Reader;
 use super::throttle::Throttle;
-use super::walk::{Batch, Limits, ReadResult, Walk, WalkStep};
+use super::walk::{Batch, Entry, Limits, ReadResult, Walk, WalkStep};
 use crate::capture::CaptureError;
 use crate::znode::{SinkError, ZnodeSink};
 
-/// Batches in flight, and paths per multi-read: enough to keep a server busy, but few enough to delay its
+/// Batches in flight, and znodes per batch: enough to keep a server busy, but few enough to delay its
 /// other clients by only milliseconds.
 const BATCHES_MAX: usize = 3;
-const MULTI_READ_PATHS: usize = 128;
-/// Servers reject requests above 1 MiB by default, and each path appears twice in a request.
+const BATCH_ZNODES: usize = 256;
+/// Servers reject requests above 1 MiB by default, and a partition's path appears twice in a request.
 const REQUEST_BYTES: usize = 128 * 1024;
 /// Maximum bytes of data buffered while an earlier znode is still outstanding.
 const BUFFERED_BYTES_MAX: usize = 64 * 1024 * 1024;
@@ -50,7 +50,7 @@ pub(super) struct Session {
     client: Client,
     /// Whether the servers support multi-reads; `None` until that is known.
     has_multi_read: Option<bool>,
-    reads: JoinSet<(Batch, Result<Vec<ReadResult>, Error>)>,
+    reads: JoinSet<(Batch, Result<Vec<Entry>, Error>)>,
     throttle: Throttle,
 }
 
@@ -147,7 +147,7 @@ impl Session {
     fn limits(&self) -> Limits {
         Limits {
             batches: BATCHES_MAX,
-            batch_paths: self.throttle.batch_paths(MULTI_READ_PATHS),
+            batch_znodes: self.throttle.batch_znodes(BATCH_ZNODES),
             request_bytes: REQUEST_BYTES,
             response_bytes: self.options.jute_maxbuffer / 4,
             buffered_bytes: BUFFERED_BYTES_MAX,
@@ -157,7 +157,7 @@ impl Session {
     /// Sends as many batches as allowed and waits for one response.
     async fn advance(&mut self, walk: &mut Walk) -> Result<(), CaptureError> {
         while let Some(batch) = walk.next_batch() {
-            self.throttle.admit(batch.paths.len()).await;
+            self.throttle.admit(batch.znodes()).await;
             self.send(batch);
         }
         let is_lost = self.receive_batch(walk).await? == Some(false);
@@ -190,11 +190,17 @@ impl Session {
         }
     }
 
+    fn reader(&self) -> Reader {
+        Reader {
+            client: self.client.clone(),
+            has_multi_read: self.has_multi_read == Some(true),
+        }
+    }
+
     fn send(&mut self, batch: Batch) {
-        let client = self.client.clone();
-        let has_multi_read = self.has_multi_read == Some(true);
+        let reader = self.reader();
         self.reads.spawn(async move {
-            let results = read_paths(&client, has_multi_read, &batch.paths, Extent::DataAndChildren).await;
+            let results = await_response(&reader.client, reader.entries(&batch.paths)).await;
             (batch, results)
         });
     }
@@ -244,11 +250,10 @@ impl Session {
         Ok(())
     }
 
-    /// Reads the data of these paths, retrying after connection losses. The results are in path order and
-    /// contain no children.
+    /// Reads the data of these paths, retrying after connection losses. The results are in path order.
     pub(super) async fn read(&mut self, paths: &[String]) -> Result<Vec<ReadResult>, CaptureError> {
         let mut results = Vec::with_capacity(paths.len());
-        for paths in paths.chunks(self.throttle.batch_paths(MULTI_READ_PATHS)) {
+        for paths in paths.chunks(self.throttle.batch_znodes(BATCH_ZNODES)) {
             self.throttle.admit(paths.len()).await;
             results.extend(self.read_batch(paths).await?);
         }
@@ -258,8 +263,8 @@ impl Session {
     async fn read_batch(&mut self, paths: &[String]) -> Result<Vec<ReadResult>, CaptureError> {
         let mut chunks = ChunkedRead::new(paths);
         while let Some(chunk) = chunks.next() {
-            let has_multi_read = self.has_multi_read == Some(true);
-            match read_paths(&self.client, has_multi_read, chunk, Extent::Data).await {
+            let results = await_response(&self.client, self.reader().data(chunk)).await;
+            match results {
                 Ok(results) => chunks.handle_results(results),
                 Err(error) => {
                     self.handle_read_error(&error);
@@ -349,19 +354,5 @@ async fn wait_for_disconnect_timeout(client: &Client) {
             state if state.is_terminated() => std::future::pending().await,
             _ => states.changed().await,
         }
-    }
-}
-
-/// Reads one batch with the request type that the server supports.
-async fn read_paths(
-    client: &Client,
-    has_multi_read: bool,
-    paths: &[String],
-    extent: Extent,
-) -> Result<Vec<ReadResult>, Error> {
-    if has_multi_read {
-        await_response(client, multi_read(client, paths, extent)).await
-    } else {
-        await_response(client, single_reads(client, paths, extent)).await
     }
 }

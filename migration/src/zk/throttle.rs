@@ -20,20 +20,20 @@ impl Throttle {
     }
 
     /// Returns the maximum batch size, which is at most a tenth of a second's quota.
-    pub(super) fn batch_paths(&self, paths_max: usize) -> usize {
+    pub(super) fn batch_znodes(&self, znodes_max: usize) -> usize {
         match self.per_second {
             Some(rate) => usize::try_from(rate / 10)
-                .unwrap_or(paths_max)
-                .clamp(1, paths_max),
-            None => paths_max,
+                .unwrap_or(znodes_max)
+                .clamp(1, znodes_max),
+            None => znodes_max,
         }
     }
 
-    /// Waits until `paths` more znodes may be read.
-    pub(super) async fn admit(&mut self, paths: usize) {
+    /// Waits until `znodes` more znodes may be read.
+    pub(super) async fn admit(&mut self, znodes: usize) {
         let Some(rate) = self.per_second else { return };
         sleep_until(self.next).await;
-        let share = Duration::from_secs_f64(paths as f64 / f64::from(rate.max(1)));
+        let share = Duration::from_secs_f64(znodes as f64 / f64::from(rate.max(1)));
         self.next = self.next.max(Instant::now()) + share;
     }
 }

@@ -9,12 +9,20 @@ use super::common::{
 };
 use super::witness;
 
+/// Adds partitions whose children are not just a `state` without children.
+fn add_unusual_partitions(writer: &Writer, chroot: &str) {
+    let paths = ["0/beside", "1/state/below", "3", "3/instead", "4"]
+        .map(|path| format!("{chroot}/brokers/topics/topic-7/partitions/{path}"));
+    writer.create(paths.iter().map(|path| (path.as_str(), b"unusual".as_slice())));
+}
+
 /// Captures a live server, kills it, and compares the capture with its data files.
 fn assert_same_as_files(product: Product, version: &str, chroot: &str) {
     let server = start(product, version, &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
     writer.fill(chroot.trim_end_matches('/'), 300);
     writer.register_broker(chroot.trim_end_matches('/'));
+    add_unusual_partitions(&writer, chroot.trim_end_matches('/'));
     let mut options = options(&server.zookeeper.address);
     options.chroot = chroot.to_owned();
 

@@ -18,16 +18,20 @@
 //!
 //! This module does no I/O; the session sends the batches and returns the results.
 
+mod entry;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::entry::znodes_to_read;
+pub(crate) use self::entry::{Children, Entry, expected_child};
 use super::outline::Fingerprint;
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
 /// Number of connection losses after which a single path is reported as unreadable.
 pub(crate) const LOSSES_MAX: u32 = 3;
 
-/// Number of paths in the first batch, before response sizes are known.
-const FIRST_BATCH_PATHS: usize = 32;
+/// Number of znodes in the first batch, before response sizes are known.
+const FIRST_BATCH_ZNODES: usize = 32;
 
 /// Response bytes per path in addition to its data and child names.
 const RESULT_OVERHEAD_BYTES: usize = 100;
@@ -37,8 +41,8 @@ const RESULT_OVERHEAD_BYTES: usize = 100;
 pub(crate) struct Limits {
     /// Maximum number of batches in flight.
     pub(crate) batches: usize,
-    /// Maximum number of paths per batch.
-    pub(crate) batch_paths: usize,
+    /// Number of znodes at which a batch is full.
+    pub(crate) batch_znodes: usize,
     /// Maximum total length of a batch's paths, in bytes.
     pub(crate) request_bytes: usize,
     /// Target maximum size of a batch's response, in bytes.
@@ -67,6 +71,13 @@ pub(crate) struct Batch {
     losses: u32,
 }
 
+impl Batch {
+    /// Returns the number of znodes to read.
+    pub(crate) fn znodes(&self) -> usize {
+        self.paths.iter().map(|path| znodes_to_read(path)).sum()
+    }
+}
+
 /// The result of reading one path.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ReadResult {
@@ -76,8 +87,8 @@ pub(crate) enum ReadResult {
         data: Vec<u8>,
         /// The stat when the data was read.
         stat: Stat,
-        /// The names of its children, in any order.
-        children: Vec<String>,
+        /// The number of children when the data was read.
+        children: i32,
     },
     /// The znode does not exist.
     Missing,
@@ -92,6 +103,13 @@ impl ReadResult {
             ReadResult::Read { stat, .. } => Some(Fingerprint::from_stat(stat)),
             ReadResult::Missing => None,
             ReadResult::Unreadable(_) => Some(Fingerprint::UNREADABLE),
+        }
+    }
+
+    fn data_bytes(&self) -> usize {
+        match self {
+            ReadResult::Read { data, .. } => data.len(),
+            ReadResult::Missing | ReadResult::Unreadable(_) => 0,
         }
     }
 
@@ -110,7 +128,7 @@ impl ReadResult {
 pub(crate) struct WalkStep {
     /// The absolute path under the chroot.
     pub(crate) path: String,
-    /// The result for that path, without its children. Missing if it was deleted after its parent was listed.
+    /// The result for that path. Missing if it was deleted after its parent was listed.
     pub(crate) result: ReadResult,
 }
 
@@ -138,7 +156,7 @@ pub(crate) struct Walk {
     in_flight: BTreeSet<Position>,
     arrived: BTreeMap<Position, WalkStep>,
     buffered_bytes: usize,
-    batch_paths: usize,
+    batch_znodes: usize,
     /// Number of topics, once it is known.
     topics: Option<u64>,
 }
@@ -160,7 +178,7 @@ impl Walk {
             in_flight: BTreeSet::new(),
             arrived: BTreeMap::new(),
             buffered_bytes: 0,
-            batch_paths: limits.batch_paths.min(FIRST_BATCH_PATHS),
+            batch_znodes: limits.batch_znodes.min(FIRST_BATCH_ZNODES),
             topics: None,
         }
     }
@@ -199,17 +217,23 @@ impl Walk {
     }
 
     fn collect_batch(&mut self) -> Option<Batch> {
-        let (mut positions, mut paths, mut bytes) = (Vec::new(), Vec::new(), 0);
-        while paths.len() < self.batch_paths && bytes < self.limits.request_bytes {
-            let Some((position, mut siblings)) = self.waiting.pop_first() else {
+        let (mut positions, mut paths, mut znodes, mut bytes) = (Vec::new(), Vec::new(), 0, 0);
+        while znodes < self.batch_znodes && bytes < self.limits.request_bytes {
+            let Some((_, mut siblings)) = self.waiting.pop_first() else {
                 break;
             };
-            let name = siblings.names.next().expect("siblings are never empty");
-            let path = format!("{}{name}", siblings.prefix);
-            bytes += path.len();
-            paths.push(path);
-            positions.push(position);
-            siblings.next_rank += 1;
+            // Nothing below an unread znode is waiting, so its next sibling follows it.
+            while znodes < self.batch_znodes
+                && bytes < self.limits.request_bytes
+                && let Some(name) = siblings.names.next()
+            {
+                let path = [siblings.prefix.as_str(), &name].concat();
+                znodes += znodes_to_read(&path);
+                bytes += path.len();
+                paths.push(path);
+                positions.push(siblings.parent.child(siblings.next_rank));
+                siblings.next_rank += 1;
+            }
             self.wait_for(siblings);
         }
         (!paths.is_empty()).then_some(Batch {
@@ -228,14 +252,18 @@ impl Walk {
     }
 
     /// Handles the results of a batch, one per path, or the reason that they were lost.
-    pub(crate) fn handle_results(&mut self, batch: Batch, results: Result<Vec<ReadResult>, String>) {
+    pub(crate) fn handle_results(&mut self, batch: Batch, results: Result<Vec<Entry>, String>) {
         self.in_flight.remove(&batch.positions[0]);
         match results {
             Ok(results) if results.len() == batch.paths.len() => {
                 self.adapt(&results);
                 let paths = batch.positions.into_iter().zip(batch.paths);
-                for ((position, path), result) in paths.zip(results) {
-                    self.arrive(position, path, result);
+                for ((position, path), Entry { result, children }) in paths.zip(results) {
+                    match children {
+                        Children::Names(names) => self.wait_for_children(&position, &path, names),
+                        Children::Leaf(child) => self.arrive(position.child(0), child),
+                    }
+                    self.arrive(position, WalkStep { path, result });
                 }
             }
             Ok(results) => self.suspect(batch, &format!("received {} results", results.len())),
@@ -244,23 +272,23 @@ impl Walk {
     }
 
     /// Adjusts the batch size to the size of the last response.
-    fn adapt(&mut self, results: &[ReadResult]) {
+    fn adapt(&mut self, results: &[Entry]) {
         let bytes: usize = results.iter().map(response_bytes).sum();
         let average = bytes / results.len().max(1);
-        self.batch_paths = (self.batch_paths * 2)
+        self.batch_znodes = (self.batch_znodes * 2)
             .min(self.limits.response_bytes / average.max(1))
-            .clamp(1, self.limits.batch_paths);
+            .clamp(1, self.limits.batch_znodes);
     }
 
-    fn arrive(&mut self, position: Position, path: String, mut result: ReadResult) {
-        if let ReadResult::Read { data, children, .. } = &mut result {
-            self.buffered_bytes += data.len();
-            self.wait_for_children(&position, &path, std::mem::take(children));
-        }
-        self.arrived.insert(position, WalkStep { path, result });
+    fn arrive(&mut self, position: Position, step: WalkStep) {
+        self.buffered_bytes += step.result.data_bytes();
+        self.arrived.insert(position, step);
     }
 
     fn wait_for_children(&mut self, position: &Position, path: &str, mut names: Vec<String>) {
+        if names.is_empty() {
+            return;
+        }
         if path == "/" {
             names.retain(|name| Some(name.as_str()) != self.skipped_child);
         }
@@ -295,7 +323,8 @@ impl Walk {
             batch.losses += 1;
             if batch.losses >= LOSSES_MAX {
                 for (position, path) in batch.positions.into_iter().zip(batch.paths) {
-                    self.arrive(position, path, ReadResult::Unreadable(lost_reason(problem)));
+                    let result = ReadResult::Unreadable(lost_reason(problem));
+                    self.arrive(position, WalkStep { path, result });
                 }
                 return;
             }
@@ -316,21 +345,17 @@ impl Walk {
             return None;
         }
         let (_, step) = self.arrived.pop_first()?;
-        if let ReadResult::Read { data, .. } = &step.result {
-            self.buffered_bytes -= data.len();
-        }
+        self.buffered_bytes -= step.result.data_bytes();
         Some(step)
     }
 }
 
-fn response_bytes(result: &ReadResult) -> usize {
-    match result {
-        ReadResult::Read { data, children, .. } => {
-            let names: usize = children.iter().map(|name| name.len() + 4).sum();
-            RESULT_OVERHEAD_BYTES + data.len() + names
-        }
-        ReadResult::Missing | ReadResult::Unreadable(_) => RESULT_OVERHEAD_BYTES,
-    }
+fn response_bytes(entry: &Entry) -> usize {
+    let children = match &entry.children {
+        Children::Names(names) => names.iter().map(|name| name.len() + 4).sum(),
+        Children::Leaf(child) => RESULT_OVERHEAD_BYTES + child.result.data_bytes(),
+    };
+    RESULT_OVERHEAD_BYTES + entry.result.data_bytes() + children
 }
 
 /// Returns the reason to report for a path that repeatedly causes a connection loss.

@@ -6,7 +6,7 @@ use super::*;
 
 const LIMITS: Limits = Limits {
     batches: 8,
-    batch_paths: 512,
+    batch_znodes: 512,
     request_bytes: 1 << 17,
     response_bytes: 1 << 20,
     buffered_bytes: 1 << 20,
@@ -26,31 +26,43 @@ fn tree(paths: &[&str]) -> Tree {
     tree
 }
 
-fn read(tree: &Tree, path: &str) -> ReadResult {
+fn names(tree: &Tree, path: &str) -> Vec<String> {
     let prefix = if path == "/" {
         "/".to_owned()
     } else {
         format!("{path}/")
     };
-    let children = tree
-        .keys()
+    tree.keys()
         .filter_map(|other| other.strip_prefix(&prefix))
         .filter(|name| !name.is_empty() && !name.contains('/'))
         .rev()
         .map(str::to_owned)
-        .collect();
+        .collect()
+}
+
+fn read(tree: &Tree, path: &str) -> ReadResult {
     match tree.get(path) {
         Some(data) => ReadResult::Read {
             data: data.clone(),
             stat: Stat::default(),
-            children,
+            children: names(tree, path).len().try_into().unwrap(),
         },
         None => ReadResult::Missing,
     }
 }
 
-fn read_batch(tree: &Tree, batch: &Batch) -> Vec<ReadResult> {
-    batch.paths.iter().map(|path| read(tree, path)).collect()
+fn read_batch(tree: &Tree, batch: &Batch) -> Vec<Entry> {
+    let entry = |path: &String| {
+        let result = read(tree, path);
+        let expected = expected_child(path).map(|path| WalkStep {
+            result: read(tree, &path),
+            path,
+        });
+        let children =
+            Children::infer(&result, expected).unwrap_or_else(|| Children::Names(names(tree, path)));
+        Entry { result, children }
+    };
+    batch.paths.iter().map(entry).collect()
 }
 
 /// Returns the tree's paths in the expected delivery order.
@@ -122,9 +134,34 @@ fn znodes_are_delivered_in_subtree_order() {
         ReadResult::Read {
             data: b"/a/b/c".to_vec(),
             stat: Stat::default(),
-            children: Vec::new()
+            children: 0
         }
     );
+}
+
+#[test]
+fn state_is_read_with_its_partition_and_other_children_are_found() {
+    let children = [
+        "0/state",
+        "1/other",
+        "1/state",
+        "2/other",
+        "3/state/other",
+        "4",
+        "5/state",
+    ];
+    let children = children.map(|child| format!("/brokers/topics/a/partitions/{child}"));
+    let tree = tree(&children.each_ref().map(String::as_str));
+    let (mut requested, mut znodes) = (Vec::new(), 0);
+    let steps = walk(&tree, LIMITS, |in_flight| {
+        requested.extend(in_flight[0].paths.clone());
+        znodes += in_flight[0].znodes();
+        (0, false)
+    });
+    assert_eq!(paths(&steps), in_order(&tree));
+    let unrequested: Vec<_> = tree.keys().filter(|path| !requested.contains(path)).collect();
+    assert_eq!(unrequested, [&children[0], &children[6]]);
+    assert_eq!(znodes, requested.len() + 6);
 }
 
 #[test]
@@ -171,7 +208,8 @@ fn deleted_path_is_reported_missing() {
     let results = read_batch(&tree, &root);
     walk.handle_results(root, Ok(results));
     let children = walk.next_batch().unwrap();
-    walk.handle_results(children, Ok(vec![ReadResult::Missing]));
+    let results = read_batch(&Tree::new(), &children);
+    walk.handle_results(children, Ok(results));
     let steps: Vec<WalkStep> = std::iter::from_fn(|| walk.next_step()).collect();
     assert_eq!(steps[1].path, "/a");
     assert_eq!(steps[1].result, ReadResult::Missing);
@@ -227,10 +265,12 @@ fn any_tree() -> impl Strategy<Value = Tree> {
         Just("a.b"),
         Just("b"),
         Just("0"),
-        Just("10"),
+        Just("state"),
         Just("zookeeper")
     ];
-    let path = prop::collection::vec(name, 1..6).prop_map(|names| format!("/{}", names.join("/")));
+    let parent = prop_oneof![Just(""), Just("/brokers/topics/a/partitions")];
+    let path = (parent, prop::collection::vec(name, 1..6))
+        .prop_map(|(parent, names)| format!("{parent}/{}", names.join("/")));
     prop::collection::vec(path, 0..60)
         .prop_map(|paths| tree(&paths.iter().map(String::as_str).collect::<Vec<_>>()))
 }
@@ -240,10 +280,10 @@ proptest! {
     fn delivery_is_ordered_and_exact_despite_losses(
         tree in any_tree(),
         batches in 1_usize..5,
-        batch_paths in 1_usize..7,
+        batch_znodes in 1_usize..7,
         outcomes in prop::collection::vec((0_usize..8, prop::bool::weighted(0.3)), 0..200),
     ) {
-        let limits = Limits { batches, batch_paths, ..LIMITS };
+        let limits = Limits { batches, batch_znodes, ..LIMITS };
         let mut outcomes = outcomes.into_iter();
         // A single path is lost at most twice.
         let mut losses = BTreeMap::<String, u32>::new();
@@ -259,8 +299,7 @@ proptest! {
         expected.retain(|path| path != "/zookeeper" && !path.starts_with("/zookeeper/"));
         prop_assert_eq!(paths(&steps), expected);
         for step in steps {
-            let (data, stat) = (tree[&step.path].clone(), Stat::default());
-            prop_assert_eq!(step.result, ReadResult::Read { data, stat, children: Vec::new() });
+            prop_assert_eq!(step.result, read(&tree, &step.path));
         }
     }
 }
