@@ -1,12 +1,17 @@
-//! Captures a live ensemble: opens a session, reads until a pass sees no change, and closes it.
+//! Captures a live ensemble: opens a session, reads until it has a consistent cut, and closes it.
 
 use super::connect::ensemble_error;
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
 use super::passes::Passes;
 use super::session::Session;
+use super::walk::ReadResult;
 use crate::capture::{Capture, CaptureError, CaptureSummary};
-use crate::znode::ZnodeSink;
+use crate::znode::layout::TOP_LEVEL;
+use crate::znode::{ZnodeSink, Zxid};
+
+/// Parents besides [`TOP_LEVEL`] whose children show that a controller was elected or an ACL changed.
+const OTHER_PARENTS: [&str; 3] = ["/", "/kafka-acl-changes", "/kafka-acl-extended-changes"];
 
 /// A live ZooKeeper ensemble as a capture source.
 #[derive(Clone, Debug)]
@@ -51,13 +56,35 @@ async fn capture(
     let mut passes = Passes::default();
     // Only the first pass delivers everything.
     let mut estimate = Some(SizeEstimator::default());
+    let before = top_level_zxid(session).await?;
     loop {
         session
             .walk(estimate.take(), sink, |step, sink| passes.handle(step, sink))
             .await?;
+        // The cut would be consistent anyway, but it would miss a broker that started during the pass.
+        let is_quiescent = top_level_zxid(session).await? == before;
+        let committed = before.filter(|_| is_quiescent);
         let source = format!("zk://{}", options.servers);
-        if let Some(summary) = passes.end_pass(&source, &options.chroot, sink)? {
+        if let Some(summary) = passes.end_pass(&source, &options.chroot, committed, sink)? {
             return Ok(summary);
         }
     }
+}
+
+/// Returns the newest zxid of Kafka's top-level znodes, or `None` if none can be read.
+///
+/// In a stopped cluster this is normally the newest zxid of the whole tree, because the last change was the
+/// deletion of a broker's registration.
+async fn top_level_zxid(session: &mut Session) -> Result<Option<Zxid>, CaptureError> {
+    let paths: Vec<String> = OTHER_PARENTS
+        .into_iter()
+        .chain(TOP_LEVEL)
+        .map(str::to_owned)
+        .collect();
+    let results = session.read(&paths).await?;
+    let zxids = results.iter().filter_map(|result| match result {
+        ReadResult::Read { stat, .. } => Some(stat.last_zxid()),
+        ReadResult::Missing | ReadResult::Unreadable(_) => None,
+    });
+    Ok(zxids.max())
 }

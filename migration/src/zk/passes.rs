@@ -1,20 +1,28 @@
-//! Takes a consistent capture of a changing tree by walking it until a pass sees no change.
+//! Takes a consistent capture of a changing tree by walking it until a pass proves consistency.
 //!
 //! ```text
-//!  pass 1   delivers everything
+//!  pass 1   delivers everything; suffices if nothing in it is newer than a zxid from before the pass
 //!  pass 2…  delivers new, changed and deleted znodes, until there are none or PASSES_MAX is reached
 //! ```
 //!
-//! A pass without changes proves a consistent cut. Let T be the time at which it starts. Every znode was read
-//! before T and is read again after T with the same stat. A transaction that changes a znode or its list of
-//! children leaves its zxid or a higher version in the stat, and no transaction reverts that. So each znode
-//! had the delivered contents between its two reads, and therefore at T. The list of children is no older
-//! than the first stat and was read before T, so it is also the list at T. Reads never go back in time (the
-//! session syncs after each reconnect), so the capture is one state of the ensemble: the state at the newest
-//! zxid in any stat, because later transactions before T changed nothing in the tree.
+//! The first pass is a consistent cut if no stat in it has a zxid above some Z that was committed before the
+//! pass began. Reads never go back in time (the session syncs after each reconnect), so each znode was read
+//! at Z or later. Creating a znode or changing its data or children leaves the zxid in its stat, so each
+//! znode was still as at Z. Its children may have changed after its stat was read. But a new child has a zxid
+//! above Z, and otherwise a deleted child shortens the list or is missing when it is read. An unreadable
+//! znode has no stat, and needs a second pass. Only `aversion` may be newer than Z, because setting an ACL
+//! leaves no zxid.
 //!
-//! This applies to Kafka's znodes. Znodes of other programs in the same chroot are delivered too, but they
-//! count neither as changes nor toward the newest zxid.
+//! A later pass without changes proves a consistent cut. Let T be the time at which it starts. Every znode
+//! was read before T and is read again after T with the same stat. A transaction that changes a znode or its
+//! list of children leaves its zxid or a higher version in the stat, and no transaction reverts that. So each
+//! znode had the delivered contents between its two reads, and therefore at T. The list of children is no
+//! older than the first stat and was read before T, so it is also the list at T. The capture is therefore one
+//! state of the ensemble: the state at the newest zxid in any stat, because later transactions before T
+//! changed nothing in the tree.
+//!
+//! A later pass considers only Kafka's znodes. Znodes of other programs in the same chroot are delivered too,
+//! but they count neither as changes nor toward the newest zxid.
 //!
 //! If the last pass does see a change, the capture contains all transactions up to the newest one seen before
 //! that pass, and some of the later ones. It is then marked as not being a consistent cut.
@@ -38,6 +46,10 @@ pub(crate) struct Passes {
     before: Zxid,
     newest: Zxid,
     changes: u64,
+    /// The newest zxid of this pass, including other programs' znodes.
+    newest_of_all: Zxid,
+    /// True if a znode of this pass was missing or unreadable, or its stat was stale.
+    lacks_stat: bool,
     reread: u64,
     znodes: u64,
     data_bytes: u64,
@@ -55,9 +67,11 @@ impl Passes {
             if stat.last_zxid() > self.newest && !is_foreign(path) {
                 self.newest = stat.last_zxid();
             }
+            self.newest_of_all = self.newest_of_all.max(stat.last_zxid());
             self.znodes += 1;
             self.data_bytes += data.len() as u64;
         }
+        self.lacks_stat |= step.is_stat_stale || !matches!(step.result, ReadResult::Read { .. });
         let Some(fingerprint) = step.result.fingerprint() else {
             // Deleted after its parent was read. The next pass sees the parent without it.
             self.changes += u64::from(!is_foreign(path));
@@ -79,6 +93,9 @@ impl Passes {
 
     /// Ends the current pass. Returns `None` and starts the next pass if another is needed.
     ///
+    /// `committed` is a zxid that was committed before the first pass began. With `None`, one pass never
+    /// suffices.
+    ///
     /// # Errors
     ///
     /// Returns the sink's error.
@@ -86,6 +103,7 @@ impl Passes {
         &mut self,
         source: &str,
         chroot: &str,
+        committed: Option<Zxid>,
         sink: &mut dyn ZnodeSink,
     ) -> Result<Option<CaptureSummary>, SinkError> {
         let changes = &mut self.changes;
@@ -95,12 +113,13 @@ impl Passes {
         })?;
         self.completed += 1;
         let is_first = self.completed == 1;
-        let is_consistent = !is_first && self.changes == 0;
+        let is_older = !self.lacks_stat && committed.is_some_and(|committed| self.newest_of_all <= committed);
+        let is_consistent = if is_first { is_older } else { self.changes == 0 };
         if is_consistent || self.completed == PASSES_MAX {
             return Ok(Some(CaptureSummary {
                 source: source.to_owned(),
                 chroot: chroot.to_owned(),
-                first_zxid: self.before,
+                first_zxid: if is_first { self.newest } else { self.before },
                 last_zxid: self.newest,
                 consistent_cut: is_consistent,
                 znodes: self.znodes,
@@ -167,19 +186,55 @@ mod tests {
     }
 
     fn step(path: &str, result: ReadResult) -> WalkStep {
-        WalkStep {
-            path: path.to_owned(),
-            result,
-        }
+        WalkStep::new(path.to_owned(), result)
     }
 
     fn run(passes: &mut Passes, steps: &[WalkStep]) -> (Vec<String>, Option<CaptureSummary>) {
+        run_after(passes, steps, None)
+    }
+
+    fn run_after(
+        passes: &mut Passes,
+        steps: &[WalkStep],
+        committed: Option<Zxid>,
+    ) -> (Vec<String>, Option<CaptureSummary>) {
         let mut calls = Recorder::default();
         steps
             .iter()
             .for_each(|step| passes.handle(step, &mut calls).unwrap());
-        let summary = passes.end_pass("zk://x", "/", &mut calls).unwrap();
+        let summary = passes.end_pass("zk://x", "/", committed, &mut calls).unwrap();
         (calls.0, summary)
+    }
+
+    #[test]
+    fn first_pass_without_newer_zxid_has_summary_of_two_passes() {
+        let steps = [znode("/", 3), znode("/brokers", 9), znode("/storm", 12)];
+        let mut passes = Passes::default();
+        run(&mut passes, &steps);
+        let expected = run(&mut passes, &steps).1.unwrap();
+        for committed in [12, 13] {
+            let (_, summary) = run_after(&mut Passes::default(), &steps, Some(Zxid(committed)));
+            assert_eq!(summary.as_ref(), Some(&expected));
+        }
+    }
+
+    #[test]
+    fn first_pass_does_not_suffice_if_a_znode_may_be_newer() {
+        let stale = WalkStep {
+            is_stat_stale: true,
+            ..znode("/config", 9)
+        };
+        for doubtful in [
+            znode("/config", 10),
+            znode("/storm", 10),
+            step("/config", ReadResult::Missing),
+            step("/config", ReadResult::Unreadable("denied".to_owned())),
+            stale,
+        ] {
+            let steps = [znode("/", 3), doubtful];
+            let (_, summary) = run_after(&mut Passes::default(), &steps, Some(Zxid(9)));
+            assert_eq!(summary, None, "{steps:?}");
+        }
     }
 
     #[test]

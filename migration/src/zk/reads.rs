@@ -55,7 +55,7 @@ impl Reader {
 
         let (mut entries, mut unlisted) = (Vec::with_capacity(paths.len()), Vec::new());
         for (index, (result, child)) in results.into_iter().zip(expected).enumerate() {
-            let child = child.and_then(|path| child_results.next().map(|result| WalkStep { path, result }));
+            let child = child.and_then(|path| child_results.next().map(|result| WalkStep::new(path, result)));
             let children = Children::infer(&result, child).unwrap_or_else(|| {
                 unlisted.push(index);
                 Children::Names(Vec::new())

@@ -33,6 +33,8 @@ fn constant_changes_yield_inconsistent_cut() {
     let server = start_newest();
     let writer = Writer::open(&server.zookeeper.address);
     writer.fill("", 300);
+    // One pass must not suffice, even if the writing thread starts late.
+    writer.set("/brokers/topics/topic-7", b"again");
     let mut options = options(&server.zookeeper.address);
     // Slow each pass down so that it overlaps some writes.
     options.znodes_per_second = Some(20_000);

@@ -3,9 +3,10 @@
 use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, DataDir};
+use kraft_bridge_migration::zk::ConnectOptions;
 
 use super::common::{
-    RecordingSink, Writer, assert_in_order, assert_same, capture, options, start, start_newest,
+    RecordingSink, Writer, assert_in_order, assert_same, capture, capture_while, options, start, start_newest,
 };
 use super::witness;
 
@@ -16,16 +17,53 @@ fn add_unusual_partitions(writer: &Writer, chroot: &str) {
     writer.create(paths.iter().map(|path| (path.as_str(), b"unusual".as_slice())));
 }
 
+/// Writes during captures. Only a second pass can see a write to a znode that has been delivered.
+fn assert_second_pass_only_if_needed(writer: &Writer, options: &ConnectOptions) {
+    let (early, late) = (
+        "/brokers/topics/topic-0",
+        "/brokers/topics/topic-99/partitions/2/state",
+    );
+    let set = |path: &str, data: &[u8]| {
+        writer.set(&format!("{}{path}", options.chroot.trim_end_matches('/')), data)
+    };
+    // Small batches keep the read-ahead from reaching the late znode.
+    let options = ConnectOptions {
+        jute_maxbuffer: 16 * 1024,
+        ..options.clone()
+    };
+    let early_data = |action: &(dyn Fn() + Sync)| {
+        // The newest zxid is at the top level, as after the last broker has stopped.
+        set("/brokers/ids", b"");
+        let (mut captured, summary) = capture_while(options.clone(), 20, action).unwrap();
+        assert!(
+            summary.consistent_cut && summary.first_zxid == summary.last_zxid,
+            "{summary:?}"
+        );
+        captured.znodes.remove(early).unwrap().0
+    };
+    set(early, b"before");
+    assert_eq!(early_data(&|| set(early, b"after the cut")), b"before");
+    let then_late = || [early, late].into_iter().for_each(|path| set(path, b"pair"));
+    assert_eq!(early_data(&then_late), b"pair");
+    let then_top_level = || {
+        [early, "/brokers/ids"]
+            .into_iter()
+            .for_each(|path| set(path, b"top"))
+    };
+    assert_eq!(early_data(&then_top_level), b"top");
+}
+
 /// Captures a live server, kills it, and compares the capture with its data files.
 fn assert_same_as_files(product: Product, version: &str, chroot: &str) {
     let server = start(product, version, &ZookeeperOptions::default());
     let writer = Writer::open(&server.zookeeper.address);
     writer.fill(chroot.trim_end_matches('/'), 300);
-    writer.register_broker(chroot.trim_end_matches('/'));
     add_unusual_partitions(&writer, chroot.trim_end_matches('/'));
+    writer.register_broker(chroot.trim_end_matches('/'));
     let mut options = options(&server.zookeeper.address);
     options.chroot = chroot.to_owned();
 
+    assert_second_pass_only_if_needed(&writer, &options);
     let (live, summary) = capture(options).unwrap();
 
     let data_dir = server.zookeeper.data_dir.clone();

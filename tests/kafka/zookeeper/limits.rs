@@ -46,10 +46,10 @@ fn read_rate_is_limited() {
     let writer = Writer::open(&server.zookeeper.address);
     writer.fill("", 100);
     let mut options = options(&server.zookeeper.address);
-    options.znodes_per_second = Some(1000);
+    options.znodes_per_second = Some(400);
     let start = Instant::now();
     let (_, summary) = capture(options).unwrap();
-    // Two passes, each of about 800 znodes.
+    // One pass of about 800 znodes.
     assert!(
         summary.znodes > 800 && start.elapsed() > Duration::from_millis(1500),
         "{:?}",

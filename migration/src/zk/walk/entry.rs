@@ -2,9 +2,10 @@
 //!
 //! A server spends about as long on listing children as on reading data, and nearly all znodes of a cluster
 //! are leaves or partitions. A leaf's stat shows that it has no children. A partition normally has the single
-//! child `state`, so that path is read right after the partition. It is the only child if the partition's stat
-//! counts one child, and `state` was created no later than the last change of that list (`czxid` ≤ `pzxid`):
-//! it then already existed when the partition was read. In every other case, the children are listed.
+//! child `state`, so that path is read right after the partition. It is the only child if the partition's
+//! stat counts one child, and `state` was created no later than the last change of that list (`czxid` ≤
+//! `pzxid`): it then already existed when the partition was read. In every other case, the children are
+//! listed.
 
 use super::{ReadResult, WalkStep};
 
@@ -13,6 +14,14 @@ use super::{ReadResult, WalkStep};
 pub(crate) struct Entry {
     pub(crate) result: ReadResult,
     pub(crate) children: Children,
+}
+
+impl Entry {
+    /// See [`WalkStep::is_stat_stale`].
+    pub(super) fn is_stat_stale(&self) -> bool {
+        matches!((&self.result, &self.children), (ReadResult::Read { children, .. }, Children::Names(names))
+            if usize::try_from(*children) != Ok(names.len()))
+    }
 }
 
 /// The children of a znode.
@@ -32,9 +41,14 @@ impl Children {
             ReadResult::Read { children: 0, .. } | ReadResult::Missing | ReadResult::Unreadable(_) => {
                 Some(Children::Names(Vec::new()))
             }
-            ReadResult::Read { children: 1, stat: parent, .. } => expected
-                .filter(|child| {
-                    matches!(child.result, ReadResult::Read { children: 0, stat, .. } if stat.czxid <= parent.pzxid)
+            ReadResult::Read {
+                children: 1,
+                stat: parent,
+                ..
+            } => expected
+                .filter(|child| match child.result {
+                    ReadResult::Read { children, stat, .. } => children == 0 && stat.czxid <= parent.pzxid,
+                    ReadResult::Missing | ReadResult::Unreadable(_) => false,
                 })
                 .map(Children::Leaf),
             ReadResult::Read { .. } => None,
@@ -77,7 +91,7 @@ mod tests {
 
     fn state(result: ReadResult) -> Option<WalkStep> {
         let path = "/brokers/topics/a/partitions/0/state".to_owned();
-        Some(WalkStep { path, result })
+        Some(WalkStep::new(path, result))
     }
 
     #[test]

@@ -130,6 +130,19 @@ pub(crate) struct WalkStep {
     pub(crate) path: String,
     /// The result for that path. Missing if it was deleted after its parent was listed.
     pub(crate) result: ReadResult,
+    /// True if the list of children had another length than the stat, which was read earlier, counts.
+    pub(crate) is_stat_stale: bool,
+}
+
+impl WalkStep {
+    /// Creates a step whose stat is not known to be stale.
+    pub(crate) fn new(path: String, result: ReadResult) -> WalkStep {
+        WalkStep {
+            path,
+            result,
+            is_stat_stale: false,
+        }
+    }
 }
 
 /// The children of one parent that have not been requested yet.
@@ -258,12 +271,21 @@ impl Walk {
             Ok(results) if results.len() == batch.paths.len() => {
                 self.adapt(&results);
                 let paths = batch.positions.into_iter().zip(batch.paths);
-                for ((position, path), Entry { result, children }) in paths.zip(results) {
+                for ((position, path), entry) in paths.zip(results) {
+                    let is_stat_stale = entry.is_stat_stale();
+                    let Entry { result, children } = entry;
                     match children {
                         Children::Names(names) => self.wait_for_children(&position, &path, names),
                         Children::Leaf(child) => self.arrive(position.child(0), child),
                     }
-                    self.arrive(position, WalkStep { path, result });
+                    self.arrive(
+                        position,
+                        WalkStep {
+                            path,
+                            result,
+                            is_stat_stale,
+                        },
+                    );
                 }
             }
             Ok(results) => self.suspect(batch, &format!("received {} results", results.len())),
@@ -324,7 +346,7 @@ impl Walk {
             if batch.losses >= LOSSES_MAX {
                 for (position, path) in batch.positions.into_iter().zip(batch.paths) {
                     let result = ReadResult::Unreadable(lost_reason(problem));
-                    self.arrive(position, WalkStep { path, result });
+                    self.arrive(position, WalkStep::new(path, result));
                 }
                 return;
             }

@@ -54,10 +54,7 @@ fn read(tree: &Tree, path: &str) -> ReadResult {
 fn read_batch(tree: &Tree, batch: &Batch) -> Vec<Entry> {
     let entry = |path: &String| {
         let result = read(tree, path);
-        let expected = expected_child(path).map(|path| WalkStep {
-            result: read(tree, &path),
-            path,
-        });
+        let expected = expected_child(path).map(|path| WalkStep::new(path.clone(), read(tree, &path)));
         let children =
             Children::infer(&result, expected).unwrap_or_else(|| Children::Names(names(tree, path)));
         Entry { result, children }
@@ -217,6 +214,16 @@ fn deleted_path_is_reported_missing() {
 }
 
 #[test]
+fn child_deleted_between_stat_and_listing_marks_stat_stale() {
+    let mut walk = Walk::new(LIMITS, None);
+    let root = walk.next_batch().unwrap();
+    let result = read(&tree(&["/a", "/b"]), "/");
+    let children = Children::Names(vec!["a".to_owned()]);
+    walk.handle_results(root, Ok(vec![Entry { result, children }]));
+    assert!(walk.next_step().unwrap().is_stat_stale);
+}
+
+#[test]
 fn large_responses_shrink_batches() {
     let names: Vec<String> = (0..3000).map(|name| format!("/{name:04}")).collect();
     let mut tree = tree(&names.iter().map(String::as_str).collect::<Vec<_>>());
@@ -299,6 +306,7 @@ proptest! {
         expected.retain(|path| path != "/zookeeper" && !path.starts_with("/zookeeper/"));
         prop_assert_eq!(paths(&steps), expected);
         for step in steps {
+            prop_assert!(!step.is_stat_stale);
             prop_assert_eq!(step.result, read(&tree, &step.path));
         }
     }
