@@ -10,6 +10,7 @@ use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_ex
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
 };
+use rayon::prelude::*;
 use serde::Deserialize;
 
 use super::commits::expiring_groups;
@@ -167,13 +168,24 @@ impl LogDir {
         self.clean_shutdown = read(&self.path.join(CLEAN_SHUTDOWN))?;
         self.high_watermarks = read(&self.path.join(HIGH_WATERMARKS))?;
         self.journal = self.read_journal()?;
+        let mut replicas = Vec::new();
         for (name, is_directory) in entries(&self.path)? {
-            if is_directory {
-                self.add_directory(name)?;
-            } else {
+            if !is_directory {
                 self.files.insert(name);
+            } else if name == METADATA_PARTITION {
+                self.metadata_partition = Some(MetadataPartition::scan(&self.path.join(name))?);
+            } else if let Some(parsed) = ReplicaName::parse(&name) {
+                replicas.push((name, parsed));
+            } else if name != REMOTE_INDEX_CACHE {
+                self.other_directories.push(name);
             }
         }
+        let replicas = replicas
+            .into_par_iter()
+            .map(|(directory, name)| self.read_replica(directory, name));
+        // Collecting in two steps makes the error that of the first replica, whichever thread fails first.
+        let replicas: Vec<_> = replicas.collect();
+        self.replicas = replicas.into_iter().collect::<Result<_, _>>()?;
         Ok(())
     }
 
@@ -207,19 +219,6 @@ impl LogDir {
             .replicas
             .binary_search_by(|replica| replica.directory.as_str().cmp(directory));
         self.replicas.get(found.ok()?)
-    }
-
-    fn add_directory(&mut self, directory: String) -> Result<(), ScanError> {
-        let path = self.path.join(&directory);
-        if directory == METADATA_PARTITION {
-            self.metadata_partition = Some(MetadataPartition::scan(&path)?);
-        } else if let Some(name) = ReplicaName::parse(&directory) {
-            let replica = self.read_replica(directory, name)?;
-            self.replicas.push(replica);
-        } else if directory != REMOTE_INDEX_CACHE {
-            self.other_directories.push(directory);
-        }
-        Ok(())
     }
 
     fn read_replica(&self, directory: String, name: ReplicaName) -> Result<ReplicaDir, FileError> {
@@ -348,7 +347,11 @@ fn entries(path: &Path) -> Result<Vec<(String, bool)>, FileError> {
             .map(|entry| {
                 let entry = entry?;
                 // Follow symlinks, as Kafka does.
-                let is_directory = fs::metadata(entry.path()).is_ok_and(|metadata| metadata.is_dir());
+                // The type is in the directory entry, so only a symbolic link needs a system call.
+                let is_directory = match entry.file_type() {
+                    Ok(kind) if !kind.is_symlink() => kind.is_dir(),
+                    _ => entry.path().is_dir(),
+                };
                 Ok((entry.file_name().to_string_lossy().into_owned(), is_directory))
             })
             .collect()
