@@ -23,6 +23,7 @@ use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::ZookeeperInput;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};
+use kraft_bridge_migration::znode::piped;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::Timestamp;
 
@@ -109,7 +110,9 @@ impl Source {
         let legacy_broker = self.legacy_broker()?;
         let mut capture = self.open_with(legacy_broker.as_ref())?;
         let mut decoder = decoder(legacy_broker.as_ref());
-        let summary = Progress::new(&mut decoder).read_all(capture.as_mut())?;
+        let summary = piped(&mut decoder, |sink| {
+            Progress::new(sink).read_all(capture.as_mut())
+        })?;
         let last_modified = Timestamp(decoder.last_modified());
         let (cluster, mut findings) = decoder.finish();
         findings.extend(summary.staleness(last_modified, clock::report_time()?));

@@ -2,6 +2,7 @@
 
 pub(crate) mod layout;
 mod operation;
+mod pipe;
 pub mod redacted;
 pub mod sanitizer;
 mod sink;
@@ -12,6 +13,7 @@ use std::ops::Range;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 pub use operation::{ZkTransaction, ZnodeOp};
+pub use pipe::piped;
 pub use sink::{SinkError, ZnodeSink};
 pub use time::rfc3339;
 
