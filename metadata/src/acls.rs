@@ -1,6 +1,7 @@
 //! ACL entries and resource patterns, independent of their source: a znode, a record or a request.
 
 use std::fmt;
+use std::ops::Deref;
 
 use crate::cidr::CidrRange;
 use crate::records::{AclOperation, AclPermission, PatternType, ResourceType};
@@ -63,6 +64,63 @@ impl fmt::Display for Acl {
             "{permission} {} {operation} from {}",
             self.principal, self.host
         )
+    }
+}
+
+/// The ACLs of one resource, sorted and without duplicates.
+///
+/// Most resources have one or two ACLs, for which a `BTreeSet` would allocate 600 bytes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AclSet(Vec<Acl>);
+
+impl AclSet {
+    /// Adds an ACL. Returns false if it was already present.
+    pub fn insert(&mut self, acl: Acl) -> bool {
+        let Err(index) = self.0.binary_search(&acl) else {
+            return false;
+        };
+        if self.0.is_empty() {
+            self.0.reserve_exact(1);
+        }
+        self.0.insert(index, acl);
+        true
+    }
+
+    /// Returns true if the set has this ACL.
+    pub fn contains(&self, acl: &Acl) -> bool {
+        self.0.binary_search(acl).is_ok()
+    }
+
+    /// Returns the ACLs that are not in `other`.
+    pub fn difference<'a>(&'a self, other: &AclSet) -> impl Iterator<Item = &'a Acl> {
+        self.iter().filter(|acl| !other.contains(acl))
+    }
+}
+
+impl Deref for AclSet {
+    type Target = [Acl];
+
+    fn deref(&self) -> &[Acl] {
+        &self.0
+    }
+}
+
+impl FromIterator<Acl> for AclSet {
+    fn from_iter<I: IntoIterator<Item = Acl>>(acls: I) -> AclSet {
+        let mut acls: Vec<Acl> = acls.into_iter().collect();
+        acls.sort_unstable();
+        acls.dedup();
+        acls.shrink_to_fit();
+        AclSet(acls)
+    }
+}
+
+impl<'a> IntoIterator for &'a AclSet {
+    type Item = &'a Acl;
+    type IntoIter = std::slice::Iter<'a, Acl>;
+
+    fn into_iter(self) -> Self::IntoIter {
+        self.iter()
     }
 }
 

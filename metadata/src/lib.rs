@@ -28,6 +28,7 @@ pub mod acls;
 pub mod authorizer;
 pub mod cidr;
 pub mod image;
+pub mod partition_map;
 pub mod records;
 pub mod release;
 pub mod zookeeper;

@@ -23,7 +23,8 @@ use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_migration::capture::{Capture, CaptureSummary, DataDir};
 use kraft_bridge_migration::diff::{Kind, Scope};
 use kraft_bridge_migration::legacy::{
-    Acl, AclOperation, AclPermission, Decoder, LegacyCluster, PatternType, ResourcePattern, ResourceType,
+    Acl, AclOperation, AclPermission, AclSet, Decoder, LegacyCluster, PatternType, ResourcePattern,
+    ResourceType,
 };
 use kraft_bridge_migration::parity::{ZookeeperInput, compare, digest, unexplained};
 use kraft_bridge_migration::translate::project::Projection;
@@ -81,7 +82,7 @@ fn records(scenario: &str, cluster: &LegacyCluster) -> Records {
     }
 }
 
-fn acl(number: u32) -> (ResourcePattern, BTreeSet<Acl>) {
+fn acl(number: u32) -> (ResourcePattern, AclSet) {
     let pattern = ResourcePattern {
         resource_type: ResourceType::Topic,
         pattern_type: if number.is_multiple_of(10) {
@@ -97,7 +98,7 @@ fn acl(number: u32) -> (ResourcePattern, BTreeSet<Acl>) {
         operation: AclOperation::Read,
         permission: AclPermission::Allow,
     };
-    (pattern, BTreeSet::from([acl]))
+    (pattern, AclSet::from_iter([acl]))
 }
 
 fn compare_sides(cluster: &LegacyCluster, summary: &CaptureSummary, replay: &Replay) {

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
+use serde::de::{SeqAccess, Visitor};
+
 use crate::NodeId;
 
 /// Maximum number of ids stored inline. Higher replication factors are rare.
@@ -24,6 +26,7 @@ enum List {
 }
 
 impl Default for NodeIds {
+    #[inline]
     fn default() -> NodeIds {
         NodeIds(List::Inline {
             length: 0,
@@ -35,6 +38,7 @@ impl Default for NodeIds {
 impl Deref for NodeIds {
     type Target = [NodeId];
 
+    #[inline]
     fn deref(&self) -> &[NodeId] {
         match &self.0 {
             List::Inline { length, ids } => &ids[..usize::from(*length)],
@@ -53,6 +57,21 @@ impl DerefMut for NodeIds {
 }
 
 impl NodeIds {
+    /// Creates a list of `count` ids, each returned by `next`.
+    #[inline(always)]
+    pub fn from_fn(count: usize, mut next: impl FnMut() -> NodeId) -> NodeIds {
+        let zero = NodeId(0);
+        // One arm per length keeps the ids in registers.
+        let (length, ids) = match count {
+            0 => (0, [zero; INLINE_MAX]),
+            1 => (1, [next(), zero, zero]),
+            2 => (2, [next(), next(), zero]),
+            3 => (3, [next(), next(), next()]),
+            _ => return std::iter::repeat_with(next).take(count).collect(),
+        };
+        NodeIds(List::Inline { length, ids })
+    }
+
     /// Retains only the ids that match the predicate.
     pub fn retain(&mut self, predicate: impl Fn(&NodeId) -> bool) {
         *self = self.iter().copied().filter(predicate).collect();
@@ -110,6 +129,27 @@ impl serde::Serialize for NodeIds {
     }
 }
 
+impl<'de> serde::Deserialize<'de> for NodeIds {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<NodeIds, D::Error> {
+        deserializer.deserialize_seq(NodeIdsVisitor)
+    }
+}
+
+/// Deserializes a sequence without allocating a vector first.
+struct NodeIdsVisitor;
+
+impl<'de> Visitor<'de> for NodeIdsVisitor {
+    type Value = NodeIds;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a sequence")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut ids: A) -> Result<NodeIds, A::Error> {
+        std::iter::from_fn(|| ids.next_element().transpose()).collect()
+    }
+}
+
 impl fmt::Debug for NodeIds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         (**self).fmt(f)
@@ -127,6 +167,8 @@ mod tests {
         fn list_preserves_ids(ids in prop::collection::vec(any::<i32>().prop_map(NodeId), 0..9)) {
             let list = NodeIds::from(ids.clone());
             prop_assert_eq!(&*list, ids.as_slice());
+            let mut remaining = ids.iter().copied();
+            prop_assert_eq!(&NodeIds::from_fn(ids.len(), || remaining.next().unwrap()), &list);
             prop_assert_eq!(list.clone(), list);
         }
     }

@@ -84,14 +84,14 @@ impl ExpectedState {
 fn replicas(node: NodeId, topic: &Topic) -> BTreeMap<PartitionId, ExpectedReplica> {
     let assigned = topic
         .partitions
-        .iter()
+        .scan()
         .filter(|(_, partition)| partition.replicas.contains(&node));
     let replica = |partition: &Partition| ExpectedReplica {
         sync: sync_state(node, partition),
         leader_epoch: partition.leader_epoch(),
     };
     assigned
-        .map(|(id, partition)| (*id, replica(partition)))
+        .map(|(id, partition)| (id, replica(&partition)))
         .collect()
 }
 
@@ -134,7 +134,7 @@ mod tests {
         ];
         let topic = |id| Topic {
             id,
-            partitions: partitions.clone().into(),
+            partitions: partitions.iter().cloned().collect(),
             ..Topic::default()
         };
         LegacyCluster {

@@ -136,7 +136,7 @@ mod tests {
             ..Partition::default()
         };
         let assigned = Topic {
-            partitions: [(PartitionId(0), partition)].into(),
+            partitions: [(PartitionId(0), partition)].into_iter().collect(),
             ..Topic::default()
         };
         let cluster = LegacyCluster {

@@ -76,7 +76,7 @@ impl Offsets {
 
 fn is_migrated(cluster: &LegacyCluster, offset: &ConsumerOffset) -> bool {
     let topic = cluster.live_topic(&offset.topic);
-    topic.is_some_and(|topic| topic.partitions.contains_key(&offset.partition))
+    topic.is_some_and(|topic| topic.partitions.get(&offset.partition).is_some())
 }
 
 impl fmt::Display for OffsetsOutput {

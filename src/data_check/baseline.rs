@@ -130,7 +130,7 @@ impl Baseline {
             let mut offsets = offsets.clone();
             offsets.retain(|topic, partitions| {
                 let topic = source.live_topic(topic);
-                partitions.retain(|id, _| topic.is_some_and(|topic| topic.partitions.contains_key(id)));
+                partitions.retain(|id, _| topic.is_some_and(|topic| topic.partitions.get(id).is_some()));
                 !partitions.is_empty()
             });
             // After partitions were added to the topic, old commits remain where no coordinator reads them.

@@ -52,7 +52,7 @@ fn topic() -> Topic {
     Topic {
         id: None,
         czxid: Zxid(1),
-        partitions: [(PartitionId(0), partition)].into(),
+        partitions: [(PartitionId(0), partition)].into_iter().collect(),
     }
 }
 

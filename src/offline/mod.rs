@@ -8,6 +8,7 @@
 
 mod generated;
 mod nodes;
+mod pipeline;
 mod read_back;
 mod tally;
 mod verify;
@@ -17,6 +18,7 @@ pub(crate) use generated::OutputDir;
 pub(crate) use nodes::{
     add_voters, bootstrap_records, check_dynamic_voters, controllers, log_dir_paths, voter_record,
 };
+pub(crate) use pipeline::pipeline;
 pub(crate) use read_back::read_back;
 pub(crate) use tally::RecordTally;
 pub(crate) use verify::verify_written;

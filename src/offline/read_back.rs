@@ -8,7 +8,7 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 
-use super::RecordTally;
+use super::{RecordTally, pipeline};
 
 /// Instructions for discarding what `migrate` wrote. The directory of a combined node also contains the
 /// broker's replicas.
@@ -67,25 +67,8 @@ pub(crate) enum ReadBackError {
 ///
 /// [`ReadBackError`] if the snapshot is unreadable or differs.
 pub(crate) fn read_back(snapshot: &Path, expected: &RecordTally) -> Result<Replay, ReadBackError> {
-    let mut found = RecordTally::default();
-    let mut replay = Replay::default();
-    BatchFile::open(snapshot)?.for_each_in_snapshot(|location, entry| {
-        let Entry::Data(bytes) = entry else { return Ok(()) };
-        let (path, offset) = (|| snapshot.to_owned(), location.offset);
-        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| ReadBackError::Record {
-            path: path(),
-            offset,
-            error,
-        })?;
-        found.count(&record, bytes);
-        replay
-            .push(offset, record)
-            .map_err(|error| ReadBackError::Replay {
-                path: path(),
-                offset,
-                error,
-            })
-    })?;
+    let (found, replay) = pipeline(|emit| decode(snapshot, emit), |records| replay(snapshot, records));
+    let (replay, found) = (replay?, found?);
     if found.kinds == expected.kinds && found.digest() == expected.digest() {
         return Ok(replay);
     }
@@ -96,4 +79,42 @@ pub(crate) fn read_back(snapshot: &Path, expected: &RecordTally) -> Result<Repla
         expected: expected.records(),
         expected_digest: expected.digest(),
     })
+}
+
+/// Emits the records of a snapshot, and returns their tally.
+fn decode(
+    snapshot: &Path,
+    emit: &mut dyn FnMut((Offset, MetadataRecord)),
+) -> Result<RecordTally, ReadBackError> {
+    let mut found = RecordTally::default();
+    BatchFile::open(snapshot)?.for_each_in_snapshot(|location, entry| {
+        let Entry::Data(bytes) = entry else { return Ok(()) };
+        let offset = location.offset;
+        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| ReadBackError::Record {
+            path: snapshot.to_owned(),
+            offset,
+            error,
+        })?;
+        found.count(record.name(), bytes);
+        emit((offset, record));
+        Ok::<_, ReadBackError>(())
+    })?;
+    Ok(found)
+}
+
+fn replay(
+    snapshot: &Path,
+    records: &mut dyn Iterator<Item = (Offset, MetadataRecord)>,
+) -> Result<Replay, ReadBackError> {
+    let mut replay = Replay::compact();
+    for (offset, record) in records {
+        replay
+            .push(offset, record)
+            .map_err(|error| ReadBackError::Replay {
+                path: snapshot.to_owned(),
+                offset,
+                error,
+            })?;
+    }
+    Ok(replay)
 }

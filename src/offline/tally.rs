@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_migration::translate::encode;
 use sha2::{Digest, Sha256};
 
 /// Record counts and digest of a sequence of records.
@@ -16,21 +13,9 @@ pub(crate) struct RecordTally {
 }
 
 impl RecordTally {
-    /// Counts and hashes `records` as encoded at `metadata_version`.
-    pub(crate) fn from_records(
-        records: impl Iterator<Item = MetadataRecord>,
-        metadata_version: MetadataVersion,
-    ) -> RecordTally {
-        let mut tally = RecordTally::default();
-        for record in records {
-            tally.count(&record, &encode(metadata_version, &record));
-        }
-        tally
-    }
-
-    /// Adds a record and its encoded form.
-    pub(crate) fn count(&mut self, record: &MetadataRecord, encoded: &[u8]) {
-        *self.kinds.entry(record.name()).or_default() += 1;
+    /// Adds an encoded record of the type `kind`.
+    pub(crate) fn count(&mut self, kind: &'static str, encoded: &[u8]) {
+        *self.kinds.entry(kind).or_default() += 1;
         self.digest.update((encoded.len() as u64).to_be_bytes());
         self.digest.update(encoded);
     }

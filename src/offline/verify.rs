@@ -30,18 +30,19 @@ pub(crate) fn verify_written(
     written: KraftInput<'_>,
     options: &CompareOptions,
 ) -> Result<u64, ReadBackMismatchError> {
-    let report = parity::compare(observed, written, options, None);
-    if report.verdict == Verdict::Equal {
-        return Ok(report.totals.values().map(|totals| totals.zookeeper).sum());
+    let check = parity::check(observed, written, options);
+    if check.summary.verdict == Verdict::Equal {
+        return Ok(check.entities);
     }
-    let differences = report.differences.iter().map(ToString::to_string);
-    let not_compared = report
+    let differences = check.differences.iter().map(ToString::to_string);
+    let not_compared = check
+        .summary
         .not_compared
         .iter()
         .map(|notice| format!("{}: {}", notice.path, notice.problem));
     Err(ReadBackMismatchError {
         target: written.target.to_owned(),
-        verdict: report.verdict,
+        verdict: check.summary.verdict,
         problems: differences.chain(not_compared).take(PROBLEMS_MAX).collect(),
     })
 }

@@ -1,19 +1,27 @@
 //! Progress bars with count, rate and remaining time. Shown only if stderr is a terminal.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureSummary};
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
 
 /// Redraw interval, so that the bar keeps moving while a server is slow to respond.
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
+/// Gives each bar its own line on stderr, because `verify` reads both sides at the same time.
+static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
+
+/// Number of znodes or records between updates of a bar. Each update reads the clock.
+pub(crate) const STEP: u64 = 256;
+
 /// A znode sink that reports progress and forwards to another sink.
 pub(crate) struct Progress<'a> {
     sink: &'a mut dyn ZnodeSink,
     bar: ProgressBar,
+    znodes: u64,
     /// The paths that exist but could not be read.
     pub(crate) unreadable: BTreeSet<String>,
 }
@@ -24,6 +32,7 @@ impl<'a> Progress<'a> {
         Progress {
             sink,
             bar: bar("{spinner} read {human_pos} znodes, {per_sec}, {elapsed}"),
+            znodes: 0,
             unreadable: BTreeSet::new(),
         }
     }
@@ -50,7 +59,10 @@ impl ZnodeSink for Progress<'_> {
     }
 
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        self.bar.inc(1);
+        self.znodes += 1;
+        if self.znodes.is_multiple_of(STEP) {
+            self.bar.set_position(self.znodes);
+        }
         self.unreadable.remove(znode.path);
         self.sink.znode(znode)
     }
@@ -66,11 +78,9 @@ impl ZnodeSink for Progress<'_> {
     }
 }
 
-/// Returns a progress bar for writing `total` records.
-pub(crate) fn write_bar(total: u64) -> ProgressBar {
-    let bar = bar("{bar:30} {human_pos} of {human_len} records, {per_sec}, {eta} left");
-    bar.set_length(total);
-    bar
+/// Returns a spinner that counts the records written.
+pub(crate) fn write_bar() -> ProgressBar {
+    bar("{spinner} wrote {human_pos} records, {per_sec}, {elapsed}")
 }
 
 /// Returns a progress bar for reading `bytes` bytes of metadata log files.
@@ -89,7 +99,7 @@ pub(crate) fn live_log_bar() -> ProgressBar {
 }
 
 fn bar(template: &str) -> ProgressBar {
-    let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
+    let bar = BARS.add(ProgressBar::no_length());
     bar.set_style(style(template));
     bar.enable_steady_tick(REDRAW_INTERVAL);
     bar

@@ -39,8 +39,8 @@ pub(super) fn limit_partitions(cluster: &mut LegacyCluster) -> Option<String> {
     let kept: BTreeSet<String> = kept.map(str::to_owned).collect();
     cluster.topics.retain(|name, _| kept.contains(name));
     for topic in cluster.topics.values_mut() {
-        let partitions = std::mem::take(&mut topic.partitions).into_iter();
-        topic.partitions = partitions.take(PARTITIONS_MAX / kept.len()).collect();
+        let partitions = topic.partitions.scan().take(PARTITIONS_MAX / kept.len());
+        topic.partitions = partitions.collect();
     }
     let after = size(cluster);
     let [topics, all_topics, partitions, all_partitions] =

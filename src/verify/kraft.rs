@@ -54,7 +54,7 @@ impl ReplayedLog {
     /// Creates an empty log. `name` appears in errors.
     pub(crate) fn new(name: String) -> ReplayedLog {
         ReplayedLog {
-            replay: Replay::default(),
+            replay: Replay::compact(),
             name,
             cluster_id: None,
             end: OffsetAndEpoch::default(),

@@ -13,17 +13,18 @@ use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, Zoo
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, ids};
 use kraft_bridge_plan::check;
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::{NodeId, OffsetAndEpoch};
 use kraft_bridge_raft::format::{self, NodeFormat, format_with_snapshot};
 use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::Serialize;
 
+use super::drop_in_background;
 use super::preflight::report;
 use super::source::Source;
 use super::verify::default_compare_options;
 use crate::accept::{Acceptance, accept, count_blockers};
-use crate::offline::{OutputDir, RecordTally, add_voters, controllers, read_back, verify_written};
+use crate::offline::{OutputDir, RecordTally, add_voters, controllers, pipeline, read_back, verify_written};
 use crate::output::progress;
 
 /// The destination of the metadata that [`migrate`] writes.
@@ -181,6 +182,7 @@ pub fn migrate(
         output.records = Some(records);
         output.controllers = controllers;
     }
+    drop_in_background(captured);
     Ok(output)
 }
 
@@ -197,7 +199,6 @@ fn write_controllers(
     let cluster = observed.cluster;
     let cluster_id = ids::cluster_id(cluster).context("/cluster/id is missing")?;
     let translation = Translation::new(cluster, &cluster_id, target).without_expired(observed.last_modified);
-    let tally = RecordTally::from_records(translation.records(), target.metadata_version());
     let generated = match destination {
         Destination::Directory(directory) if !dry_run => Some(OutputDir::create(directory, cluster, broker)?),
         _ => None,
@@ -211,15 +212,19 @@ fn write_controllers(
         nodes.iter_mut().for_each(|node| generated.stage(node));
     }
     nodes.iter().try_for_each(format::check)?;
-    let mut written = Vec::new();
-    if !dry_run {
+    let (mut written, mut tally) = (Vec::new(), RecordTally::default());
+    if dry_run {
+        (_, tally) = encode(&translation, |records| records.count());
+    } else {
         let options = CompareOptions {
             // Any CIDR range was a blocker, which the operator has accepted.
             ignore: IgnoreList::cidr_decisions(),
             ..default_compare_options()?
         };
         for (node, config) in nodes.iter().zip(&configs) {
-            written.push(write(node, config, &translation, &tally, observed, &options)?);
+            let snapshot;
+            (snapshot, tally) = encode(&translation, |records| format_with_snapshot(node, records));
+            written.push(verify(node, config, snapshot?.id, &tally, observed, &options)?);
         }
     }
     if let Some(generated) = generated {
@@ -246,20 +251,37 @@ pub(crate) fn min_insync_replicas(
     Ok(given.into_iter().flatten().max().or(from_broker))
 }
 
-/// Formats a node, reads its snapshot back and compares it with the source.
-fn write(
+/// Passes the encoded records to `write`, and returns its result and their tally.
+fn encode<T>(
+    translation: &Translation<'_>,
+    write: impl FnOnce(&mut dyn Iterator<Item = Vec<u8>>) -> T,
+) -> (T, RecordTally) {
+    let (bar, mut tally) = (progress::write_bar(), RecordTally::default());
+    let count = |((kind, bytes), index): ((&'static str, Vec<u8>), u64)| {
+        if index.is_multiple_of(progress::STEP) {
+            bar.set_position(index);
+        }
+        tally.count(kind, &bytes);
+        bytes
+    };
+    let ((), written) = pipeline(
+        |emit| translation.encoded_records().for_each(emit),
+        |records| write(&mut records.zip(0..).map(count)),
+    );
+    bar.finish_and_clear();
+    (written, tally)
+}
+
+/// Reads a node's snapshot back and compares it with the source.
+fn verify(
     node: &NodeFormat,
     config: &KafkaConfig,
-    translation: &Translation<'_>,
+    snapshot: OffsetAndEpoch,
     expected: &RecordTally,
     observed: ZookeeperInput<'_>,
     options: &CompareOptions,
 ) -> anyhow::Result<WrittenController> {
-    let bar = progress::write_bar(expected.records());
-    let mut records = bar.wrap_iter(translation.encoded_records());
-    let snapshot = format_with_snapshot(node, &mut records)?;
-    bar.finish_and_clear();
-    let checkpoint = Path::new(file_names::METADATA_PARTITION).join(file_names::snapshot(snapshot.id));
+    let checkpoint = Path::new(file_names::METADATA_PARTITION).join(file_names::snapshot(snapshot));
     let path = node.metadata_log_dir.join(&checkpoint);
     let replay = read_back(&path, expected)?;
     let identity = LogDir::open(&node.metadata_log_dir)?.identity;
@@ -268,13 +290,15 @@ fn write(
         replay: &replay,
         target: &path.to_string_lossy(),
         cluster_id: cluster_id.as_deref(),
-        end: snapshot.id,
+        end: snapshot,
         is_live: false,
     };
+    let verified = verify_written(observed, written, options)?;
+    drop_in_background(replay);
     Ok(WrittenController {
         node_id: node.node_id,
         config: config.properties.path().to_owned(),
         checkpoint: config.metadata_log_dir.join(checkpoint),
-        verified: verify_written(observed, written, options)?,
+        verified,
     })
 }

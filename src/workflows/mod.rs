@@ -14,3 +14,8 @@ pub use preflight::{MigrationMethod, PreflightOutput, ShadowStatus, preflight};
 pub use source::Source;
 pub(crate) use verify::default_compare_options;
 pub use verify::{VerifyOptions, verify};
+
+/// Frees a large value on another thread. The caller, which is often about to exit, does not wait for it.
+fn drop_in_background(value: impl Send + 'static) {
+    rayon::spawn(move || drop(value));
+}

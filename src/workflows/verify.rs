@@ -46,7 +46,7 @@ pub fn verify(source: &Source, options: &VerifyOptions) -> anyhow::Result<Parity
     let data = data.map(DataCheckOptions::prepare).transpose()?;
     let mut verification = options.open(source)?;
     let report = options.compare(&mut verification, &compare_options, data);
-    verification.close();
+    super::drop_in_background(verification.close());
     report
 }
 
@@ -69,8 +69,7 @@ impl VerifyOptions {
         options: &CompareOptions,
         data: Option<DataChecker>,
     ) -> anyhow::Result<ParityReport> {
-        let confirmed = verification.pass(options)?;
-        let mut report = verification.report(options, &confirmed);
+        let mut report = verification.run_once(options)?;
         match data {
             Some(data) => data.run(verification.source(), options, self.settle, &mut report)?,
             None => report.notices.push(data_check::not_requested()),
@@ -84,9 +83,16 @@ impl VerifyOptions {
     ///
     /// Fails if either cannot be fully read.
     pub(crate) fn open(&self, source: &Source) -> anyhow::Result<Verification<KraftMetadata>> {
-        let zookeeper = self.zookeeper(source)?;
-        let cluster_id = ids::cluster_id(zookeeper.observed().cluster);
-        let kraft = self.kraft(cluster_id.as_deref())?;
+        let (zookeeper, kraft) = if self.target.starts_with(admin::SCHEME) {
+            // The quorum checks ZooKeeper's cluster id in every request.
+            let zookeeper = self.zookeeper(source)?;
+            let cluster_id = ids::cluster_id(zookeeper.observed().cluster);
+            (zookeeper, self.quorum(cluster_id.as_deref())?)
+        } else {
+            let files = || KraftMetadata::from_path(Path::new(&self.target));
+            let (zookeeper, kraft) = rayon::join(|| self.zookeeper(source), files);
+            (zookeeper?, kraft?)
+        };
         Ok(Verification::new(zookeeper, kraft, self.settle))
     }
 
@@ -121,10 +127,7 @@ impl VerifyOptions {
             || kind == Kind::Topics && self.only.iter().any(implies_topics)
     }
 
-    fn kraft(&self, cluster_id: Option<&str>) -> anyhow::Result<KraftMetadata> {
-        if !self.target.starts_with(admin::SCHEME) {
-            return Ok(KraftMetadata::from_path(Path::new(&self.target))?);
-        }
+    fn quorum(&self, cluster_id: Option<&str>) -> anyhow::Result<KraftMetadata> {
         let uri: QuorumUri = self.target.parse()?;
         let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
         Ok(KraftMetadata::from_quorum(&uri, &config, cluster_id)?)

@@ -194,7 +194,7 @@ fn bridge_decisions(mode: AuthorizerMode, hosts: HostMatching, cases: &[Case]) -
     for case in cases {
         let super_users = BTreeSet::from([SUPER_USER.to_owned()]);
         let acls = case.acls.iter().cloned().collect();
-        let authorizer =
+        let authorizer: Authorizer =
             Authorizer::new(mode, super_users, case.allow_everyone, acls).with_host_matching(hosts);
         let decisions = case.requests.iter().map(|request| authorizer.authorize(request));
         results.extend(decisions.map(|decision| if decision.allowed { "allowed" } else { "denied" }));

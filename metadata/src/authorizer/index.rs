@@ -1,12 +1,4 @@
 //! An index of ACLs by resource type, resource name and principal.
-//!
-//! A name can match its literal pattern, `*`, and one prefix per character. Prefixes are kept in an ordered
-//! map and found by walking backwards from the name. After each entry, the walk skips to the part that the
-//! entry has in common with the name, since no key in between can be a prefix.
-//!
-//! ```text
-//! orders.eu ─▶ orders.de  common: orders.   ─▶ orders.  a prefix ─▶ orderly  common: order ─▶ ord  a prefix ─▶ end
-//! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -15,7 +7,8 @@ use kraft_bridge_protocol::Uuid;
 use rpds::RedBlackTreeMapSync;
 
 use super::AuthorizerMode;
-use crate::acls::{ANY_PRINCIPAL, Acl, ResourcePattern, WILDCARD};
+use super::lookup::{AclLookup, matching};
+use crate::acls::{Acl, ResourcePattern};
 use crate::records::{PatternType, ResourceType};
 
 /// ACLs of all resource types. Clones share structure, so they stay cheap after changes.
@@ -49,26 +42,50 @@ impl AclIndex {
 
     /// Returns true if this ACL exists under any id.
     pub(crate) fn contains(&self, pattern: &ResourcePattern, acl: &Acl) -> bool {
-        let resources = self.for_type(pattern.resource_type);
-        let entries = resources.and_then(|resources| resources.pattern(pattern));
-        entries.is_some_and(|entries| {
-            entries
-                .with_principal(&acl.principal)
-                .any(|existing| existing == acl)
-        })
+        let patterns = self.patterns(pattern.resource_type, pattern.pattern_type);
+        let entries = patterns.and_then(|patterns| patterns.get(&pattern.name));
+        entries.is_some_and(|entries| Self::with_principal(entries, &acl.principal).any(|other| other == acl))
     }
 
     /// Returns the ids of the ACLs whose pattern matches this name, for all resource types.
     pub(crate) fn matching(&self, name: &str) -> impl Iterator<Item = Uuid> {
-        let resources = self.0.values();
-        let entries =
-            resources.flat_map(move |resources| resources.matching(name, AuthorizerMode::Zookeeper));
-        entries.flat_map(Entries::ids)
+        let types = self.0.keys();
+        let entries = types.flat_map(move |kind| matching(self, *kind, name, AuthorizerMode::Zookeeper));
+        entries.flat_map(|(_, entries)| entries.ids())
     }
 
-    /// Returns the ACLs of one resource type.
-    pub(super) fn for_type(&self, resource_type: ResourceType) -> Option<&ResourceAcls> {
-        self.0.get(&resource_type)
+    fn patterns(&self, resource_type: ResourceType, pattern_type: PatternType) -> Option<&Patterns> {
+        let resources = self.0.get(&resource_type)?;
+        Some(match pattern_type {
+            PatternType::Literal => &resources.literal,
+            PatternType::Prefixed => &resources.prefixed,
+        })
+    }
+}
+
+impl AclLookup for AclIndex {
+    type Entries = Entries;
+
+    fn last(
+        &self,
+        resource_type: ResourceType,
+        pattern_type: PatternType,
+        names: Bound<&str>,
+    ) -> Option<(&ResourcePattern, &Entries)> {
+        let patterns = self.patterns(resource_type, pattern_type)?;
+        let (_, entries) = patterns.range::<str, _>((Bound::Unbounded, names)).next_back()?;
+        Some((&entries.pattern, entries))
+    }
+
+    /// Overridden because a range query allocates.
+    fn literal(&self, resource_type: ResourceType, name: &str) -> Option<(&ResourcePattern, &Entries)> {
+        let entries = self.patterns(resource_type, PatternType::Literal)?.get(name)?;
+        Some((&entries.pattern, entries))
+    }
+
+    fn with_principal<'a>(entries: &'a Entries, principal: &str) -> impl Iterator<Item = &'a Acl> {
+        let named = entries.by_principal.get(principal);
+        named.into_iter().flatten().map(|(acl, _)| acl)
     }
 }
 
@@ -77,7 +94,7 @@ type Patterns = RedBlackTreeMapSync<String, Entries>;
 
 /// The ACLs of one resource type. Patterns without ACLs are removed, or they would count as matches.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ResourceAcls {
+struct ResourceAcls {
     literal: Patterns,
     prefixed: Patterns,
 }
@@ -107,39 +124,6 @@ impl ResourceAcls {
         }
     }
 
-    fn pattern(&self, pattern: &ResourcePattern) -> Option<&Entries> {
-        let patterns = match pattern.pattern_type {
-            PatternType::Literal => &self.literal,
-            PatternType::Prefixed => &self.prefixed,
-        };
-        patterns.get(&pattern.name)
-    }
-
-    /// Returns the ACLs of every matching pattern: literal, prefixes from longest to shortest, then `*`.
-    pub(super) fn matching<'a>(
-        &'a self,
-        name: &str,
-        mode: AuthorizerMode,
-    ) -> impl Iterator<Item = &'a Entries> {
-        // The literal lookup already finds the pattern `*` for the name `*`.
-        let skip_wildcard = match mode {
-            AuthorizerMode::Zookeeper => name == WILDCARD,
-            AuthorizerMode::Kraft => name.starts_with(WILDCARD),
-        };
-        let wildcard = if skip_wildcard {
-            None
-        } else {
-            self.literal.get(WILDCARD)
-        };
-        let prefixes = Prefixes {
-            patterns: &self.prefixed,
-            name,
-            longest: Bound::Included(name),
-        };
-        let literal = self.literal.get(name);
-        literal.into_iter().chain(prefixes).chain(wildcard)
-    }
-
     fn patterns_mut(&mut self, pattern_type: PatternType) -> &mut Patterns {
         match pattern_type {
             PatternType::Literal => &mut self.literal,
@@ -150,9 +134,9 @@ impl ResourceAcls {
 
 /// The ACLs of one pattern. Never empty.
 #[derive(Clone, Debug)]
-pub(super) struct Entries {
+pub struct Entries {
     /// The resources that the ACLs apply to.
-    pub(super) pattern: ResourcePattern,
+    pattern: ResourcePattern,
     by_principal: RedBlackTreeMapSync<String, BTreeSet<(Acl, Uuid)>>,
 }
 
@@ -189,48 +173,4 @@ impl Entries {
     fn ids(&self) -> impl Iterator<Item = Uuid> {
         self.by_principal.values().flatten().map(|(_, id)| *id)
     }
-
-    /// Returns the ACLs that apply to a principal: its own, then those of `User:*`.
-    pub(super) fn for_principal<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Acl> + use<'a> {
-        let any = (principal != ANY_PRINCIPAL).then(|| self.with_principal(ANY_PRINCIPAL));
-        self.with_principal(principal).chain(any.into_iter().flatten())
-    }
-
-    /// Returns the ACLs with exactly this principal.
-    fn with_principal<'a>(&'a self, principal: &str) -> impl Iterator<Item = &'a Acl> + use<'a> {
-        let named = self.by_principal.get(principal);
-        named.into_iter().flatten().map(|(acl, _)| acl)
-    }
-}
-
-/// Iterator over the prefixed patterns that match a name, from longest to shortest.
-struct Prefixes<'a, 'n> {
-    patterns: &'a Patterns,
-    name: &'n str,
-    /// Upper bound on the remaining prefixes.
-    longest: Bound<&'n str>,
-}
-
-impl<'a> Iterator for Prefixes<'a, '_> {
-    type Item = &'a Entries;
-
-    fn next(&mut self) -> Option<&'a Entries> {
-        loop {
-            let below = (Bound::Unbounded, self.longest);
-            let (prefix, entries) = self.patterns.range::<str, _>(below).next_back()?;
-            let common = common_length(prefix, self.name);
-            let in_common = &self.name[..common];
-            if common == prefix.len() {
-                self.longest = Bound::Excluded(in_common);
-                return Some(entries);
-            }
-            self.longest = Bound::Included(in_common);
-        }
-    }
-}
-
-/// Returns the length in bytes of the longest common prefix that ends on a character boundary.
-fn common_length(a: &str, b: &str) -> usize {
-    let same = a.chars().zip(b.chars()).take_while(|(a, b)| a == b);
-    same.map(|(character, _)| character.len_utf8()).sum()
 }

@@ -24,6 +24,7 @@
 
 mod hosts;
 mod index;
+mod lookup;
 mod requester;
 
 /// Kafka's authorizer in KRaft mode.
@@ -38,9 +39,10 @@ use std::fmt;
 
 pub use hosts::HostMatching;
 pub use index::AclIndex;
+pub use lookup::AclLookup;
 pub use requester::Requester;
 
-use crate::acls::{Acl, ResourcePattern};
+use crate::acls::{ANY_PRINCIPAL, Acl, ResourcePattern};
 use crate::records::{AclOperation, AclPermission, ResourceType};
 
 /// The Kafka authorizer to emulate.
@@ -134,22 +136,22 @@ pub struct AccessDecision<'a> {
 
 /// A cluster's ACLs and authorizer settings.
 #[derive(Clone, Debug, Default)]
-pub struct Authorizer {
+pub struct Authorizer<A = AclIndex> {
     mode: AuthorizerMode,
     hosts: HostMatching,
     super_users: BTreeSet<String>,
     allow_everyone_if_no_acl_found: bool,
-    acls: AclIndex,
+    acls: A,
 }
 
-impl Authorizer {
+impl<A: AclLookup> Authorizer<A> {
     /// Creates an authorizer from `super.users` (such as `User:admin`) and `allow.everyone.if.no.acl.found`.
     pub fn new(
         mode: AuthorizerMode,
         super_users: BTreeSet<String>,
         allow_everyone_if_no_acl_found: bool,
-        acls: AclIndex,
-    ) -> Authorizer {
+        acls: A,
+    ) -> Self {
         Authorizer {
             mode,
             hosts: HostMatching::default(),
@@ -160,7 +162,7 @@ impl Authorizer {
     }
 
     /// Sets the treatment of CIDR ranges, which by default never match.
-    pub fn with_host_matching(self, hosts: HostMatching) -> Authorizer {
+    pub fn with_host_matching(self, hosts: HostMatching) -> Self {
         Authorizer { hosts, ..self }
     }
 
@@ -183,22 +185,24 @@ impl Authorizer {
         if self.is_super_user(&request.principal) {
             return AccessRule::SuperUser;
         }
-        let Some(resources) = self.acls.for_type(request.resource_type) else {
-            return AccessRule::NoAclForResource;
-        };
         let mut rule = AccessRule::NoAclForResource;
-        for entries in resources.matching(&request.resource_name, self.mode) {
+        // The principal's own ACLs come first.
+        let any = (request.principal != ANY_PRINCIPAL).then_some(ANY_PRINCIPAL);
+        let principals = std::iter::once(&*request.principal).chain(any);
+        let (resource_type, name) = (request.resource_type, &request.resource_name);
+        for (pattern, entries) in lookup::matching(&self.acls, resource_type, name, self.mode) {
             if rule == AccessRule::NoAclForResource {
                 rule = AccessRule::NoMatchingAcl;
             }
-            for acl in entries
-                .for_principal(&request.principal)
+            for acl in principals
+                .clone()
+                .flat_map(|principal| A::with_principal(entries, principal))
                 .filter(|acl| covers(acl, request.operation) && self.hosts.matches(acl, &request.host))
             {
                 match acl.permission {
-                    AclPermission::Deny => return AccessRule::Deny(&entries.pattern, acl),
+                    AclPermission::Deny => return AccessRule::Deny(pattern, acl),
                     AclPermission::Allow if rule == AccessRule::NoMatchingAcl => {
-                        rule = AccessRule::Allow(&entries.pattern, acl);
+                        rule = AccessRule::Allow(pattern, acl);
                     }
                     AclPermission::Allow => {}
                 }

@@ -1,12 +1,14 @@
 //! Authorizer tests: examples, and property tests against a linear scan.
 
+use std::collections::BTreeMap;
+
 use kraft_bridge_protocol::Uuid;
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::*;
-use crate::acls::{ANY_PRINCIPAL, WILDCARD};
+use crate::acls::{AclSet, WILDCARD};
 use crate::records::PatternType;
 
 fn pattern(pattern_type: PatternType, name: &str) -> ResourcePattern {
@@ -234,11 +236,8 @@ fn changing_a_clone_copies_only_the_affected_patterns() {
     after.remove(&literal("orders-8"), read(), Uuid::ZERO);
 
     let entries = |acls: &AclIndex, name: &str| {
-        let resources = acls.for_type(ResourceType::Topic).unwrap();
-        resources
-            .matching(name, AuthorizerMode::Kraft)
-            .next()
-            .map(std::ptr::from_ref)
+        let found = acls.literal(ResourceType::Topic, name);
+        found.map(|(_, entries)| std::ptr::from_ref(entries))
     };
     let is_shared = |name: &&String| entries(&before, name) == entries(&after, name);
     let others: Vec<&String> = names.iter().filter(|name| !is_shared(name)).collect();
@@ -350,7 +349,7 @@ proptest! {
         mode in select(vec![AuthorizerMode::Zookeeper, AuthorizerMode::Kraft]),
     ) {
         let super_users = BTreeSet::from(["User:root".to_owned()]);
-        let authorizer = Authorizer::new(mode, super_users.clone(), allow_if_none, acls.iter().cloned().collect());
+        let authorizer: Authorizer = Authorizer::new(mode, super_users.clone(), allow_if_none, acls.iter().cloned().collect());
         let authorizers = [HostMatching::Text, HostMatching::Ranges, HostMatching::Mixed]
             .map(|hosts| authorizer.clone().with_host_matching(hosts));
         for request in &requests {
@@ -358,6 +357,21 @@ proptest! {
                 [false, true].map(|ranges| oracle((mode, ranges), &acls, &super_users, allow_if_none, request));
             let allowed = authorizers.each_ref().map(|authorizer| authorizer.authorize(request).allowed);
             prop_assert_eq!(allowed, [text, ranges, text && ranges], "{:?}", request);
+        }
+    }
+
+    #[test]
+    fn sorted_references_match_the_index(acls in vec(any_acl(), 0..24), requests in vec(any_request(), 64)) {
+        let mut sets: BTreeMap<ResourcePattern, AclSet> = BTreeMap::new();
+        for (pattern, acl) in acls.clone() {
+            sets.entry(pattern).or_default().insert(acl);
+        }
+        for mode in [AuthorizerMode::Zookeeper, AuthorizerMode::Kraft] {
+            let sorted = Authorizer::new(mode, BTreeSet::new(), false, Vec::from_iter(&sets));
+            let indexed = Authorizer::new(mode, BTreeSet::new(), false, AclIndex::from_iter(acls.clone()));
+            for request in &requests {
+                prop_assert_eq!(sorted.rule(request), indexed.rule(request));
+            }
         }
     }
 

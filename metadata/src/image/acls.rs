@@ -1,5 +1,7 @@
 //! Access control entries.
 
+use std::sync::OnceLock;
+
 use kraft_bridge_protocol::Uuid;
 use rpds::RedBlackTreeMapSync;
 
@@ -9,10 +11,20 @@ use crate::authorizer::AclIndex;
 use crate::records::AccessControlEntryRecord;
 
 /// ACLs by id, with an index by content that is updated incrementally.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Acls {
     by_id: RedBlackTreeMapSync<Uuid, AccessControlEntryRecord>,
-    index: AclIndex,
+    index: OnceLock<AclIndex>,
+}
+
+/// The index exists from the start, so that clones share it.
+impl Default for Acls {
+    fn default() -> Acls {
+        Acls {
+            index: AclIndex::default().into(),
+            ..Acls::without_index()
+        }
+    }
 }
 
 /// The index is derived from `by_id`, so it is not compared.
@@ -23,6 +35,14 @@ impl PartialEq for Acls {
 }
 
 impl Acls {
+    /// Creates an empty set whose index is built on its first use.
+    pub(super) fn without_index() -> Acls {
+        Acls {
+            by_id: RedBlackTreeMapSync::new_sync(),
+            index: OnceLock::new(),
+        }
+    }
+
     /// Returns the entry with this id.
     pub fn get(&self, id: Uuid) -> Option<&AccessControlEntryRecord> {
         self.by_id.get(&id)
@@ -35,19 +55,23 @@ impl Acls {
 
     /// Returns the entries whose pattern matches this name, for all resource types.
     pub fn matching(&self, name: &str) -> impl Iterator<Item = &AccessControlEntryRecord> {
-        let ids = self.index.matching(name);
+        let ids = self.index().matching(name);
         ids.map(|id| &self.by_id[&id])
     }
 
     /// Returns true if an identical entry exists, ignoring ids.
     pub fn contains_binding(&self, entry: &AccessControlEntryRecord) -> bool {
         let (pattern, acl) = parts(entry);
-        self.index.contains(&pattern, &acl)
+        self.index().contains(&pattern, &acl)
     }
 
     /// Returns the index that an authorizer uses.
     pub fn index(&self) -> &AclIndex {
-        &self.index
+        self.index.get_or_init(|| {
+            let mut index = AclIndex::default();
+            self.values().for_each(|entry| add(&mut index, entry));
+            index
+        })
     }
 
     /// Returns each entry as a resource pattern and an ACL.
@@ -58,18 +82,26 @@ impl Acls {
     pub(super) fn set(&mut self, entry: AccessControlEntryRecord) {
         // Ids are never reused. If one were, the last record would win.
         drop(self.remove(entry.id));
-        let (pattern, acl) = parts(&entry);
-        self.index.add(pattern, acl, entry.id);
+        if let Some(index) = self.index.get_mut() {
+            add(index, &entry);
+        }
         self.by_id.insert_mut(entry.id, entry);
     }
 
     pub(super) fn remove(&mut self, id: Uuid) -> Result<(), ReplayError> {
         let entry = self.by_id.get(&id).ok_or(ReplayError::UnknownAcl { id })?;
-        let (pattern, acl) = parts(entry);
-        self.index.remove(&pattern, acl, id);
+        if let Some(index) = self.index.get_mut() {
+            let (pattern, acl) = parts(entry);
+            index.remove(&pattern, acl, id);
+        }
         self.by_id.remove_mut(&id);
         Ok(())
     }
+}
+
+fn add(index: &mut AclIndex, entry: &AccessControlEntryRecord) {
+    let (pattern, acl) = parts(entry);
+    index.add(pattern, acl, entry.id);
 }
 
 fn parts(entry: &AccessControlEntryRecord) -> (ResourcePattern, Acl) {

@@ -17,7 +17,6 @@ mod configs;
 mod error;
 mod features;
 mod partial;
-mod partitions;
 mod quotas;
 mod replay;
 mod scram;
@@ -38,12 +37,11 @@ pub use features::{Features, METADATA_VERSION, ROLLBACK_FEATURE, check_feature_l
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::EncodeError;
 pub use partial::{ImagePart, PartialImage};
-pub use partitions::Partitions;
 pub use quotas::{ClientQuotas, QuotaEntity};
 pub use replay::{OpenTransaction, Replay};
 pub use scram::{ScramCredential, ScramCredentials};
 pub use tokens::DelegationToken;
-pub use topics::{EligibleLeaders, Partition, Reassignment, Topic, Topics};
+pub use topics::{EligibleLeaders, Partition, Partitions, Reassignment, Topic, Topics};
 
 use crate::records::{MetadataRecord, ProducerIdsRecord, RegisterControllerRecord};
 use crate::release::MetadataVersion;

@@ -4,8 +4,10 @@ use itertools::EitherOrBoth;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 use rpds::RedBlackTreeMapSync;
 
+use super::ReplayError;
 use super::by_topic_id::ByTopicId;
-use super::{Partitions, ReplayError};
+use crate::pack_fields;
+use crate::partition_map::PartitionMap;
 use crate::records::{
     LeaderRecovery, MetadataRecord, NewLeader, PartitionChangeRecord, PartitionRecord, TopicRecord,
 };
@@ -30,6 +32,9 @@ pub struct Topic {
     /// Partitions by id.
     pub partitions: Partitions,
 }
+
+/// The partitions of a topic, by id.
+pub type Partitions = PartitionMap<Partition>;
 
 /// The state of one partition. Kept small because a cluster may have a million of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,6 +76,20 @@ pub struct EligibleLeaders {
     /// The last known leader, used when no replica is eligible.
     pub last_known: NodeIds,
 }
+
+pack_fields!(Partition {
+    replicas,
+    isr,
+    leader,
+    leader_epoch,
+    partition_epoch,
+    recovery,
+    directories,
+    reassignment,
+    eligible
+});
+pack_fields!(Reassignment { adding, removing });
+pack_fields!(EligibleLeaders { replicas, last_known });
 
 impl Partition {
     /// Returns the replicas that can be elected although they left the ISR.
@@ -200,6 +219,13 @@ impl Topics {
         }
     }
 
+    /// Packs the partitions of a topic, if it exists.
+    pub(super) fn pack(&mut self, id: Uuid) {
+        if let Some(topic) = self.by_id.get_mut(id) {
+            topic.partitions.pack();
+        }
+    }
+
     /// Returns the topics whose names collide with `name` in metrics, which replace `.` with `_`
     /// (KAFKA-13743).
     pub fn colliding<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
@@ -274,7 +300,7 @@ impl Topics {
 
     pub(super) fn change_partition(&mut self, record: PartitionChangeRecord) -> Result<(), ReplayError> {
         let (id, index) = (record.topic_id, record.partition_id);
-        let found = self.topic(id)?.partitions.get_mut(index);
+        let found = self.topic(id)?.partitions.get_mut(&index);
         let partition = found.ok_or(ReplayError::UnknownPartition { id, partition: index })?;
         let replicas = record
             .replicas

@@ -1,15 +1,11 @@
 //! Diffs access control entries. ACL ids exist only in KRaft and are ignored.
 
-use std::collections::BTreeSet;
-
-use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
+use kraft_bridge_metadata::acls::{Acl, AclSet, ResourcePattern};
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 
 use super::kind::Kind;
 use super::sink::{count, outer_join};
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
-
-type AclSet = BTreeSet<Acl>;
 
 impl Diff<'_> {
     pub(super) fn acls(&self, sink: &mut dyn DiffSink) {
@@ -25,12 +21,12 @@ fn diff_resource(
     kraft: Option<&AclSet>,
     sink: &mut dyn DiffSink,
 ) {
-    let len = |acls: Option<&AclSet>| count(acls.map_or(0, BTreeSet::len));
+    let len = |acls: Option<&AclSet>| count(acls.map_or(0, |acls| acls.len()));
     sink.count(Kind::Acls, len(zookeeper), len(kraft));
     if zookeeper == kraft {
         return;
     }
-    let empty = AclSet::new();
+    let empty = AclSet::default();
     let (zookeeper, kraft) = (zookeeper.unwrap_or(&empty), kraft.unwrap_or(&empty));
     let mut only_in_kraft: Vec<&Acl> = kraft.difference(zookeeper).collect();
     for acl in zookeeper.difference(kraft) {

@@ -7,7 +7,7 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::text::counted;
 
-use super::acl_matrix::{AclDecision, DecisionDifference, compare_decisions};
+use super::acl_matrix::{AclDecision, DecisionComparison, DecisionDifference, compare_decisions};
 use super::kind::Kind;
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 
@@ -26,19 +26,34 @@ pub(crate) fn kraft_host_matching(image: &MetadataImage) -> HostMatching {
     }
 }
 
+/// The authorization decisions of both sides.
+pub(super) struct Decisions {
+    comparison: DecisionComparison,
+    has_same_acls: bool,
+}
+
 impl Diff<'_> {
-    pub(super) fn decisions(&self, sink: &mut dyn DiffSink) {
+    pub(super) fn evaluate_decisions(&self) -> Decisions {
         let (observed, mut wanted) = (&self.observed.acls, Cow::Borrowed(self.wanted.acls()));
         // ACLs that no znode can store are already reported by the ACL diff.
         if wanted.keys().any(|pattern| !is_znode_name(&pattern.name)) {
             wanted.to_mut().retain(|pattern, _| is_znode_name(&pattern.name));
         }
         let hosts = kraft_host_matching(self.wanted.image);
-        let comparison = compare_decisions(observed, &wanted, hosts, self.decisions);
+        Decisions {
+            comparison: compare_decisions(observed, &wanted, hosts, self.decisions),
+            has_same_acls: observed == wanted.as_ref(),
+        }
+    }
+}
+
+impl Decisions {
+    pub(super) fn report(&self, sink: &mut dyn DiffSink) {
+        let comparison = &self.comparison;
         sink.count(Kind::AclDecisions, comparison.evaluated, comparison.evaluated);
         // With identical ACLs, any difference comes from the authorizer implementations. No rule explains a
         // range that takes effect: only the operator knows whether that is intended.
-        let rule = (observed == wanted.as_ref()).then_some(Rule::AuthorizerDifference);
+        let rule = self.has_same_acls.then_some(Rule::AuthorizerDifference);
         for difference in &comparison.differences {
             sink.item(item(difference).with_rule(rule.filter(|_| !difference.is_by_range)));
         }

@@ -90,7 +90,7 @@ impl Diff<'_> {
             Kind::Features => self.features(sink),
             Kind::Brokers => self.brokers(sink),
             Kind::OtherConfigs => self.other_configs(sink),
-            Kind::AclDecisions => self.decisions(sink),
+            Kind::AclDecisions => self.evaluate_decisions().report(sink),
         }
     }
 
@@ -98,6 +98,19 @@ impl Diff<'_> {
     pub fn for_kinds(&self, kinds: &BTreeSet<Kind>, sink: &mut dyn DiffSink) {
         let walked: BTreeSet<Kind> = kinds.iter().map(|kind| kind.walked_with()).collect();
         walked.into_iter().for_each(|kind| self.for_kind(kind, sink));
+    }
+
+    /// Like [`Diff::for_kinds`], but evaluates the authorization decisions on another thread.
+    pub(crate) fn for_kinds_in_parallel(&self, kinds: &BTreeSet<Kind>, sink: &mut (dyn DiffSink + Send)) {
+        let mut before = kinds.clone();
+        let mut after = before.split_off(&Kind::AclDecisions);
+        let has_decisions = after.remove(&Kind::AclDecisions);
+        let ((), decisions) = rayon::join(
+            || self.for_kinds(&before, sink),
+            || has_decisions.then(|| self.evaluate_decisions()),
+        );
+        decisions.iter().for_each(|decisions| decisions.report(sink));
+        self.for_kinds(&after, sink);
     }
 
     /// Returns whether KRaft was copied from ZooKeeper once and has evolved independently since.

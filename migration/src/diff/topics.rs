@@ -104,10 +104,13 @@ impl Diff<'_> {
             count(zookeeper.partitions.len()),
             count(kraft.partitions.len()),
         );
-        for (id, zookeeper, kraft) in outer_join(zookeeper.partitions.iter(), kraft.partitions.iter()) {
-            let entity = || Entity::Partition(topic.to_owned(), *id);
+        let (zookeeper, kraft) = (zookeeper.partitions.to_slice(), kraft.partitions.to_slice());
+        let zookeeper = zookeeper.iter().map(|(id, partition)| (*id, partition));
+        let kraft = kraft.iter().map(|(id, partition)| (*id, partition));
+        for (id, zookeeper, kraft) in outer_join(zookeeper, kraft) {
+            let entity = || Entity::Partition(topic.to_owned(), id);
             match (zookeeper, kraft) {
-                (Some(zookeeper), Some(kraft)) => self.partition(topic, *id, zookeeper, kraft, sink),
+                (Some(zookeeper), Some(kraft)) => self.partition(topic, id, zookeeper, kraft, sink),
                 (Some(zookeeper), None) => {
                     let unassigned = zookeeper.replicas.is_empty() && zookeeper.state.is_some();
                     let ignored = unassigned.then_some(Rule::NoAssignment);

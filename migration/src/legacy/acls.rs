@@ -2,9 +2,9 @@
 //!
 //! `{"version":1,"acls":[{"principal":"User:alice","permissionType":"Allow","operation":"Read","host":"*"}]}`
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-pub use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
+pub use kraft_bridge_metadata::acls::{Acl, AclSet, ResourcePattern};
 pub use kraft_bridge_metadata::records::{AclOperation, AclPermission, PatternType, ResourceType};
 use serde_json::{Map, Value, json};
 
@@ -29,20 +29,20 @@ pub(super) fn resource_type(segment: &str, sink: &mut FindingSink<'_>) -> Option
 }
 
 /// Decodes the entries of one resource. An invalid entry is reported and the others are kept.
-pub(super) fn decode(data: &[u8], sink: &mut FindingSink<'_>) -> BTreeSet<Acl> {
+pub(super) fn decode(data: &[u8], sink: &mut FindingSink<'_>) -> AclSet {
     let Some(object) = json::object(data, sink) else {
-        return BTreeSet::new();
+        return AclSet::default();
     };
     if object.is_empty() {
-        return BTreeSet::new();
+        return AclSet::default();
     }
     if required(&object, "version", int, sink).is_some_and(|version| version != 1) {
         sink.undecodable("unsupported version (expected 1)");
     }
     let Some(entries) = required(&object, "acls", Value::as_array, sink) else {
-        return BTreeSet::new();
+        return AclSet::default();
     };
-    let mut acls = BTreeSet::new();
+    let mut acls = AclSet::default();
     for entry in entries {
         let Some(acl) = entry.as_object().and_then(|entry| decode_entry(entry, sink)) else {
             sink.undecodable(format_args!("invalid ACL {entry}"));
@@ -68,7 +68,7 @@ pub(super) fn check_nested(data: &[u8], sink: &mut FindingSink<'_>) {
 }
 
 /// Encodes the entries of one resource as a znode payload.
-pub(crate) fn encode(acls: &BTreeSet<Acl>) -> Vec<u8> {
+pub(crate) fn encode(acls: &AclSet) -> Vec<u8> {
     let mut entries: Vec<Value> = acls.iter().map(encode_entry).collect();
     if mutant!(WritesOnlyFirstAcl) {
         entries.truncate(1);
@@ -137,4 +137,4 @@ fn by_name<T: Copy>(all: &[T], name: impl Fn(T) -> &'static str, text: &str) -> 
 }
 
 /// Access control entries by resource.
-pub type Acls = BTreeMap<ResourcePattern, BTreeSet<Acl>>;
+pub type Acls = BTreeMap<ResourcePattern, AclSet>;

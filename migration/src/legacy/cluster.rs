@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, Secret, Timestamp};
 use serde_json::Value;
 
+use super::acls::Acls;
 use super::configs::MIN_INSYNC_REPLICAS;
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
 use super::{
-    Acl, Broker, ConfigMap, ConsumerOffset, DelegationToken, DeleteTopicEnable, Origin, ProducerIdBlock,
-    QuotaEntity, ResourcePattern, ScramCredential, ScramMechanism, Topic,
+    Broker, ConfigMap, ConsumerOffset, DelegationToken, DeleteTopicEnable, Origin, ProducerIdBlock,
+    QuotaEntity, ScramCredential, ScramMechanism, Topic,
 };
 use crate::finding::{Code, Finding};
 
@@ -59,7 +60,7 @@ pub struct LegacyCluster {
     /// entity.
     pub aliases: BTreeMap<QuotaEntity, BTreeSet<String>>,
     /// ACLs by resource.
-    pub acls: BTreeMap<ResourcePattern, BTreeSet<Acl>>,
+    pub acls: Acls,
     /// Delegation tokens by token id.
     pub tokens: BTreeMap<String, DelegationToken>,
     /// `/latest_producer_id_block`; `None` if no producer id has ever been allocated.
@@ -104,10 +105,8 @@ impl LegacyCluster {
     pub fn topics_with_lost_id(&self, whole: &LegacyCluster) -> impl Iterator<Item = &str> + use<'_> {
         let has_ids = whole.topics.values().any(|topic| topic.id.is_some());
         let has_had_leader = |topic: &Topic| {
-            topic
-                .partitions
-                .values()
-                .any(|partition| partition.state.is_some())
+            let mut partitions = topic.partitions.scan();
+            partitions.any(|(_, partition)| partition.state.is_some())
         };
         self.live_topics()
             .filter(move |(_, topic)| has_ids && topic.id.is_none() && has_had_leader(topic))

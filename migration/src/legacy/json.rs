@@ -9,6 +9,11 @@ pub(super) fn is_empty(data: &[u8]) -> bool {
     data.iter().all(u8::is_ascii_whitespace)
 }
 
+/// Deserializes JSON. Validating the encoding once is faster than letting the parser validate each string.
+pub(super) fn parse<'a, T: serde::Deserialize<'a>>(data: &'a [u8]) -> serde_json::Result<T> {
+    std::str::from_utf8(data).map_or_else(|_| serde_json::from_slice(data), serde_json::from_str)
+}
+
 /// Deserializes a JSON object into `T`. Anything else is reported as a finding.
 pub(super) fn typed<'a, T: serde::Deserialize<'a>>(data: &'a [u8], sink: &mut FindingSink<'_>) -> Option<T> {
     // Serde would also deserialize a struct from an array.
@@ -16,9 +21,7 @@ pub(super) fn typed<'a, T: serde::Deserialize<'a>>(data: &'a [u8], sink: &mut Fi
         sink.undecodable("not a JSON object");
         return None;
     }
-    serde_json::from_slice(data)
-        .map_err(|error| sink.undecodable(error))
-        .ok()
+    parse(data).map_err(|error| sink.undecodable(error)).ok()
 }
 
 /// Parses a JSON object; an empty payload gives an empty object. Anything else is reported.
@@ -26,7 +29,7 @@ pub(super) fn object(data: &[u8], sink: &mut FindingSink<'_>) -> Option<Map<Stri
     if is_empty(data) {
         return Some(Map::new());
     }
-    match serde_json::from_slice(data) {
+    match parse(data) {
         Ok(Value::Object(object)) => Some(object),
         Ok(Value::Null) => Some(Map::new()),
         Ok(_) => {

@@ -26,7 +26,7 @@ pub(crate) mod paths;
 #[cfg(test)]
 mod tests;
 
-pub use acls::{Acl, AclOperation, AclPermission, Acls, PatternType, ResourcePattern, ResourceType};
+pub use acls::{Acl, AclOperation, AclPermission, AclSet, Acls, PatternType, ResourcePattern, ResourceType};
 pub use brokers::{Broker, Endpoint};
 pub use cluster::{ControllerZnode, LegacyCluster, MigrationZnode, PendingReassignment};
 pub use configs::ConfigMap;
@@ -39,4 +39,4 @@ pub use producer_ids::ProducerIdBlock;
 pub use quotas::{QuotaEntity, QuotaName};
 pub use scram::{ScramCredential, ScramMechanism};
 pub use tokens::DelegationToken;
-pub use topics::{Partition, PartitionState, ReplicaReassignment, Topic};
+pub use topics::{Partition, PartitionState, ReplicaReassignment, Topic, collect_brokers};

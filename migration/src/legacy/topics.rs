@@ -1,9 +1,13 @@
 //! Topics and their partitions: `/brokers/topics/<topic>` and `…/partitions/<p>/state`.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
+use kraft_bridge_metadata::pack_fields;
+use kraft_bridge_metadata::partition_map::PartitionMap;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
+use rayon::prelude::*;
 
 use super::finding_sink::FindingSink;
 use super::json;
@@ -18,7 +22,7 @@ pub struct Topic {
     /// Transaction that created the topic's znode.
     pub czxid: Zxid,
     /// Partitions in the assignment, plus those that have only a state znode and thus no replicas.
-    pub partitions: BTreeMap<PartitionId, Partition>,
+    pub partitions: PartitionMap<Partition>,
 }
 
 /// One partition. Kept small because a cluster may have a million of them.
@@ -56,12 +60,42 @@ pub struct PartitionState {
     pub recovering: bool,
 }
 
+pack_fields!(Partition {
+    replicas,
+    reassignment,
+    state
+});
+pack_fields!(ReplicaReassignment { adding, removing });
+pack_fields!(PartitionState {
+    leader,
+    leader_epoch,
+    isr,
+    partition_epoch,
+    recovering
+});
+
+/// Returns the brokers that `select` returns for any partition of `topics`.
+pub fn collect_brokers<'a>(
+    topics: impl Iterator<Item = &'a Topic>,
+    select: impl Fn(Partition) -> NodeIds + Sync,
+) -> BTreeSet<NodeId> {
+    let add = |mut brokers: BTreeSet<NodeId>, topic: &Topic| {
+        topic
+            .partitions
+            .scan()
+            .for_each(|(_, partition)| brokers.extend(&select(partition)));
+        brokers
+    };
+    let sets = Vec::from_iter(topics).into_par_iter().fold(BTreeSet::new, add);
+    sets.reduce(BTreeSet::new, |left, right| &left | &right)
+}
+
 impl Topic {
     /// Returns whether any partition has a replica. In KRaft, a topic without replicas would block its name
     /// permanently: Kafka's tools could not list, delete or recreate it.
     pub fn has_replicas(&self) -> bool {
-        let mut partitions = self.partitions.values();
-        partitions.any(|partition| !partition.replicas.is_empty())
+        let mut partitions = self.partitions.scan();
+        partitions.any(|(_, partition)| !partition.replicas.is_empty())
     }
 }
 
@@ -114,7 +148,7 @@ struct TopicPayload<'a> {
     observers: Option<Assignment<'a>>,
 }
 
-type Assignment<'a> = BTreeMap<Cow<'a, str>, Vec<i32>>;
+type Assignment<'a> = BTreeMap<Cow<'a, str>, NodeIds>;
 
 #[derive(serde::Deserialize, serde::Serialize)]
 struct StatePayload {
@@ -124,7 +158,7 @@ struct StatePayload {
     controller_epoch: i32,
     leader: i32,
     leader_epoch: i32,
-    isr: Vec<i32>,
+    isr: NodeIds,
     #[serde(default, skip_serializing_if = "is_zero")]
     leader_recovery_state: i8,
 }
@@ -155,19 +189,27 @@ pub(super) fn decode_topic(topic: &mut Topic, data: &[u8], stat: &Stat, sink: &m
         let problem = "the topic has observers, which Apache Kafka does not support";
         sink.add(Code::VendorObservers, problem);
     }
-    for (partition, replicas) in payload.partitions {
+    // Sorting the keys by length puts them in numeric order, in which each partition is appended.
+    let assignment = payload
+        .partitions
+        .into_iter()
+        .sorted_by_key(|(text, _)| text.len());
+    topic
+        .partitions
+        .reserve(assignment.len().saturating_sub(topic.partitions.len()));
+    for (partition, replicas) in assignment {
         if let Some(entry) = partition_entry(topic, &partition, sink) {
-            entry.replicas = nodes(replicas);
+            entry.replicas = replicas;
         }
     }
     for (partition, adding) in payload.adding_replicas {
         if let Some(entry) = partition_entry(topic, &partition, sink) {
-            entry.reassignment.get_or_insert_default().adding = nodes(adding);
+            entry.reassignment.get_or_insert_default().adding = adding;
         }
     }
     for (partition, removing) in payload.removing_replicas {
         if let Some(entry) = partition_entry(topic, &partition, sink) {
-            entry.reassignment.get_or_insert_default().removing = nodes(removing);
+            entry.reassignment.get_or_insert_default().removing = removing;
         }
     }
 }
@@ -185,7 +227,7 @@ pub(crate) fn encode_topic(topic: &Topic) -> Vec<u8> {
             continue;
         }
         let key = || Cow::Owned(id.to_string());
-        payload.partitions.insert(key(), numbers(&partition.replicas));
+        payload.partitions.insert(key(), partition.replicas.clone());
         let Some(reassignment) = &partition.reassignment else {
             continue;
         };
@@ -194,7 +236,7 @@ pub(crate) fn encode_topic(topic: &Topic) -> Vec<u8> {
             (&mut payload.removing_replicas, &reassignment.removing),
         ] {
             if !ids.is_empty() {
-                list.insert(key(), numbers(ids));
+                list.insert(key(), ids.clone());
             }
         }
     }
@@ -221,7 +263,7 @@ fn partition_entry<'a>(
         sink.undecodable(format_args!("invalid partition id {text:?}"));
         return None;
     };
-    Some(topic.partitions.entry(partition).or_default())
+    Some(topic.partitions.get_or_default(partition))
 }
 
 /// Parses a partition id in the canonical form that Kafka writes.
@@ -235,7 +277,7 @@ pub(super) fn decode_state(data: &[u8], stat: &Stat, sink: &mut FindingSink<'_>)
         sink.undecodable("the partition state is empty");
         return None;
     }
-    let payload = serde_json::from_slice(data);
+    let payload = json::parse(data);
     let StatePayload {
         leader,
         leader_epoch,
@@ -253,7 +295,7 @@ pub(super) fn decode_state(data: &[u8], stat: &Stat, sink: &mut FindingSink<'_>)
     Some(PartitionState {
         leader: (leader >= 0).then_some(NodeId(leader)),
         leader_epoch: LeaderEpoch(leader_epoch),
-        isr: nodes(isr),
+        isr,
         partition_epoch: PartitionEpoch(stat.version),
         recovering: leader_recovery_state == 1,
     })
@@ -266,16 +308,8 @@ pub(crate) fn encode_state(state: &PartitionState, controller_epoch: i32) -> Vec
         controller_epoch,
         leader: state.leader.map_or(-1, |leader| leader.0),
         leader_epoch: state.leader_epoch.0,
-        isr: numbers(&state.isr),
+        isr: state.isr.clone(),
         leader_recovery_state: state.recovering.into(),
     };
     serde_json::to_vec(&payload).expect("all map keys are strings")
-}
-
-fn numbers(ids: &[NodeId]) -> Vec<i32> {
-    ids.iter().map(|id| id.0).collect()
-}
-
-fn nodes(ids: Vec<i32>) -> NodeIds {
-    ids.into_iter().map(NodeId).collect()
 }

@@ -63,6 +63,17 @@ pub struct ParitySummary {
     pub not_compared: Vec<Notice>,
 }
 
+/// The outcome of a comparison, without the digests and notices that only a report needs.
+#[derive(Debug)]
+pub struct ParityCheck {
+    /// The verdict, and what could not be compared.
+    pub summary: ParitySummary,
+    /// Number of ZooKeeper entities that were compared.
+    pub entities: u64,
+    /// The unexplained differences, most severe first.
+    pub differences: Vec<Difference>,
+}
+
 /// Options for a comparison.
 #[derive(Clone, Debug)]
 pub struct CompareOptions {
@@ -101,23 +112,14 @@ pub fn compare(
     options: &CompareOptions,
     confirmed: Option<&ConfirmedDifferences>,
 ) -> ParityReport {
-    let projection = Projection::new(wanted.replay.image());
-    let diff = diff(&observed, &wanted, &projection, options);
-    let pending = confirmed.map_or(&[][..], |confirmed| &confirmed.pending);
-    let not_compared = conditions::not_compared(&observed, &wanted, &options.kinds, pending);
-    let mut tally = Tally::new(
-        &options.kinds,
-        &options.ignore,
-        conditions::unknown(&observed),
-        confirmed.map(|confirmed| &confirmed.keys),
-    )
-    .with_suspended_rule(suspended_rule(projection.image));
-    diff.for_kinds(&options.kinds, &mut tally);
+    let projection = Projection::new(wanted.replay.image()).sharing_acls(&observed.cluster.acls);
+    let relation = relation(observed.cluster, projection.image);
+    let ((tally, check), (zookeeper, kraft)) = rayon::join(
+        || run(&observed, &wanted, &projection, options, confirmed),
+        || rayon::join(|| zookeeper_side(&observed), || kraft_side(&wanted, &projection)),
+    );
     let mut settling = confirmed.map_or_else(Settling::default, |confirmed| confirmed.settling);
     settling.settled += tally.transient;
-    let unexplained = tally.totals.values().map(Totals::unexplained).sum();
-    let mut differences: Vec<Difference> = tally.differences.iter().map(Difference::from).collect();
-    differences.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
     let rules = tally.explained.iter().map(|(rule, explained)| {
         let (text, differences) = (rule.text().to_owned(), explained.differences);
         (rule.name().to_owned(), RuleUse { text, differences })
@@ -134,21 +136,59 @@ pub fn compare(
         schema_version: SCHEMA_VERSION,
         tool_version: env!("CARGO_PKG_VERSION").to_owned(),
         time: rfc3339(options.now),
-        verdict: Verdict::new(unexplained, &not_compared),
-        relation: diff.relation,
-        zookeeper: zookeeper_side(&observed),
-        kraft: kraft_side(&wanted, &projection),
+        verdict: check.summary.verdict,
+        relation,
+        zookeeper,
+        kraft,
         excluded: excluded.copied().collect(),
-        differences,
+        differences: check.differences,
         explained,
         ignored: ignored.collect(),
         rules: rules.collect(),
         totals: tally.totals,
         data: None,
-        not_compared,
-        notices: conditions::notices(&observed, &wanted, &projection, diff.relation),
+        not_compared: check.summary.not_compared,
+        notices: conditions::notices(&observed, &wanted, &projection, relation),
         settling,
     }
+}
+
+/// Makes the same comparison as [`compare`], but builds no report.
+pub fn check(observed: ZookeeperInput<'_>, wanted: KraftInput<'_>, options: &CompareOptions) -> ParityCheck {
+    let projection = Projection::new(wanted.replay.image()).sharing_acls(&observed.cluster.acls);
+    run(&observed, &wanted, &projection, options, None).1
+}
+
+/// Runs the diff of all selected kinds, and derives the verdict.
+fn run<'a>(
+    observed: &ZookeeperInput<'_>,
+    wanted: &KraftInput<'_>,
+    projection: &Projection<'_>,
+    options: &'a CompareOptions,
+    confirmed: Option<&'a ConfirmedDifferences>,
+) -> (Tally<'a>, ParityCheck) {
+    let pending = confirmed.map_or(&[][..], |confirmed| &confirmed.pending);
+    let not_compared = conditions::not_compared(observed, wanted, &options.kinds, pending);
+    let mut tally = Tally::new(
+        &options.kinds,
+        &options.ignore,
+        conditions::unknown(observed),
+        confirmed.map(|confirmed| &confirmed.keys),
+    )
+    .with_suspended_rule(suspended_rule(projection.image));
+    diff(observed, wanted, projection, options).for_kinds_in_parallel(&options.kinds, &mut tally);
+    let mut differences: Vec<Difference> = tally.differences.iter().map(Difference::from).collect();
+    differences.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
+    let unexplained = tally.totals.values().map(Totals::unexplained).sum();
+    let check = ParityCheck {
+        summary: ParitySummary {
+            verdict: Verdict::new(unexplained, &not_compared),
+            not_compared,
+        },
+        entities: tally.totals.values().map(|totals| totals.zookeeper).sum(),
+        differences,
+    };
+    (tally, check)
 }
 
 /// Summarizes parity from the confirmed differences, without running a diff.
@@ -172,7 +212,7 @@ pub fn unexplained(
     options: &CompareOptions,
     scopes: &BTreeSet<Scope>,
 ) -> Vec<DiffItem> {
-    let projection = Projection::new(wanted.replay.image());
+    let projection = Projection::new(wanted.replay.image()).sharing_acls(&observed.cluster.acls);
     let unknown = conditions::unknown(&observed);
     let mut tally = Tally::new(&options.kinds, &options.ignore, unknown, None)
         .with_suspended_rule(suspended_rule(projection.image))

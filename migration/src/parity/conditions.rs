@@ -157,8 +157,15 @@ fn cidr_acls(observed: &ZookeeperInput<'_>, projection: &Projection<'_>) -> Opti
         .cluster
         .acls
         .iter()
-        .filter_map(|(pattern, acls)| Some(acls.intersection(projection.acls().get(pattern)?)));
-    let count = migrated.flatten().filter(|acl| acl.range().is_some()).count();
+        .flat_map(|(pattern, acls)| acls.iter().map(move |acl| (pattern, acl)))
+        .filter(|(_, acl)| acl.range().is_some())
+        .filter(|(pattern, acl)| {
+            projection
+                .acls()
+                .get(pattern)
+                .is_some_and(|acls| acls.contains(acl))
+        });
+    let count = migrated.count();
     let state = match kraft_host_matching(projection.image) {
         HostMatching::Text => "no broker of Kafka 4.4 is registered, so ranges were treated as not matching",
         HostMatching::Ranges | HostMatching::Mixed => "ranges were treated as matching, as in Kafka 4.4",

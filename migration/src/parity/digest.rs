@@ -31,8 +31,8 @@ pub fn for_zookeeper(cluster: &LegacyCluster) -> String {
     canonical.part(ids::cluster_id(cluster).unwrap_or_default().as_bytes());
     for (name, topic) in cluster.live_topics() {
         canonical.topic(name, topic.id);
-        for (id, partition) in &topic.partitions {
-            canonical.partition(&Row::from_zookeeper(*id, partition));
+        for (id, partition) in topic.partitions.scan() {
+            canonical.partition(&Row::from_zookeeper(id, &partition));
         }
         canonical.configs(cluster.topic_configs.get(name), is_secret_config);
     }
@@ -60,8 +60,8 @@ pub fn for_kraft(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
     canonical.part(cluster_id.unwrap_or_default().as_bytes());
     for (name, topic) in image.topics.iter() {
         canonical.topic(name, Some(topic.id));
-        for (id, partition) in &topic.partitions {
-            canonical.partition(&Row::from_kraft(*id, partition));
+        for (id, partition) in topic.partitions.scan() {
+            canonical.partition(&Row::from_kraft(id, &partition));
         }
         canonical.configs(wanted.topic_configs(name), is_secret_config);
     }

@@ -18,7 +18,8 @@ mod verification;
 mod zk_side;
 
 pub use compare::{
-    CompareOptions, KraftInput, ParitySummary, ZookeeperInput, compare, summarize, unexplained,
+    CompareOptions, KraftInput, ParityCheck, ParitySummary, ZookeeperInput, check, compare, summarize,
+    unexplained,
 };
 pub use data::{DataCheck, Recording};
 pub use ignore::{IgnoreError, IgnoreList, IgnoreSubject};

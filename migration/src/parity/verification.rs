@@ -53,6 +53,8 @@ pub struct Verification<K> {
     zookeeper: ZkMetadata,
     kraft: K,
     settle: DifferenceTracker,
+    /// True if either side can change.
+    is_live: bool,
     window: Duration,
     /// Origin of the relative times passed to `settle`.
     start: Instant,
@@ -68,20 +70,30 @@ impl<K: KraftSource> Verification<K> {
         reason = "this I/O layer reads the clock and passes the time in"
     )]
     pub fn new(zookeeper: ZkMetadata, kraft: K, window: Duration) -> Self {
-        let window = if zookeeper.is_live() || kraft.wanted().is_live {
-            window
-        } else {
-            Duration::ZERO
-        };
+        let is_live = zookeeper.is_live() || kraft.wanted().is_live;
+        let window = if is_live { window } else { Duration::ZERO };
         let settle = DifferenceTracker::new(window);
         Verification {
             zookeeper,
             kraft,
             settle,
+            is_live,
             window,
             start: Instant::now(),
             relation: None,
         }
+    }
+
+    /// Runs a single pass and builds its report.
+    ///
+    /// # Errors
+    ///
+    /// See [`Verification::pass`].
+    pub fn run_once(&mut self, options: &CompareOptions) -> Result<ParityReport, PassError<K::Error>> {
+        // Between files, every difference counts, so the diff of the report is enough.
+        let confirmed = self.is_live.then(|| self.pass(options)).transpose()?;
+        let (observed, wanted) = (self.zookeeper.observed(), self.kraft.wanted());
+        Ok(parity::compare(observed, wanted, options, confirmed.as_ref()))
     }
 
     /// Catches up and compares the changed scopes until every difference is confirmed or resolved.
@@ -150,9 +162,10 @@ impl<K: KraftSource> Verification<K> {
         self.zookeeper.observed().cluster
     }
 
-    /// Closes the ZooKeeper sessions.
-    pub fn close(self) {
+    /// Closes the ZooKeeper sessions, and returns the metadata of both sides, which takes a while to free.
+    pub fn close(mut self) -> (ZkMetadata, K) {
         self.zookeeper.close();
+        (self.zookeeper, self.kraft)
     }
 }
 

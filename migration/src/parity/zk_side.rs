@@ -10,7 +10,7 @@ use crate::diff::{Scope, ScopeTracker};
 use crate::finding::{Code, Finding, Severity};
 use crate::legacy::Decoder;
 use crate::zk::{ConnectOptions, WatchedEnsemble};
-use crate::znode::ZnodeSink;
+use crate::znode::{ZnodeSink, piped};
 
 /// Root znodes of the authorizer's ACLs.
 const ACL_ROOTS: [&str; 2] = ["/kafka-acl", "/kafka-acl-extended"];
@@ -41,7 +41,7 @@ impl ZkMetadata {
         now: Timestamp,
         read: impl FnOnce(&mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError>,
     ) -> Result<ZkMetadata, CaptureError> {
-        let summary = read(&mut decoder)?;
+        let summary = piped(&mut decoder, read)?;
         let mut findings = decoder.findings();
         // The comparison is with the state that was read, so a possibly stale source does not make it
         // inconclusive.
@@ -83,7 +83,7 @@ impl ZkMetadata {
             cluster: WatchedEnsemble::open(cluster)?,
             acls: acls.map(WatchedEnsemble::open).transpose()?,
         };
-        let summary = read(&mut live, &mut decoder)?;
+        let summary = piped(&mut decoder, |sink| read(&mut live, sink))?;
         Ok(ZkMetadata {
             findings: decoder.findings(),
             decoder,
@@ -127,8 +127,8 @@ impl ZkMetadata {
     }
 
     /// Closes the ZooKeeper sessions.
-    pub(crate) fn close(self) {
-        if let Some(LiveEnsembles { cluster, acls }) = self.live {
+    pub(crate) fn close(&mut self) {
+        if let Some(LiveEnsembles { cluster, acls }) = self.live.take() {
             cluster.close();
             acls.into_iter().for_each(WatchedEnsemble::close);
         }

@@ -98,7 +98,7 @@ fn check_wildcards(preflight: &Preflight<'_>, findings: &mut Findings) {
         };
         if all
             .get(&prefixed)
-            .is_some_and(|prefixed_acls| acls.is_subset(prefixed_acls))
+            .is_some_and(|prefixed_acls| acls.difference(prefixed_acls).next().is_none())
         {
             continue;
         }

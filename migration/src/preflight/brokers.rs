@@ -1,5 +1,6 @@
 //! Broker checks: assigned brokers that are not registered, and the broker configuration.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::release::MetadataVersion;
@@ -9,17 +10,18 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use super::findings::Findings;
 use super::{BrokerFacts, Preflight};
 use crate::finding::Code;
-use crate::legacy::LegacyCluster;
+use crate::legacy::collect_brokers;
 use crate::legacy::paths::broker_config_path;
 use crate::translate::target::Target;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let cluster = preflight.cluster;
-    let hosted = hosted_replicas(preflight);
     if !cluster.running_brokers().is_empty() {
-        check_not_running(cluster, &hosted, findings);
+        check_not_running(preflight, findings);
     }
-    let is_known = |id: NodeId| hosted.contains_key(&id) || cluster.brokers.contains_key(&id);
+    let topics = || preflight.topics().map(|(_, topic)| topic);
+    let hosts = LazyCell::new(|| collect_brokers(topics(), |partition| partition.replicas));
+    let is_known = |id: NodeId| cluster.brokers.contains_key(&id) || hosts.contains(&id);
     for (broker, configs) in &cluster.broker_configs {
         if let Some(id) = *broker
             && !configs.is_empty()
@@ -47,17 +49,17 @@ struct HostedReplicas<'a> {
     topics: BTreeSet<&'a str>,
 }
 
-fn hosted_replicas<'a>(preflight: &'a Preflight<'_>) -> BTreeMap<NodeId, HostedReplicas<'a>> {
+/// Returns the replicas of each broker that is not registered.
+fn replicas_of_unregistered<'a>(preflight: &'a Preflight<'_>) -> BTreeMap<NodeId, HostedReplicas<'a>> {
     let mut brokers: BTreeMap<NodeId, HostedReplicas<'a>> = BTreeMap::new();
     for (name, topic) in preflight.topics() {
-        for partition in topic.partitions.values() {
-            for replica in &partition.replicas {
-                let hosted = brokers.entry(*replica).or_default();
+        for (_, partition) in topic.partitions.scan() {
+            let replicas = partition.replicas.iter();
+            for id in replicas.filter(|id| !preflight.cluster.brokers.contains_key(id)) {
+                let hosted = brokers.entry(*id).or_default();
                 hosted.replicas += 1;
+                hosted.sole_in_sync += u64::from(partition.sole_in_sync() == Some(*id));
                 hosted.topics.insert(name);
-            }
-            if let Some(sole_in_sync) = partition.sole_in_sync() {
-                brokers.entry(sole_in_sync).or_default().sole_in_sync += 1;
             }
         }
     }
@@ -65,15 +67,8 @@ fn hosted_replicas<'a>(preflight: &'a Preflight<'_>) -> BTreeMap<NodeId, HostedR
 }
 
 /// Reports assigned brokers that are not running. Only the operator knows if they are down or removed.
-fn check_not_running(
-    cluster: &LegacyCluster,
-    hosted: &BTreeMap<NodeId, HostedReplicas<'_>>,
-    findings: &mut Findings,
-) {
-    for (broker, hosted) in hosted {
-        if cluster.brokers.contains_key(broker) {
-            continue;
-        }
+fn check_not_running(preflight: &Preflight<'_>, findings: &mut Findings) {
+    for (broker, hosted) in replicas_of_unregistered(preflight) {
         let problem = format!(
             "broker {broker} is not running; it hosts {} (topics: {}) and is the sole in-sync replica of {}",
             counted(hosted.replicas, "replica", "replicas"),

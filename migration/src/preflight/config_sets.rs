@@ -29,7 +29,7 @@ pub(super) fn config_sets<'a>(preflight: &Preflight<'a>) -> impl Iterator<Item =
     let cluster = preflight.cluster;
     let topics = cluster.topic_configs.iter();
     let topics = topics
-        .filter(move |(name, _)| cluster.live_topic(name).is_some())
+        .filter(move |(name, configs)| !configs.is_empty() && cluster.live_topic(name).is_some())
         .map(|(name, configs)| (Origin::Topic(name), configs));
     let brokers = cluster.broker_configs.iter();
     let brokers = brokers.map(|(broker, configs)| (Origin::Brokers(*broker), configs));

@@ -138,6 +138,24 @@ impl PreflightReport {
 impl Preflight<'_> {
     /// Runs all checks.
     pub fn report(&self) -> PreflightReport {
+        let summarize = || {
+            (
+                required_brokers::required_brokers(self),
+                totals::not_migrated(self),
+            )
+        };
+        let (findings, (required_brokers, mut not_migrated)) = rayon::join(|| self.check(), summarize);
+        let omissions = findings.iter().filter(|finding| finding.code.info().is_omission);
+        not_migrated.other = omissions.count();
+        PreflightReport {
+            findings,
+            required_brokers,
+            totals: totals::totals(self),
+            not_migrated,
+        }
+    }
+
+    fn check(&self) -> Vec<Finding> {
         let mut findings = Findings::new(self.findings);
         cluster::check(self, &mut findings);
         brokers::check(self, &mut findings);
@@ -149,13 +167,7 @@ impl Preflight<'_> {
         leftovers::check(self, &mut findings);
         vendor::check(self, &mut findings);
         kafka_4::check(self, &mut findings);
-        let findings = findings.sorted();
-        PreflightReport {
-            required_brokers: required_brokers::required_brokers(self),
-            totals: totals::totals(self),
-            not_migrated: totals::not_migrated(self, &findings),
-            findings,
-        }
+        findings.sorted()
     }
 
     fn topics(&self) -> impl Iterator<Item = (&str, &Topic)> {

@@ -68,9 +68,9 @@ pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
         if !topic.has_replicas() && findings.is_unknown(&topic_path(name)) {
             continue;
         }
+        let partitions = topic.partitions.to_slice();
         for (code, applies) in RULES {
-            let mut found = topic
-                .partitions
+            let mut found = partitions
                 .iter()
                 .filter(|(_, partition)| applies(partition))
                 .peekable();

@@ -29,7 +29,7 @@ pub struct RequiredBroker {
 pub(super) fn required_brokers(preflight: &Preflight<'_>) -> Vec<RequiredBroker> {
     let mut brokers: BTreeMap<NodeId, RequiredBroker> = BTreeMap::new();
     for (name, topic) in preflight.topics() {
-        for (id, partition) in &topic.partitions {
+        for (id, partition) in topic.partitions.scan() {
             let Some(broker) = partition.sole_in_sync() else {
                 continue;
             };

@@ -112,21 +112,21 @@ fn names(preflight: &Preflight<'_>, findings: &mut Findings) {
 
 fn partition_numbers(preflight: &Preflight<'_>, findings: &mut Findings) {
     for (name, topic) in preflight.topics() {
-        let path = topic_path(name);
-        let numbers = || {
-            let assigned = topic.partitions.iter().filter(|(_, p)| !p.replicas.is_empty());
-            assigned.map(|(id, _)| id.0)
-        };
+        let assigned = topic
+            .partitions
+            .scan()
+            .filter(|(_, partition)| !partition.replicas.is_empty());
+        let numbers: Vec<i32> = assigned.map(|(id, _)| id.0).collect();
         if topic.partitions.is_empty() {
-            if !findings.is_unknown(&path) {
-                findings.push(Code::TopicWithoutPartitions.summary_at(path));
+            if !findings.is_unknown(&topic_path(name)) {
+                findings.push(Code::TopicWithoutPartitions.summary_at(topic_path(name)));
             }
-        } else if !numbers().eq(0..i32::try_from(numbers().count()).unwrap_or(i32::MAX)) {
+        } else if numbers.iter().zip(0..).any(|(number, index)| *number != index) {
             let problem = format!(
                 "the partition ids are not consecutive from 0: {}",
-                short_list(numbers())
+                short_list(&numbers)
             );
-            findings.add(Code::PartitionNumbersWithGaps, path, problem);
+            findings.add(Code::PartitionNumbersWithGaps, topic_path(name), problem);
         }
     }
 }

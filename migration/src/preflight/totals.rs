@@ -4,7 +4,6 @@ use super::Preflight;
 use super::config_sets::{Origin, config_sets};
 use super::configs::is_ignored_by_brokers;
 use super::vendor::unknown_configs;
-use crate::finding::Finding;
 use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 
 /// Entity counts of the cluster, including those that are not migrated.
@@ -63,16 +62,15 @@ pub(super) fn totals(preflight: &Preflight<'_>) -> ClusterTotals {
     }
 }
 
-pub(super) fn not_migrated(preflight: &Preflight<'_>, findings: &[Finding]) -> NotMigratedCounts {
+/// Counts everything except [`NotMigratedCounts::other`], which depends on the findings.
+pub(super) fn not_migrated(preflight: &Preflight<'_>) -> NotMigratedCounts {
     let cluster = preflight.cluster;
-    let all_partitions = preflight
-        .topics()
-        .flat_map(|(_, topic)| topic.partitions.values());
+    let all_partitions = preflight.topics().flat_map(|(_, topic)| topic.partitions.scan());
     let (topic_configs, broker_configs) = configs_not_migrated(preflight);
     NotMigratedCounts {
         topics: cluster.topics.len() - cluster.live_topics().count(),
         partitions: all_partitions
-            .filter(|partition| partition.replicas.is_empty())
+            .filter(|(_, partition)| partition.replicas.is_empty())
             .count(),
         topic_configs,
         broker_configs,
@@ -84,10 +82,7 @@ pub(super) fn not_migrated(preflight: &Preflight<'_>, findings: &[Finding]) -> N
         consumer_offsets: cluster.consumer_offsets.len(),
         requests: cluster.pending_reassignments.len() + cluster.pending_elections.len(),
         features: cluster.features.len(),
-        other: findings
-            .iter()
-            .filter(|finding| finding.code.info().is_omission)
-            .count(),
+        other: 0,
     }
 }
 

@@ -108,7 +108,7 @@ impl ClusterPair {
     ///
     /// If the records cannot be encoded at the release's metadata version, or are inconsistent.
     pub fn replay(&self) -> Replay {
-        let mut replay = Replay::default();
+        let mut replay = Replay::compact();
         for (offset, record) in (0..).zip(&self.records) {
             let bytes = encode(self.metadata_version, record);
             let (record, _) = MetadataRecord::decode(&bytes).expect("an encoded record decodes");

@@ -12,6 +12,7 @@ use kraft_bridge_metadata::records::{MetadataRecord, RegisterBrokerRecord};
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 
 use super::{Translation, ids};
+use crate::legacy::collect_brokers;
 
 /// Epoch of a broker that has never registered.
 const NO_BROKER_EPOCH: BrokerEpoch = BrokerEpoch(-1);
@@ -36,8 +37,6 @@ pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Ite
 
 /// Returns the brokers that are in the ISR of at least one partition.
 fn in_sync(translation: &Translation<'_>) -> BTreeSet<NodeId> {
-    let partitions = translation
-        .topics()
-        .flat_map(|(_, topic)| topic.partitions.values());
-    partitions.flat_map(|partition| partition.in_sync()).collect()
+    let topics = translation.topics().map(|(_, topic)| topic);
+    collect_brokers(topics, |partition| partition.in_sync().collect())
 }

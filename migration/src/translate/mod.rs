@@ -122,15 +122,15 @@ impl<'a> Translation<'a> {
         }
     }
 
-    /// Returns the records encoded for a snapshot, at the target's record versions.
+    /// Returns the type name and the bytes of each record, encoded at the target's record versions.
     ///
     /// # Panics
     ///
     /// Never: [`Translation::records`] sets only fields that the target's versions support.
-    pub fn encoded_records(&self) -> impl Iterator<Item = Vec<u8>> + '_ {
+    pub fn encoded_records(&self) -> impl Iterator<Item = (&'static str, Vec<u8>)> + '_ {
         let metadata_version = self.target.metadata_version();
         self.records()
-            .map(move |record| encode(metadata_version, &record))
+            .map(move |record| (record.name(), encode(metadata_version, &record)))
     }
 
     /// Iterates over the migrated topics in name order.

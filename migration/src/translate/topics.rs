@@ -26,9 +26,9 @@ pub(super) fn for_topic<'a>(
     };
     let partitions = topic
         .partitions
-        .iter()
+        .scan()
         .filter(|(_, partition)| !partition.replicas.is_empty())
-        .map(move |(id, partition)| partition_record(translation, topic_id, *id, partition));
+        .map(move |(id, partition)| partition_record(translation, topic_id, id, &partition));
     std::iter::once(record.into()).chain(partitions.map(MetadataRecord::from))
 }
 

@@ -1,12 +1,10 @@
 //! Whether a plan still describes the cluster.
 
-use std::collections::BTreeSet;
 use std::fs;
 
 use kraft_bridge_migration::finding::{Code, Finding};
-use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_migration::translate::ids;
-use kraft_bridge_protocol::NodeId;
 
 use super::controllers::known_brokers;
 use crate::{Manifest, Method, Node, Plan, Stage};
@@ -50,11 +48,9 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
 
 /// Reports the brokers that are registered or have replicas, but are not in the plan.
 fn missing_brokers(manifest: &Manifest, cluster: &LegacyCluster) -> Vec<Finding> {
-    let partitions = cluster
-        .live_topics()
-        .flat_map(|(_, topic)| topic.partitions.values());
-    let replicas = partitions.flat_map(|partition| &partition.replicas);
-    let mut ids: BTreeSet<NodeId> = replicas.chain(cluster.brokers.keys()).copied().collect();
+    let topics = cluster.live_topics().map(|(_, topic)| topic);
+    let mut ids = collect_brokers(topics, |partition| partition.replicas);
+    ids.extend(cluster.brokers.keys());
     ids.retain(|id| manifest.brokers().all(|node| node.id != *id));
     let finding = |id| {
         let state = cluster.brokers.get(&id).map_or("has replicas", |_| "is running");

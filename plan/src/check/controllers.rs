@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use kraft_bridge_config::{KafkaConfig, SaslMechanism};
 use kraft_bridge_migration::finding::{Code, Finding};
-use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_protocol::NodeId;
 
 use super::config_finding;
@@ -45,10 +45,9 @@ pub(super) fn findings(config: &KafkaConfig, cluster: &LegacyCluster) -> Vec<Fin
 
 /// Returns the ids of all brokers that are registered or have replicas.
 pub fn known_brokers(cluster: &LegacyCluster) -> BTreeSet<NodeId> {
-    let topics = cluster.topics.values();
-    let partitions = topics.flat_map(|topic| topic.partitions.values());
-    let replicas = partitions.flat_map(|partition| partition.replicas.iter().copied());
-    replicas.chain(cluster.brokers.keys().copied()).collect()
+    let mut brokers = collect_brokers(cluster.topics.values(), |partition| partition.replicas);
+    brokers.extend(cluster.brokers.keys());
+    brokers
 }
 
 #[cfg(test)]

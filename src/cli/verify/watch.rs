@@ -90,7 +90,9 @@ impl Watch {
                 Err(error) => print_line(out, &state.failed(error))?,
             };
             if is_last || !has_reader {
-                verification.into_iter().for_each(Verification::close);
+                verification
+                    .into_iter()
+                    .for_each(|verification| drop(verification.close()));
                 let (_, summary) = result?;
                 return outcome(summary.verdict, &summary.not_compared);
             }
@@ -98,7 +100,10 @@ impl Watch {
             if result.is_err() {
                 verification = None;
             } else if must_reopen {
-                verification.take().into_iter().for_each(Verification::close);
+                verification
+                    .take()
+                    .into_iter()
+                    .for_each(|verification| drop(verification.close()));
             }
             pause(self.interval);
         }

@@ -62,7 +62,7 @@ impl Cluster<'_> {
                 "the brokers have no authorizer, as before",
             ));
         }
-        let acls = self.legacy.acls.values().map(BTreeSet::len).sum::<usize>();
+        let acls = self.legacy.acls.values().map(|acls| acls.len()).sum::<usize>();
         let mut message = format!(
             "each broker has the {}; {} for {} connecting from {LOOPBACK} are unchanged",
             counted(acls, "ACL", "ACLs"),
@@ -96,7 +96,7 @@ impl Cluster<'_> {
         // Without an authorizer, everything is allowed.
         let allow_everyone = options.allow_everyone.unwrap_or(true);
         let acls = entries.into_iter().collect();
-        let old = Authorizer::new(
+        let old: Authorizer = Authorizer::new(
             AuthorizerMode::Zookeeper,
             options.super_users,
             allow_everyone,

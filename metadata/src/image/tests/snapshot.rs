@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::batch::Batch;
+use kraft_bridge_protocol::{Offset, Uuid};
 use proptest::prelude::*;
 
 use super::any_image::{any_image, level};
@@ -119,5 +119,17 @@ proptest! {
     #[test]
     fn image_round_trips_through_its_records(image in any_image()) {
         prop_assert_eq!(image_of(&encoded(&image)), image);
+    }
+
+    #[test]
+    fn compact_replay_builds_the_same_image(image in any_image()) {
+        let mut replay = Replay::compact();
+        for record in image.records() {
+            replay.push(Offset(0), record).unwrap();
+        }
+        let compact = replay.image();
+        prop_assert!(compact.topics.iter().filter(|(_, topic)| !topic.partitions.is_packed()).count() <= 1);
+        prop_assert_eq!(compact, &image);
+        prop_assert!(image.acls.values().all(|acl| compact.acls.contains_binding(acl)));
     }
 }

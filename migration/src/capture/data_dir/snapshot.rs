@@ -101,8 +101,7 @@ impl SnapshotReader {
             return Ok(false);
         }
         self.stream.read_bytes(&mut znode.data)?;
-        self.stream.read_i64()?;
-        znode.stat = read_stat(&mut self.stream)?;
+        znode.stat = decode_stat(&self.stream.array()?);
         Ok(true)
     }
 
@@ -170,17 +169,19 @@ fn skip_acls(stream: &mut Stream) -> Result<(), CaptureError> {
     Ok(())
 }
 
-fn read_stat(stream: &mut Stream) -> Result<Stat, CaptureError> {
-    // Fields are evaluated as written, which is the on-disk order.
-    Ok(Stat {
-        czxid: Zxid(stream.read_i64()?),
-        mzxid: Zxid(stream.read_i64()?),
-        ctime: stream.read_i64()?,
-        mtime: stream.read_i64()?,
-        version: stream.read_i32()?,
-        cversion: stream.read_i32()?,
-        aversion: stream.read_i32()?,
-        ephemeral_owner: stream.read_i64()?,
-        pzxid: Zxid(stream.read_i64()?),
-    })
+/// Decodes the stat from the bytes that follow a znode's payload. The first eight are its ACL id.
+fn decode_stat(bytes: &[u8; 68]) -> Stat {
+    let long = |at: usize| i64::from_be_bytes(std::array::from_fn(|index| bytes[at + index]));
+    let int = |at: usize| i32::from_be_bytes(std::array::from_fn(|index| bytes[at + index]));
+    Stat {
+        czxid: Zxid(long(8)),
+        mzxid: Zxid(long(16)),
+        ctime: long(24),
+        mtime: long(32),
+        version: int(40),
+        cversion: int(44),
+        aversion: int(48),
+        ephemeral_owner: long(52),
+        pzxid: Zxid(long(60)),
+    }
 }

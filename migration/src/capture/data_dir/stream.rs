@@ -135,6 +135,10 @@ impl Stream {
         else {
             return Err(self.corrupt(start, format!("invalid field length {length}")));
         };
+        if let Some(buffered) = self.buffer[self.cursor..self.end].get(..length) {
+            into.extend_from_slice(buffered);
+            self.cursor += length;
+        }
         while into.len() < length {
             if self.is_at_end()? {
                 return Err(self.truncated_error());
@@ -159,7 +163,9 @@ impl Stream {
         Ok(())
     }
 
-    fn array<const N: usize>(&mut self) -> Result<[u8; N], CaptureError> {
+    /// Reads exactly `N` bytes.
+    #[inline]
+    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], CaptureError> {
         let mut array = [0; N];
         if let Some(bytes) = self.buffer[..self.end].get(self.cursor..self.cursor + N) {
             array.copy_from_slice(bytes);

@@ -109,7 +109,8 @@ impl Axes {
         };
         let named = |field: fn(&Acl) -> &String, wildcard: &str| {
             let values = patterns().flat_map(|(_, acls)| acls).map(field);
-            values.filter(|value| *value != wildcard).cloned().collect()
+            let distinct: BTreeSet<&String> = values.filter(|value| *value != wildcard).collect();
+            distinct.into_iter().cloned().collect()
         };
         let principals = (0_u32..).map(|number| format!("User:unnamed-{number}"));
         // Start at the first address reserved for documentation.
@@ -208,13 +209,15 @@ fn expand_ranges(mut hosts: BTreeSet<String>) -> BTreeSet<String> {
 
 /// Returns resource names, at least one for each set of patterns that can match a name together.
 fn names<'a>(patterns: impl Iterator<Item = &'a ResourcePattern>) -> Vec<String> {
-    let (mut literals, mut prefixes) = (BTreeSet::from([WILDCARD]), BTreeSet::from([""]));
+    let (mut literals, mut prefixes): (Vec<&str>, Vec<&str>) = (vec![WILDCARD], vec![""]);
     for pattern in patterns {
         match pattern.pattern_type {
-            PatternType::Literal => literals.insert(&pattern.name),
-            PatternType::Prefixed => prefixes.insert(&pattern.name),
-        };
+            PatternType::Literal => literals.push(&pattern.name),
+            PatternType::Prefixed => prefixes.push(&pattern.name),
+        }
     }
+    // Collecting merges the two sorted runs, which is much faster than inserting each name.
+    let [literals, prefixes] = [literals, prefixes].map(BTreeSet::from_iter);
     let mut names: BTreeSet<String> = literals.iter().copied().map(str::to_owned).collect();
     for prefix in &prefixes {
         let mut shorter = prefix.chars();

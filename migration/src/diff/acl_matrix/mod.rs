@@ -22,7 +22,7 @@ use kraft_bridge_metadata::authorizer::{
     AccessRequest, AccessRule, Authorizer, AuthorizerMode, HostMatching,
 };
 
-use crate::legacy::acls::Acls;
+use crate::legacy::acls::{AclSet, Acls, ResourcePattern};
 
 /// The brokers' authorizer settings, and limits on the requests to evaluate.
 #[derive(Clone, Debug)]
@@ -168,12 +168,14 @@ pub fn sample_requests(acls: &Acls, requests_max: u64) -> Vec<AccessRequest<'sta
         .collect()
 }
 
-fn authorizer(mode: AuthorizerMode, acls: &Acls, options: &DecisionOptions) -> Authorizer {
-    let entries = acls
-        .iter()
-        .flat_map(|(pattern, acls)| acls.iter().map(|acl| (pattern.clone(), acl.clone())));
+fn authorizer<'a>(
+    mode: AuthorizerMode,
+    acls: &'a Acls,
+    options: &DecisionOptions,
+) -> Authorizer<Vec<(&'a ResourcePattern, &'a AclSet)>> {
+    let patterns = acls.iter().filter(|(_, acls)| !acls.is_empty()).collect();
     // The setting is applied later, by `AccessRule::allows`.
-    Authorizer::new(mode, options.super_users.clone(), false, entries.collect())
+    Authorizer::new(mode, options.super_users.clone(), false, patterns)
 }
 
 /// Returns whether the two rules decide differently for this `allow.everyone.if.no.acl.found` value.

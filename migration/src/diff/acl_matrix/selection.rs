@@ -12,6 +12,7 @@ use kraft_bridge_metadata::authorizer::HostMatching;
 
 use super::axes::{Axes, Matrix};
 use super::{Coverage, DecisionOptions};
+use crate::diff::sink::outer_join;
 use crate::legacy::acls::Acls;
 use crate::legacy::{Acl, PatternType, ResourcePattern};
 
@@ -127,16 +128,24 @@ fn range_blocks<'a>(matrix: &'a Matrix, acls: &Acls) -> Vec<Block<'a>> {
 /// Returns a block for each one-sided ACL, and one for each wildcard ACL that the authorizers may match
 /// differently.
 fn other_blocks<'a>(matrix: &'a Matrix, zookeeper: &Acls, kraft: &Acls) -> Vec<Block<'a>> {
+    let differing: Vec<_> = only_in(zookeeper, kraft)
+        .chain(only_in(kraft, zookeeper))
+        .collect();
     let mut blocks = Vec::new();
     for axes in &matrix.axes {
         let has_type = |(pattern, _): &(&ResourcePattern, &Acl)| pattern.resource_type == axes.resource_type;
-        let differing = only_in(zookeeper, kraft).chain(only_in(kraft, zookeeper));
-        blocks.extend(differing.filter(has_type).map(|(pattern, acl)| Block {
-            axes,
-            names: axes.matched_by(pattern),
-            principals: axes.principals.affected_by(&acl.principal, ANY_PRINCIPAL),
-            hosts: axes.hosts.affected_by(&acl.host, WILDCARD).into(),
-        }));
+        blocks.extend(
+            differing
+                .iter()
+                .copied()
+                .filter(has_type)
+                .map(|(pattern, acl)| Block {
+                    axes,
+                    names: axes.matched_by(pattern),
+                    principals: axes.principals.affected_by(&acl.principal, ANY_PRINCIPAL),
+                    hosts: axes.hosts.affected_by(&acl.host, WILDCARD).into(),
+                }),
+        );
         let wildcard = ResourcePattern {
             resource_type: axes.resource_type,
             pattern_type: PatternType::Literal,
@@ -156,10 +165,12 @@ fn other_blocks<'a>(matrix: &'a Matrix, zookeeper: &Acls, kraft: &Acls) -> Vec<B
 
 /// Iterates over the ACLs that are in `one` but not in `other`.
 fn only_in<'a>(one: &'a Acls, other: &'a Acls) -> impl Iterator<Item = (&'a ResourcePattern, &'a Acl)> {
-    one.iter().flat_map(|(pattern, acls)| {
-        let other_acls = other.get(pattern);
-        let only = move |acl: &&Acl| !other_acls.is_some_and(|other_acls| other_acls.contains(*acl));
-        acls.iter().filter(only).map(move |acl| (pattern, acl))
+    outer_join(one.iter(), other.iter()).flat_map(|(pattern, acls, other_acls)| {
+        let only = move |acl: &&Acl| !other_acls.is_some_and(|other_acls| other_acls.contains(acl));
+        acls.into_iter()
+            .flatten()
+            .filter(only)
+            .map(move |acl| (pattern, acl))
     })
 }
 

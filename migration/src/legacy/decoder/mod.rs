@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::entity_znodes::EntityZnodes;
@@ -29,6 +30,8 @@ pub struct Decoder {
     findings_changed: bool,
     last_modified: i64,
     passwords: Passwords,
+    /// The topic whose znode was decoded last. Its partition states may still follow.
+    last_topic: String,
 }
 
 /// The handling of encrypted passwords in broker configs.
@@ -163,13 +166,12 @@ impl Decoder {
                     return true;
                 };
                 let state = topics::decode_state(data, stat, sink);
-                topic(&mut self.cluster, name)
-                    .partitions
-                    .entry(id)
-                    .or_default()
-                    .state = state;
+                self.update_topic(name, |topic| topic.partitions.get_or_default(id).state = state);
             }
-            ["topics", name] => topics::decode_topic(topic(&mut self.cluster, name), data, stat, sink),
+            ["topics", name] => {
+                self.start_topic(name);
+                self.update_topic(name, |topic| topics::decode_topic(topic, data, stat, sink));
+            }
             ["ids", id] => {
                 let Some(id) = id
                     .parse()
@@ -185,6 +187,22 @@ impl Decoder {
             _ => return false,
         }
         true
+    }
+
+    /// Packs the previous topic, which is complete because znodes arrive depth first.
+    fn start_topic(&mut self, name: &str) {
+        if let Some(previous) = self.cluster.topics.get_mut(&self.last_topic) {
+            previous.partitions.pack();
+        }
+        name.clone_into(&mut self.last_topic);
+    }
+
+    /// Changes a topic, after inserting it if needed. Allocates the name only on insertion.
+    fn update_topic(&mut self, name: &str, change: impl FnOnce(&mut Topic)) {
+        match self.cluster.topics.get_mut(name) {
+            Some(topic) => change(topic),
+            None => change(self.cluster.topics.entry(name.to_owned()).or_default()),
+        }
     }
 
     fn decode_config(&mut self, segments: &Segments<'_>, data: &[u8], sink: &mut FindingSink<'_>) -> bool {
@@ -408,14 +426,12 @@ fn remove_states(cluster: &mut LegacyCluster, name: &str, selected: Option<&&str
     let Some(topic) = cluster.topics.get_mut(name) else {
         return;
     };
-    for (id, partition) in &mut topic.partitions {
+    topic.partitions.retain(|id, partition| {
         if selected.is_none_or(|selected| id.to_string() == **selected) {
             partition.state = None;
         }
-    }
-    topic
-        .partitions
-        .retain(|_, partition| *partition != Partition::default());
+        *partition != Partition::default()
+    });
     if *topic == Topic::default() {
         cluster.topics.remove(name);
     }
@@ -469,14 +485,6 @@ fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
     }
 }
 
-/// Returns the topic, inserting it if needed. Allocates the name only on insertion.
-fn topic<'a>(cluster: &'a mut LegacyCluster, name: &str) -> &'a mut Topic {
-    if !cluster.topics.contains_key(name) {
-        cluster.topics.insert(name.to_owned(), Topic::default());
-    }
-    cluster.topics.get_mut(name).expect("the topic was just inserted")
-}
-
 /// Returns whether `path` is not one of the znodes that Kafka creates.
 pub(crate) fn is_foreign(path: &str) -> bool {
     let znode = Znode {
@@ -498,13 +506,15 @@ fn is_in_foreign_subtree(path: &str) -> bool {
 /// Splits a path without allocating. Drops segments after the eighth; Kafka's paths have fewer.
 fn split<'s, 'a>(path: &'a str, segments: &'s mut [&'a str; 8]) -> &'s Segments<'a> {
     let mut count = 0;
-    for segment in path
-        .split('/')
-        .filter(|segment| !segment.is_empty())
-        .take(segments.len())
-    {
-        segments[count] = segment;
-        count += 1;
+    let mut start = 0;
+    // `str::split` has a setup cost per segment that exceeds the scan of such short strings.
+    let slashes = path.bytes().positions(|byte| byte == b'/');
+    for end in slashes.chain([path.len()]) {
+        if end > start && count < segments.len() {
+            segments[count] = &path[start..end];
+            count += 1;
+        }
+        start = end + 1;
     }
     &segments[..count]
 }

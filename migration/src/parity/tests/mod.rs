@@ -3,6 +3,7 @@
 mod catalogue;
 mod equal_pairs;
 mod mutations;
+mod packing;
 mod reports;
 mod rules;
 mod shadow;

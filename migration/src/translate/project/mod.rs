@@ -3,12 +3,13 @@
 //! Topics, credentials and tokens are compared in their image form and converted only when they are written.
 //! Metadata that ZooKeeper keys or groups differently is regrouped here.
 
+mod acls;
 mod scram;
 mod tokens;
 mod topics;
 
-use std::cell::OnceCell;
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use kraft_bridge_metadata::image::{self, METADATA_VERSION, MetadataImage};
 use kraft_bridge_metadata::records::ConfigResource;
@@ -26,7 +27,10 @@ use crate::legacy::{ConfigMap, QuotaEntity, QuotaName};
 pub struct Projection<'a> {
     /// The image.
     pub image: &'a MetadataImage,
-    acls: OnceCell<Acls>,
+    /// ACLs that the image probably has too.
+    expected_acls: Option<&'a Acls>,
+    /// The image's ACLs; `None` if they equal `expected_acls`.
+    acls: OnceLock<Option<Acls>>,
 }
 
 impl<'a> Projection<'a> {
@@ -34,13 +38,31 @@ impl<'a> Projection<'a> {
     pub fn new(image: &'a MetadataImage) -> Projection<'a> {
         Projection {
             image,
-            acls: OnceCell::new(),
+            expected_acls: None,
+            acls: OnceLock::new(),
+        }
+    }
+
+    /// Lets [`Projection::acls`] return `expected` instead of a copy, if the image has exactly these ACLs.
+    pub fn sharing_acls(self, expected: &'a Acls) -> Projection<'a> {
+        Projection {
+            expected_acls: Some(expected),
+            ..self
         }
     }
 
     /// Returns the ACLs by resource.
     pub fn acls(&self) -> &Acls {
-        self.acls.get_or_init(|| acls(self.image))
+        let own = self.acls.get_or_init(|| {
+            let entries = acls::sorted(self.image);
+            let is_shared = self
+                .expected_acls
+                .is_some_and(|expected| acls::equal(&entries, expected));
+            (!is_shared).then(|| acls::group(&entries))
+        });
+        own.as_ref()
+            .or(self.expected_acls)
+            .expect("only expected ACLs are shared")
     }
 
     /// Returns the config overrides of a topic.
@@ -87,14 +109,6 @@ impl<'a> Projection<'a> {
         level.is_some_and(|level| level > last_3x_version)
             || supported.any(|feature| feature.max_supported_version > last_3x_version.0)
     }
-}
-
-fn acls(image: &MetadataImage) -> Acls {
-    let mut acls = Acls::new();
-    for (pattern, acl) in image.acls.by_pattern() {
-        acls.entry(pattern).or_default().insert(acl);
-    }
-    acls
 }
 
 /// Converts a quota entity to its legacy form; `None` for a combination that replay rejects.

@@ -8,11 +8,11 @@ use crate::znode::Zxid;
 
 /// Converts a topic, including its partition states, to its legacy form.
 pub fn topic(topic: &image::Topic) -> Topic {
-    let partitions = topic.partitions.iter();
+    let partitions = topic.partitions.scan();
     Topic {
         id: Some(topic.id),
         czxid: Zxid::default(),
-        partitions: partitions.map(|(id, kraft)| (*id, partition(kraft))).collect(),
+        partitions: partitions.map(|(id, kraft)| (id, partition(&kraft))).collect(),
     }
 }
 

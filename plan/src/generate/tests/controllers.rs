@@ -18,7 +18,7 @@ fn grant_cluster_action(setup: &mut Setup, host: &str) {
         operation: AclOperation::ClusterAction,
         permission: AclPermission::Allow,
     };
-    setup.cluster.acls.insert(pattern, [acl].into());
+    setup.cluster.acls.insert(pattern, [acl].into_iter().collect());
 }
 
 #[test]
