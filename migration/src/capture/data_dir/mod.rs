@@ -7,13 +7,14 @@
 //!  snapshot.N  ─▶ stream it, taking the changed znodes from memory    (deliver)
 //! ```
 //!
-//! Only the changed znodes and one integer per snapshot znode are kept in memory. The result is the state
+//! Only the changed znodes and one byte per snapshot znode are kept in memory. The result is the state
 //! that the server would recover, as of its last complete transaction. It is a consistent cut even if the
 //! server is still writing.
 //!
 //! If the newest snapshot is corrupt, an older one is used only if the logs cover the gap. A snapshot that
 //! the logs do not continue is rejected; use [`SnapshotFile`] to read it anyway.
 
+mod child_counts;
 mod coverage;
 mod files;
 mod overlay;
@@ -229,7 +230,7 @@ fn deliver(
         Some(chroot) => chroot.to_owned(),
         None => scan.chroots.find(source)?,
     };
-    sink.size_hint(scan.children.len() as u64);
+    sink.size_hint(scan.children.znodes() as u64);
     let delivery = Delivery::new(&chroot, overlay, sink);
     let delivered = match snapshot {
         Some(snapshot) => delivery.deliver(snapshot, &scan.children)?,

@@ -15,6 +15,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::child_counts::ChildCounts;
 use super::snapshot::StoredZnode;
 use super::txn::{Txn, TxnHeader};
 use crate::znode::{Stat, Zxid};
@@ -133,11 +134,11 @@ impl Overlay {
         }
     }
 
-    /// Sets the child counts. `children` is indexed by position in the snapshot.
-    pub(crate) fn count_children(&mut self, children: &[u32]) {
+    /// Sets the child counts.
+    pub(crate) fn count_children(&mut self, children: &ChildCounts) {
         for touched in self.touched.values_mut() {
-            if let Some(index) = touched.snapshot_index {
-                touched.children = i32::try_from(children[index]).unwrap_or(i32::MAX);
+            if let Some(count) = touched.snapshot_index.and_then(|index| children.get(index)) {
+                touched.children = count;
             }
         }
     }

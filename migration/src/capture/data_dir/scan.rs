@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use super::child_counts::ChildCounts;
 use super::overlay::{Node, Overlay, parent_of};
 use super::snapshot::{SnapshotReader, StoredZnode};
 use super::txn;
@@ -14,7 +15,7 @@ use crate::znode::{SinkError, Stat, Znode, ZnodeSink, Zxid};
 #[derive(Debug, Default)]
 pub(crate) struct Scan {
     /// Number of children of each znode, in snapshot order.
-    pub(crate) children: Vec<u32>,
+    pub(crate) children: ChildCounts,
     /// Highest zxid that the snapshot may include, according to its trailer and its znodes.
     pub(crate) last_zxid: Zxid,
     /// The zxid and time of the last write to a znode's data, outside ZooKeeper's own subtree.
@@ -35,10 +36,9 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
         if !reader.next_into(&mut znode)? {
             break;
         }
-        let index = scan.children.len();
-        scan.children.push(0);
+        let index = scan.children.push();
         match ancestors.enter(&znode.path) {
-            Some(Some(parent)) => scan.children[parent] = scan.children[parent].saturating_add(1),
+            Some(Some(parent)) => scan.children.add_child(parent),
             Some(None) => {}
             None => {
                 let problem = format!("znode {:?} appears without its parent", znode.path);
@@ -55,7 +55,7 @@ pub(crate) fn scan(path: &Path, overlay: &mut Overlay) -> Result<Scan, CaptureEr
         }
         ancestors.push(index, &znode, keeps_ancestors);
     }
-    if scan.children.is_empty() {
+    if scan.children.znodes() == 0 {
         return Err(reader.corrupt(reader.position(), "the snapshot has no root znode"));
     }
     overlay.count_children(&scan.children);
@@ -172,7 +172,11 @@ impl<'a> Delivery<'a> {
     }
 
     /// Delivers the snapshot with the logged changes applied.
-    pub(crate) fn deliver(mut self, path: &Path, children: &[u32]) -> Result<DeliveryStats, CaptureError> {
+    pub(crate) fn deliver(
+        mut self,
+        path: &Path,
+        children: &ChildCounts,
+    ) -> Result<DeliveryStats, CaptureError> {
         let mut reader = SnapshotReader::open(path)?;
         let mut znode = StoredZnode::default();
         let mut index = 0;
@@ -187,7 +191,6 @@ impl<'a> Delivery<'a> {
             if self.overlay.get(&znode.path).is_some() {
                 self.deliver_touched(&znode.path)?;
             } else {
-                let children = i32::try_from(*children).unwrap_or(i32::MAX);
                 self.send(&znode.path, &znode.data, znode.stat, children)?;
             }
         }
