@@ -216,21 +216,27 @@ fn names<'a>(patterns: impl Iterator<Item = &'a ResourcePattern>) -> Vec<String>
             PatternType::Prefixed => prefixes.push(&pattern.name),
         }
     }
-    // Collecting merges the two sorted runs, which is much faster than inserting each name.
-    let [literals, prefixes] = [literals, prefixes].map(BTreeSet::from_iter);
-    let mut names: BTreeSet<String> = literals.iter().copied().map(str::to_owned).collect();
+    for names in [&mut literals, &mut prefixes] {
+        // The stable sort merges the sorted runs of the two sides in linear time.
+        names.sort();
+        names.dedup();
+    }
+    let mut names: Vec<String> = literals.iter().copied().map(str::to_owned).collect();
     for prefix in &prefixes {
         let mut shorter = prefix.chars();
         shorter.next_back();
         names.extend([(*prefix).to_owned(), shorter.as_str().to_owned()]);
         names.extend(extend_prefix(prefix, &literals, &prefixes));
     }
-    names.remove("");
-    names.into_iter().collect()
+    names.retain(|name| !name.is_empty());
+    names.sort();
+    names.dedup();
+    names
 }
 
-/// Returns a name that matches this prefix but no longer prefix or literal; `None` if none is found.
-fn extend_prefix(prefix: &str, literals: &BTreeSet<&str>, prefixes: &BTreeSet<&str>) -> Option<String> {
+/// Returns a name that matches this prefix but no longer prefix or literal; `None` if none is found. Both lists
+/// are sorted.
+fn extend_prefix(prefix: &str, literals: &[&str], prefixes: &[&str]) -> Option<String> {
     let first = ('a'..='z')
         .chain('A'..='Z')
         .chain('0'..='9')
@@ -239,6 +245,7 @@ fn extend_prefix(prefix: &str, literals: &BTreeSet<&str>, prefixes: &BTreeSet<&s
     let plain = std::iter::once(format!("{prefix}example"));
     plain.chain(candidates).find(|name| {
         let mut longer = prefix.len() + 1..=name.len();
-        !literals.contains(name.as_str()) && !longer.any(|end| prefixes.contains(&name[..end]))
+        literals.binary_search(&name.as_str()).is_err()
+            && longer.all(|end| prefixes.binary_search(&&name[..end]).is_err())
     })
 }
