@@ -51,10 +51,12 @@ impl<'a> Progress<'a> {
 
 impl ZnodeSink for Progress<'_> {
     fn size_hint(&mut self, znodes: u64) {
+        // A live ensemble updates its estimate for every topic.
+        if self.bar.length().is_none() {
+            let template = "{bar:30} {human_pos} of {human_len} znodes, {per_sec}, {eta} left";
+            self.bar.set_style(style(template));
+        }
         self.bar.set_length(znodes);
-        self.bar.set_style(style(
-            "{bar:30} {human_pos} of {human_len} znodes, {per_sec}, {eta} left",
-        ));
         self.sink.size_hint(znodes);
     }
 
