@@ -30,8 +30,9 @@ pub(super) struct EntityZnodes(BTreeMap<String, EntityZnode>);
 #[derive(Debug)]
 struct EntityZnode {
     entity: QuotaEntity,
-    quotas: BTreeMap<String, f64>,
-    credentials: BTreeMap<ScramMechanism, ScramCredential>,
+    // Both are sorted by key. As maps they would take more than a kilobyte per user.
+    quotas: Vec<(String, f64)>,
+    credentials: Vec<(ScramMechanism, ScramCredential)>,
 }
 
 impl EntityZnodes {
@@ -110,9 +111,11 @@ impl EntityZnodes {
     /// Updates the model's quotas and credentials of one entity.
     fn resolve(&self, cluster: &mut LegacyCluster, entity: &QuotaEntity) {
         match self.values(cluster, entity, |znode| &znode.quotas).first() {
-            Some(&(_, quotas)) if !quotas.is_empty() => {
-                drop(cluster.quotas.insert(entity.clone(), quotas.clone()))
-            }
+            Some(&(_, quotas)) if !quotas.is_empty() => drop(
+                cluster
+                    .quotas
+                    .insert(entity.clone(), quotas.iter().cloned().collect()),
+            ),
             _ => drop(cluster.quotas.remove(entity)),
         }
         let QuotaEntity::User(QuotaName::Named(user)) = entity else {
@@ -121,20 +124,23 @@ impl EntityZnodes {
         let credentials = self.values(cluster, entity, |znode| &znode.credentials);
         for mechanism in ScramMechanism::ALL {
             let key = (user.clone(), *mechanism);
-            match credentials.first().and_then(|(_, first)| first.get(mechanism)) {
-                Some(credential) => drop(cluster.scram.insert(key, credential.clone())),
+            match credentials
+                .first()
+                .and_then(|(_, first)| first.iter().find(|(other, _)| other == mechanism))
+            {
+                Some((_, credential)) => drop(cluster.scram.insert(key, credential.clone())),
                 None => drop(cluster.scram.remove(&key)),
             }
         }
     }
 
     /// Returns one kind of value from the canonical znode, then from each alias that has any, with the paths.
-    fn values<K, V>(
+    fn values<T>(
         &self,
         cluster: &LegacyCluster,
         entity: &QuotaEntity,
-        kind: fn(&EntityZnode) -> &BTreeMap<K, V>,
-    ) -> Vec<(&str, &BTreeMap<K, V>)> {
+        kind: fn(&EntityZnode) -> &[T],
+    ) -> Vec<(&str, &[T])> {
         let lookup = |path: &String| {
             self.0
                 .get_key_value(path)
@@ -153,6 +159,13 @@ impl EntityZnodes {
     }
 }
 
+/// Returns the entries of a map, without spare capacity.
+fn into_vec<K, V>(map: BTreeMap<K, V>) -> Vec<(K, V)> {
+    let mut entries = Vec::with_capacity(map.len());
+    entries.extend(map);
+    entries
+}
+
 impl EntityZnode {
     /// Decodes a payload. A user's znode holds both quotas and SCRAM credentials.
     fn decode(entity: QuotaEntity, data: &[u8], sink: &mut FindingSink<'_>) -> EntityZnode {
@@ -166,9 +179,9 @@ impl EntityZnode {
             sink.add(Code::DefaultUserScramCredential, problem);
         }
         EntityZnode {
-            quotas: quotas::decode(&entity, &configs, sink),
+            quotas: into_vec(quotas::decode(&entity, &configs, sink)),
             entity,
-            credentials,
+            credentials: into_vec(credentials),
         }
     }
 
