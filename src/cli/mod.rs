@@ -46,6 +46,7 @@ use std::process::ExitCode;
 
 use clap::{FromArgMatches, Parser, Subcommand};
 use kraft_bridge_migration::online::blocker::Blocker;
+use kraft_bridge_migration::znode::SpawnError;
 
 use crate::output::{Output, Terminal};
 
@@ -56,6 +57,9 @@ options and examples.
 Exit status: 0 on success, 1 if blockers or differences were found, 2 on error.
 
 Environment: RUST_LOG sets the log level (default: warn). NO_COLOR turns colors off.";
+
+/// Few steps have more independent parts than this, and the host's other cores belong to Kafka.
+const WORKERS_MAX: usize = 4;
 
 const LONG_VERSION: &str = if cfg!(feature = "kerberos") {
     concat!(env!("CARGO_PKG_VERSION"), " (with Kerberos)")
@@ -137,31 +141,7 @@ pub fn main() -> ExitCode {
     kraft_bridge_kerberos::isolate_process();
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
-    let outcome = match cli.command {
-        Command::Apply(command) => command.run(&mut out),
-        Command::Bench(command) => command.run(&mut out),
-        Command::Capture(command) => command.run(&mut out),
-        Command::Cleanup(command) => command.run(&mut out),
-        Command::Completions(command) => command.run(&mut out),
-        Command::Dump(command) => command.run(&mut out),
-        Command::Finalize(command) => command.run(&mut out),
-        Command::Format(command) => command.run(&mut out),
-        Command::Man(command) => command.run(),
-        Command::Migrate(command) => command.run(&mut out),
-        Command::Offsets(command) => command.run(&mut out),
-        Command::Plan(command) => command.run(&mut out),
-        Command::Preflight(command) => command.run(&mut out),
-        Command::PrepareBroker(command) => command.run(&mut out),
-        Command::RandomUuid(command) => command.run(&mut out),
-        Command::RecordOffsets(command) => command.run(&mut out),
-        Command::Rehearse(command) => command.run(&mut out),
-        Command::Rollback(command) => command.run(&mut out),
-        Command::RunTask(command) => command.run(),
-        Command::Serve(command) => command.run(),
-        Command::Status(command) => command.run(&mut out),
-        Command::Verify(command) => command.run(&mut out),
-        Command::VerifyReport(command) => command.run(&mut out),
-    };
+    let outcome = start_workers().and_then(|()| run(cli.command, &mut out));
     match outcome {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
         Ok(Outcome::ProblemsFound) => ExitCode::from(1),
@@ -170,6 +150,43 @@ pub fn main() -> ExitCode {
             ExitCode::from(2)
         }
     }
+}
+
+fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
+    match command {
+        Command::Apply(command) => command.run(out),
+        Command::Bench(command) => command.run(out),
+        Command::Capture(command) => command.run(out),
+        Command::Cleanup(command) => command.run(out),
+        Command::Completions(command) => command.run(out),
+        Command::Dump(command) => command.run(out),
+        Command::Finalize(command) => command.run(out),
+        Command::Format(command) => command.run(out),
+        Command::Man(command) => command.run(),
+        Command::Migrate(command) => command.run(out),
+        Command::Offsets(command) => command.run(out),
+        Command::Plan(command) => command.run(out),
+        Command::Preflight(command) => command.run(out),
+        Command::PrepareBroker(command) => command.run(out),
+        Command::RandomUuid(command) => command.run(out),
+        Command::RecordOffsets(command) => command.run(out),
+        Command::Rehearse(command) => command.run(out),
+        Command::Rollback(command) => command.run(out),
+        Command::RunTask(command) => command.run(),
+        Command::Serve(command) => command.run(),
+        Command::Status(command) => command.run(out),
+        Command::Verify(command) => command.run(out),
+        Command::VerifyReport(command) => command.run(out),
+    }
+}
+
+/// Starts `rayon`'s threads, which would otherwise panic if they cannot be started on first use.
+fn start_workers() -> anyhow::Result<()> {
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let pool = rayon::ThreadPoolBuilder::new().num_threads(cores.min(WORKERS_MAX));
+    Ok(pool
+        .build_global()
+        .map_err(|error| SpawnError(io::Error::other(error)))?)
 }
 
 /// Logs to stderr as configured by `RUST_LOG` (default: `warn`), in color only on a terminal.

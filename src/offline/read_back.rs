@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_metadata::image::{Replay, ReplayError};
 use kraft_bridge_metadata::records::MetadataRecord;
+use kraft_bridge_migration::znode::SpawnError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
@@ -21,6 +22,9 @@ pub(crate) enum ReadBackError {
     /// The snapshot cannot be read.
     #[error("cannot read back the snapshot that was just written: {0}; {REMOVE_OUTPUT}, and check the disk")]
     Read(#[from] ReadError),
+    /// The snapshot was not read.
+    #[error("{0}, then {REMOVE_OUTPUT}")]
+    Spawn(#[from] SpawnError),
     /// A record cannot be decoded.
     #[error("{}, offset {offset}: cannot decode a record that was just written: {error}", path.display())]
     Record {
@@ -67,7 +71,7 @@ pub(crate) enum ReadBackError {
 ///
 /// [`ReadBackError`] if the snapshot is unreadable or differs.
 pub(crate) fn read_back(snapshot: &Path, expected: &RecordTally) -> Result<Replay, ReadBackError> {
-    let (found, replay) = pipeline(|emit| decode(snapshot, emit), |records| replay(snapshot, records));
+    let (found, replay) = pipeline(|emit| decode(snapshot, emit), |records| replay(snapshot, records))?;
     let (replay, found) = (replay?, found?);
     if found.kinds == expected.kinds && found.digest() == expected.digest() {
         return Ok(replay);

@@ -103,7 +103,9 @@ pub(crate) fn live_log_bar() -> ProgressBar {
 fn bar(template: &str) -> ProgressBar {
     let bar = BARS.add(ProgressBar::no_length());
     bar.set_style(style(template));
-    bar.enable_steady_tick(REDRAW_INTERVAL);
+    if !bar.is_hidden() {
+        bar.enable_steady_tick(REDRAW_INTERVAL);
+    }
     bar
 }
 

@@ -214,7 +214,7 @@ fn write_controllers(
     nodes.iter().try_for_each(format::check)?;
     let (mut written, mut tally) = (Vec::new(), RecordTally::default());
     if dry_run {
-        (_, tally) = encode(&translation, |records| records.count());
+        (_, tally) = encode(&translation, |records| records.count())?;
     } else {
         let options = CompareOptions {
             // Any CIDR range was a blocker, which the operator has accepted.
@@ -223,7 +223,7 @@ fn write_controllers(
         };
         for (node, config) in nodes.iter().zip(&configs) {
             let snapshot;
-            (snapshot, tally) = encode(&translation, |records| format_with_snapshot(node, records));
+            (snapshot, tally) = encode(&translation, |records| format_with_snapshot(node, records))?;
             written.push(verify(node, config, snapshot?.id, &tally, observed, &options)?);
         }
     }
@@ -255,7 +255,7 @@ pub(crate) fn min_insync_replicas(
 fn encode<T>(
     translation: &Translation<'_>,
     write: impl FnOnce(&mut dyn Iterator<Item = Vec<u8>>) -> T,
-) -> (T, RecordTally) {
+) -> anyhow::Result<(T, RecordTally)> {
     let (bar, mut tally) = (progress::write_bar(), RecordTally::default());
     let count = |((kind, bytes), index): ((&'static str, Vec<u8>), u64)| {
         if index.is_multiple_of(progress::STEP) {
@@ -267,9 +267,9 @@ fn encode<T>(
     let ((), written) = pipeline(
         |emit| translation.encoded_records().for_each(emit),
         |records| write(&mut records.zip(0..).map(count)),
-    );
+    )?;
     bar.finish_and_clear();
-    (written, tally)
+    Ok((written, tally))
 }
 
 /// Reads a node's snapshot back and compares it with the source.

@@ -36,5 +36,6 @@ mod snapshot_source;
 mod support;
 mod support_matrix;
 mod terminal_output;
+mod threads;
 mod verify;
 mod verify_report;

@@ -13,7 +13,7 @@ use std::ops::Range;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 pub use operation::{ZkTransaction, ZnodeOp};
-pub use pipe::piped;
+pub use pipe::{SpawnError, piped};
 pub use sink::{SinkError, ZnodeSink};
 pub use time::rfc3339;
 

@@ -10,18 +10,27 @@ const BATCH_BYTES: usize = 64 * 1024;
 /// Maximum number of batches that wait for the sink.
 const BATCHES_MAX: usize = 8;
 
+/// The operating system rejected a new thread.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "cannot start a thread: {0}; raise the limit on processes (ulimit -u, or the container's pids limit)"
+)]
+pub struct SpawnError(pub std::io::Error);
+
 /// Calls `read` with a sink that forwards everything, in order, to `sink` on another thread.
 ///
 /// # Errors
 ///
-/// The error of `sink` if it fails, otherwise that of `read`.
+/// The error of `sink` if it fails, otherwise that of `read`. A [`SpawnError`] is returned as a [`SinkError`].
 pub fn piped<T, E: From<SinkError>>(
     sink: &mut (dyn ZnodeSink + Send),
     read: impl FnOnce(&mut dyn ZnodeSink) -> Result<T, E>,
 ) -> Result<T, E> {
     let (sender, receiver) = sync_channel::<Batch>(BATCHES_MAX);
     std::thread::scope(|scope| {
-        let consumer = scope.spawn(move || receiver.into_iter().try_for_each(|batch| batch.deliver(sink)));
+        let deliver = move || receiver.into_iter().try_for_each(|batch| batch.deliver(sink));
+        let consumer = std::thread::Builder::new().spawn_scoped(scope, deliver);
+        let consumer = consumer.map_err(|error| SinkError(SpawnError(error).into()))?;
         let mut pipe = Pipe {
             batch: Batch::default(),
             sender,
