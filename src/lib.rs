@@ -48,6 +48,7 @@ mod offline;
 mod output;
 mod rehearsal;
 mod report;
+mod revert;
 mod task;
 mod verify;
 mod workflows;

@@ -65,6 +65,7 @@ pub mod mutants;
 pub mod online;
 pub mod parity;
 pub mod preflight;
+pub mod revert;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod translate;

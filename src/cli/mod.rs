@@ -12,6 +12,7 @@ mod capture;
 mod cleanup;
 mod completions;
 mod dump;
+mod export_metadata;
 mod finalize;
 mod format;
 mod help;
@@ -86,6 +87,7 @@ enum Command {
     Cleanup(cleanup::Cleanup),
     Completions(completions::Completions),
     Dump(dump::Dump),
+    ExportMetadata(export_metadata::ExportMetadata),
     Finalize(finalize::Finalize),
     Format(format::Format),
     Man(man::Man),
@@ -160,6 +162,7 @@ fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
         Command::Cleanup(command) => command.run(out),
         Command::Completions(command) => command.run(out),
         Command::Dump(command) => command.run(out),
+        Command::ExportMetadata(command) => command.run(out),
         Command::Finalize(command) => command.run(out),
         Command::Format(command) => command.run(out),
         Command::Man(command) => command.run(),

@@ -65,6 +65,11 @@ impl ListedVoters {
         }
     }
 
+    /// Returns the node ids.
+    pub(crate) fn ids(&self) -> Vec<NodeId> {
+        self.0.iter().map(|voter| voter.voter_id).collect()
+    }
+
     /// Returns the directory id of a voter; `None` if the node is not listed, or is listed without one.
     pub(crate) fn directory_id(&self, node: NodeId) -> Option<Uuid> {
         let voter = self.0.iter().find(|voter| voter.voter_id == node)?;

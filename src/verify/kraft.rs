@@ -45,7 +45,7 @@ pub(crate) struct ReplayedLog {
     /// Cluster id, if it is known.
     pub(super) cluster_id: Option<String>,
     /// End offset (exclusive) and epoch of the records read.
-    pub(super) end: OffsetAndEpoch,
+    pub(crate) end: OffsetAndEpoch,
     /// Scopes changed since the last `catch_up`.
     pub(super) scopes: BTreeSet<Scope>,
 }

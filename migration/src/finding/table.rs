@@ -1253,4 +1253,94 @@ codes! {
         summary: "retention has deleted old records",
         impact: "the log start offset has advanced",
         fix: "no action is needed if the brokers' log.retention.* settings are the intended ones";
+
+    "Revert: metadata":
+
+    RevertNotMigrated = "revert-not-migrated", Blocker(Never("`rollback` is the way to return")),
+        summary: "the metadata log is not the cluster's source of truth",
+        impact: "the revert would replace the metadata in ZooKeeper with an incomplete or outdated copy",
+        fix: "run `kraft-bridge rollback` instead";
+    RevertOtherCluster = "revert-other-cluster", Blocker(Never("another cluster's metadata would be lost")),
+        summary: "the chroot contains another cluster",
+        impact: "the revert would delete that cluster's metadata",
+        fix: "set zookeeper.connect in the old configuration files to this cluster's chroot, or to a new one";
+    RevertBrokersRunning = "revert-brokers-running", Blocker(Never("the brokers must be stopped first")),
+        summary: "a broker is registered in ZooKeeper",
+        impact: "its metadata would be replaced while it runs",
+        fix: "if the cluster is already reverted, nothing is left to do. Otherwise stop the broker, and wait \
+            until its ZooKeeper session has expired";
+    RevertZookeeperAhead = "revert-zookeeper-ahead", Blocker(ByCode),
+        summary: "ZooKeeper has a higher leader epoch than the metadata log",
+        impact: "brokers have run in ZooKeeper mode since the export, and the revert would discard their changes",
+        fix: "if the cluster is already reverted, start the brokers. Otherwise export the metadata again from \
+            the cluster's current controllers";
+    RevertUnreadable = "revert-unreadable", Blocker(Never("the znode could be neither saved nor replaced")),
+        summary: "a znode in the chroot cannot be read",
+        impact: "outdated metadata would remain in the new tree",
+        fix: "authenticate with the brokers' credentials (their JAAS file with --zookeeper-jaas, or their client \
+            certificate), or set zookeeper.connect to a new chroot";
+    RevertBrokerUnknown = "revert-broker-unknown", Blocker(ByCode),
+        summary: "a broker that hosts replicas has no old configuration file",
+        impact: "its replicas stay offline, and so do partitions that are in sync only on this broker",
+        fix: "write a ZooKeeper-mode server.properties with its broker.id and pass it to --old-config. A plan \
+            cannot revert a broker that was added later: reassign its replicas, or revert without the plan";
+    RevertOldConfig = "revert-old-config", Blocker(Never("the file must be fixed first")),
+        summary: "an old configuration file does not fit the cluster as it is now",
+        impact: "the brokers would not use the reverted metadata, or could not read their logs";
+    RevertAclsNotEnforced = "revert-acls-not-enforced", Blocker(ByCode),
+        summary: "the cluster has ACLs, but an old configuration file has no authorizer",
+        impact: "every client would be allowed everything",
+        fix: "set authorizer.class.name and super.users in that file";
+    RevertAclUnsupported = "revert-acl-unsupported", Blocker(ByCode),
+        summary: "the old release cannot represent an ACL",
+        impact: "the ACL is not written, so access that it allows or denies would change",
+        fix: "replace the ACL with ones that the old release supports, or revert to a newer release";
+    RevertPasswordSecret = "revert-password-secret", Blocker(ByCode),
+        summary: "a password in the dynamic broker configs cannot be encrypted",
+        impact: "the password is not written, and the broker uses the one in its file",
+        fix: "set the same password.encoder.secret in every old configuration file";
+    RevertTokenSecret = "revert-token-secret", Blocker(ByCode),
+        summary: "the cluster has delegation tokens, but an old configuration file has no key for them",
+        impact: "clients that use a token could not authenticate",
+        fix: "copy the value of delegation.token.secret.key from the KRaft configuration into that file. \
+            Before Kafka 2.8, the key is named delegation.token.master.key";
+    RevertTieredTopic = "revert-tiered-topic", Blocker(ByCode),
+        summary: "a topic uses tiered storage, which the old brokers would not",
+        impact: "the messages in remote storage would be unavailable",
+        fix: "revert to Kafka 3.9, and copy the remote.log.* settings into the old configuration files";
+    RevertConfigInvalid = "revert-config-invalid", Blocker(ByCode),
+        summary: "the old release rejects the value of a config",
+        impact: "the config is not written, because the brokers would not start with it",
+        fix: "change or delete the config, or revert to a newer release";
+    RevertUncleanElection = "revert-unclean-election", Blocker(ByCode),
+        summary: "unclean leader election is enabled for a replicated topic",
+        impact: "the first replica to start becomes the leader even if it is not in sync, and the others \
+            truncate their messages",
+        fix: "set unclean.leader.election.enable=false until the revert is complete",
+        note: "if the cluster cannot be changed any more, start each partition's last leader before its other \
+            replicas";
+    RevertConfigIgnored = "revert-config-ignored", Warning,
+        summary: "the old release does not know a config or a quota",
+        impact: "it is written, but has no effect";
+    RevertConfigDropped = "revert-config-dropped", Warning,
+        summary: "ZooKeeper mode has no place for the configs of a group or a client metrics subscription",
+        impact: "they are not written";
+    RevertMinIsrDefault = "revert-min-isr-default", Warning,
+        summary: "the cluster-wide min.insync.replicas differs from an old configuration file",
+        impact: "it is written as a dynamic default, which overrides the file",
+        fix: "to use the file's value, delete the default with kafka-configs.sh after the revert";
+    RevertReassignment = "revert-reassignment", Warning,
+        summary: "a reassignment is in progress, and releases before 2.4 cannot resume it",
+        impact: "the partition keeps both its old and its new replicas",
+        fix: "wait for the reassignment, or submit it again after the revert";
+    RevertClients = "revert-clients", Warning,
+        summary: "some clients cannot use the old release",
+        impact: "they fail with UNSUPPORTED_VERSION",
+        fix: "downgrade those clients first, or revert to a newer release";
+
+    "Revert: log directories":
+
+    "Revert: groups and transactions":
+
+    "Revert: data check":
 }

@@ -103,9 +103,14 @@ impl LogDir {
         }
     }
 
+    /// Returns the end offset and the epoch of the latest snapshot; zero if there is none.
+    pub fn snapshot_id(&self) -> OffsetAndEpoch {
+        self.snapshot.as_ref().map(|(id, _)| *id).unwrap_or_default()
+    }
+
     /// Returns the files that [`LogDir::for_each`] reads, in order.
     pub fn files(&self) -> impl Iterator<Item = &Path> {
-        let end = self.snapshot.as_ref().map_or(Offset(0), |(id, _)| id.offset);
+        let end = self.snapshot_id().offset;
         let snapshot = self.snapshot.iter().map(|(_, path)| path);
         snapshot
             .chain(self.segments_from(end).iter().map(|(_, path)| path))

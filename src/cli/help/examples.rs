@@ -90,6 +90,9 @@ pub(super) const GROUPS: &[CommandGroup] = &[
             ("Delete them", "kafka://c1:9093 --from zk://zk1:2181/kafka --apply --confirm CLUSTER_ID"),
         ]),
     ]},
+    CommandGroup { title: "Revert to ZooKeeper", commands: &[
+        ("export-metadata", &[("Save the metadata of a stopped controller", "--config controller.properties --output exports")]),
+    ]},
     CommandGroup { title: "Run a controller", commands: &[
         ("format", &[
             ("Format a controller for an online migration", "--config controller.properties"),

@@ -1,0 +1,115 @@
+//! The Kafka releases that a cluster can be reverted to.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+/// The number of release lines of each major version, from Kafka 1 to Kafka 3.
+const LINES: [(u8, u8); 3] = [(1, 2), (2, 9), (3, 10)];
+
+/// A Kafka release with a ZooKeeper mode, from 1.1 to 3.9, such as `2.8` or `3.4.1`. A missing patch number is 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct ZkRelease {
+    major: u8,
+    minor: u8,
+    patch: u8,
+}
+
+/// A text that is not a [`ZkRelease`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("cannot revert to Kafka {0:?}; specify a release from 1.1 to 3.9, such as 2.8 or 3.4.1")]
+pub struct ZkReleaseError(String);
+
+impl ZkRelease {
+    /// The oldest supported release.
+    pub const OLDEST: ZkRelease = ZkRelease::new(1, 1, 0);
+    /// The last release with a ZooKeeper mode.
+    pub const NEWEST: ZkRelease = ZkRelease::new(3, 9, 0);
+
+    const fn new(major: u8, minor: u8, patch: u8) -> ZkRelease {
+        ZkRelease { major, minor, patch }
+    }
+
+    /// Returns the major and the minor version.
+    pub fn line(self) -> (u8, u8) {
+        (self.major, self.minor)
+    }
+
+    /// Returns true if the release is older than `major.minor`.
+    pub fn is_before(self, major: u8, minor: u8) -> bool {
+        self.line() < (major, minor)
+    }
+
+    /// Returns true if the release's coordinators fail to load the records of newer releases (KIP-915).
+    pub fn needs_record_conversion(self) -> bool {
+        self < ZkRelease::new(3, 4, 1)
+    }
+}
+
+impl FromStr for ZkRelease {
+    type Err = ZkReleaseError;
+
+    fn from_str(text: &str) -> Result<ZkRelease, ZkReleaseError> {
+        let numbers: Option<Vec<u8>> = text.split('.').map(|part| part.parse().ok()).collect();
+        let release = match numbers.as_deref() {
+            Some(&[major, minor]) => Some(ZkRelease::new(major, minor, 0)),
+            Some(&[major, minor, patch]) => Some(ZkRelease::new(major, minor, patch)),
+            _ => None,
+        };
+        let exists = |release: &ZkRelease| {
+            let has_line = |&(major, lines)| release.major == major && release.minor < lines;
+            *release >= ZkRelease::OLDEST && LINES.iter().any(has_line)
+        };
+        release
+            .filter(exists)
+            .ok_or_else(|| ZkReleaseError(text.to_owned()))
+    }
+}
+
+impl fmt::Display for ZkRelease {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.major, self.minor)?;
+        match self.patch {
+            0 => Ok(()),
+            patch => write!(f, ".{patch}"),
+        }
+    }
+}
+
+impl TryFrom<String> for ZkRelease {
+    type Error = ZkReleaseError;
+
+    fn try_from(text: String) -> Result<ZkRelease, ZkReleaseError> {
+        text.parse()
+    }
+}
+
+impl From<ZkRelease> for String {
+    fn from(release: ZkRelease) -> String {
+        release.to_string()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_existing_releases_from_1_1_are_parsed() {
+        for text in ["1.1", "1.1.1", "2.8", "3.4.1", "3.9.2"] {
+            assert_eq!(text.parse::<ZkRelease>().unwrap().to_string(), text);
+        }
+        for text in ["0.11", "1.0.2", "1.2", "2.9", "3.10", "4.0", "3", "3.9-IV0", ""] {
+            assert!(text.parse::<ZkRelease>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn records_are_converted_unless_the_release_is_known_to_read_them() {
+        let converts = |text: &str| text.parse::<ZkRelease>().unwrap().needs_record_conversion();
+        assert!(converts("3.3.2") && converts("3.4") && converts("3.4.0"));
+        assert!(!converts("3.4.1") && !converts("3.5"));
+    }
+}
