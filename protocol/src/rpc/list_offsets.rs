@@ -1,6 +1,7 @@
 //! ListOffsets: the log start offset or high watermark of partitions. Only their leaders serve this API.
 //!
-//! Source: KIP-79; KIP-207 (`OFFSET_NOT_AVAILABLE`). Version 7 is supported by every broker from 3.0 on.
+//! Source: KIP-79; KIP-207 (`OFFSET_NOT_AVAILABLE`). Version 2 is the highest of Kafka 1.1; every broker
+//! from 3.0 on supports 7.
 
 use super::ErrorCode;
 use crate::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
@@ -14,7 +15,7 @@ crate::messages! {
     /// Requests one offset of each partition.
     ///
     /// Source: `ListOffsetsRequest.json`, Kafka 4.3.
-    ListOffsetsRequest (key 2, versions 7..=7) -> ListOffsetsResponse {
+    ListOffsetsRequest (key 2, versions 2..=7, flexible since 6) -> ListOffsetsResponse {
         /// Requesting broker; `None` for a client.
         replica_id: Option<NodeId>, since 0;
         /// 0 to read up to the high watermark, 1 up to the last stable offset.
@@ -24,7 +25,7 @@ crate::messages! {
     }
 
     /// Requested partitions of one topic.
-    ListOffsetsTopic (versions 0..=0) {
+    ListOffsetsTopic (versions 0..=7) {
         /// Topic name.
         name: String, since 0;
         /// Requested partitions.
@@ -32,11 +33,11 @@ crate::messages! {
     }
 
     /// A requested partition.
-    ListOffsetsPartition (versions 0..=0) {
+    ListOffsetsPartition (versions 0..=7) {
         /// Partition number.
         partition_index: PartitionId, since 0;
         /// Leader epoch that the broker must have; −1 for any.
-        current_leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;
+        current_leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 4;
         /// Time to search for, [`LATEST_TIMESTAMP`] or [`EARLIEST_TIMESTAMP`].
         timestamp: Timestamp, since 0;
     }
@@ -44,7 +45,7 @@ crate::messages! {
     /// The requested offsets.
     ///
     /// Source: `ListOffsetsResponse.json`, Kafka 4.3.
-    ListOffsetsResponse (key 2, versions 7..=7) {
+    ListOffsetsResponse (key 2, versions 2..=7, flexible since 6) {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
         /// Results by topic.
@@ -52,7 +53,7 @@ crate::messages! {
     }
 
     /// Results for one topic.
-    ListOffsetsTopicResponse (versions 0..=0) {
+    ListOffsetsTopicResponse (versions 0..=7) {
         /// Topic name.
         name: String, since 0;
         /// Results by partition.
@@ -60,7 +61,7 @@ crate::messages! {
     }
 
     /// Result for one partition.
-    ListOffsetsPartitionResponse (versions 0..=0) {
+    ListOffsetsPartitionResponse (versions 0..=7) {
         /// Partition number.
         partition_index: PartitionId, since 0;
         /// Error for this partition.
@@ -70,6 +71,6 @@ crate::messages! {
         /// The requested offset.
         offset: Offset = Offset(-1), since 0;
         /// Leader epoch at that offset.
-        leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;
+        leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 4;
     }
 }

@@ -1,6 +1,7 @@
 //! OffsetFetch: the committed offsets of consumer groups. Only their coordinators serve this API.
 //!
 //! Source: KIP-709 (version 8: several groups in one request), supported by every broker from 3.0 on.
+//! Version 3 is the highest of Kafka 1.1.
 
 use super::ErrorCode;
 use crate::{LeaderEpoch, Offset, PartitionId};
@@ -9,11 +10,15 @@ crate::messages! {
     /// Requests committed offsets.
     ///
     /// Source: `OffsetFetchRequest.json`, Kafka 4.3.
-    OffsetFetchRequest (key 9, versions 8..=8) -> OffsetFetchResponse {
+    OffsetFetchRequest (key 9, versions 3..=8, flexible since 6) -> OffsetFetchResponse {
+        /// Id of the only requested group.
+        group_id: String, since 0, until 7;
+        /// Requested partitions of that group, by topic; `None` for all that the client may describe.
+        topics: Option<Vec<OffsetFetchRequestTopic>>, since 0, until 7;
         /// Requested groups.
-        groups: Vec<OffsetFetchRequestGroup>, since 0;
+        groups: Vec<OffsetFetchRequestGroup>, since 8;
         /// Whether an offset with an open transaction is an error.
-        require_stable: bool, since 0;
+        require_stable: bool, since 7;
     }
 
     /// A requested group.
@@ -35,11 +40,15 @@ crate::messages! {
     /// The committed offsets.
     ///
     /// Source: `OffsetFetchResponse.json`, Kafka 4.3.
-    OffsetFetchResponse (key 9, versions 8..=8) {
+    OffsetFetchResponse (key 9, versions 3..=8, flexible since 6) {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
+        /// Results of the only requested group, by topic.
+        topics: Vec<OffsetFetchResponseTopic>, since 0, until 7;
+        /// Error for that group.
+        error_code: ErrorCode = ErrorCode::None, since 0, until 7;
         /// Results by group.
-        groups: Vec<OffsetFetchResponseGroup>, since 0;
+        groups: Vec<OffsetFetchResponseGroup>, since 8;
     }
 
     /// Results for one group.
@@ -53,7 +62,7 @@ crate::messages! {
     }
 
     /// Results for one topic.
-    OffsetFetchResponseTopic (versions 0..=0) {
+    OffsetFetchResponseTopic (versions 0..=8) {
         /// Topic name.
         name: String, since 0;
         /// Results by partition.
@@ -61,13 +70,13 @@ crate::messages! {
     }
 
     /// Result for one partition.
-    OffsetFetchResponsePartition (versions 0..=0) {
+    OffsetFetchResponsePartition (versions 0..=8) {
         /// Partition number.
         partition_index: PartitionId, since 0;
         /// Next offset that the group will read; −1 if it has committed none.
         committed_offset: Offset = Offset(-1), since 0;
         /// Leader epoch of the last record that the group read.
-        committed_leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 0;
+        committed_leader_epoch: LeaderEpoch = LeaderEpoch(-1), since 5;
         /// Text that the consumer committed with the offset.
         metadata: Option<String>, since 0;
         /// Error for this partition.
