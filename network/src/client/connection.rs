@@ -33,7 +33,7 @@ use crate::tls::{TlsError, connector, reloading_connector};
 
 /// ApiVersions version that is tried first, the lowest that lists features whose minimum level is 0.
 const API_VERSIONS_MAX: i16 = 4;
-/// Lowest ApiVersions version to fall back to. Every release with KRaft supports it.
+/// Lowest ApiVersions version that lists features. Every release with KRaft supports it.
 const API_VERSIONS_MIN: i16 = 3;
 /// TCP connect timeout, as in the Java client (`socket.connection.setup.timeout.ms`). A host that was down
 /// only sees the next attempt.
@@ -331,9 +331,11 @@ fn versions(response: &ApiVersionsResponse, key: i16) -> Option<(i16, i16)> {
 
 /// Returns the ApiVersions version to retry with after the server rejected the first one.
 fn fallback_version(response: &ApiVersionsResponse) -> Result<i16, ConnectionError> {
-    let range = versions(response, key::<ApiVersionsRequest>());
-    let version = range.map(|(_, highest)| highest.min(API_VERSIONS_MAX));
-    version
+    // Brokers before Kafka 2.4 do not list their versions in a rejection.
+    let Some((_, highest)) = versions(response, key::<ApiVersionsRequest>()) else {
+        return Ok(0);
+    };
+    Some(highest)
         .filter(|version| (API_VERSIONS_MIN..API_VERSIONS_MAX).contains(version))
         .ok_or(ConnectionError::Versions(ErrorCode::UnsupportedVersion))
 }

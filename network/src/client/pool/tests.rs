@@ -457,3 +457,22 @@ async fn api_versions_falls_back_for_peer_before_3_9() {
     assert_eq!(again, old, "without another request");
     socket.assert_no_request().await;
 }
+
+#[tokio::test]
+async fn api_versions_falls_back_to_version_0_for_broker_before_2_4() {
+    let fixture = Fixture::new().await;
+    let _pending = fixture.send(AnyRequest::ApiVersions(ApiVersionsRequest::default()));
+    let mut socket = fixture.accept_raw().await;
+    let (mut header, _) = socket.receive().await;
+    header.api_version = 0;
+    let unsupported = ApiVersionsResponse {
+        error_code: ErrorCode::UnsupportedVersion,
+        ..Default::default()
+    };
+
+    socket
+        .respond(&header, &AnyResponse::ApiVersions(unsupported))
+        .await;
+
+    assert_eq!(socket.receive().await.0.api_version, 0);
+}
