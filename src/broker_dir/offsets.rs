@@ -18,6 +18,7 @@ use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::groups::GroupReplay;
+use super::plan::topic_id;
 use super::records::{self, RecordError};
 use super::replica_name::ReplicaKind;
 use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, file_names, leader_epochs, read};
@@ -108,6 +109,10 @@ fn offsets(
     Ok(ReplicaOffsets {
         topic: replica.name.topic.clone(),
         partition: replica.name.partition,
+        topic_id: replica
+            .metadata
+            .as_deref()
+            .and_then(|content| Some(topic_id(content).ok()?.to_string())),
         log_start_offset,
         high_watermark: high_watermark.unwrap_or_default().max(log_start_offset),
         log_end_offset,

@@ -17,6 +17,8 @@ pub(crate) type TopicPartition = (String, PartitionId);
 #[derive(Debug, Default)]
 pub(crate) struct Baseline {
     pub(super) cluster_id: Option<String>,
+    /// True if the brokers stopped in KRaft mode, and now run in ZooKeeper mode.
+    pub(super) is_revert: bool,
     pub(crate) partitions: BTreeMap<TopicPartition, PartitionBaseline>,
     /// High watermarks of partitions that had committed records, and that are neither migrated nor pending
     /// deletion.
@@ -27,7 +29,7 @@ pub(crate) struct Baseline {
 /// A partition at shutdown.
 #[derive(Clone, Debug)]
 pub(crate) struct PartitionBaseline {
-    /// Last leader epoch in ZooKeeper.
+    /// Last leader epoch in the metadata.
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) replicas: Vec<NodeId>,
     pub(super) isr: Vec<NodeId>,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::parity::{DataCheck, IgnoreList, IgnoreSubject, Notice};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::ErrorCode;
@@ -44,6 +44,7 @@ macro_rules! rules {
 
 rules! {
     RecordsLost = RecordsLost, Problem, retry: false;
+    EndOffsetLower = RecordsLost, Problem, retry: true;
     NotMigrated = PartitionNotMigrated, Problem, retry: false;
     PartitionMissing = PartitionMissing, Problem, retry: true;
     RecordsDeleted = RecordsDeleted, Problem, retry: false;
@@ -84,20 +85,22 @@ impl Observation {
     /// Returns the gap for a value that the brokers did not return.
     pub(super) fn unreadable(consequence: &str, error: &FetchError) -> Observation {
         let rule = match error {
-            FetchError::Code(ErrorCode::TopicAuthorizationFailed | ErrorCode::GroupAuthorizationFailed) => {
-                Rule::Unauthorized
-            }
+            FetchError::Code(
+                ErrorCode::TopicAuthorizationFailed
+                | ErrorCode::GroupAuthorizationFailed
+                | ErrorCode::ClusterAuthorizationFailed,
+            ) => Rule::Unauthorized,
             _ => Rule::Unreadable,
         };
         rule.with(format!("{consequence}: {error}"))
     }
 
-    fn notice(&self, path: String, is_ignored: bool) -> Notice {
+    fn finding(&self, path: String, is_ignored: bool) -> Finding {
         let mut finding = self.rule.row().0.at(path, &self.problem);
         if is_ignored {
             finding.severity = Severity::Info;
         }
-        finding.into()
+        finding
     }
 }
 
@@ -111,6 +114,10 @@ pub(super) struct Comparison {
     pub(super) notices: Vec<Notice>,
     /// True if a later comparison may be cleaner without any action by the operator.
     pub(super) may_improve: bool,
+    /// True if a problem or a gap is among the results that may improve.
+    pub(super) verdict_may_improve: bool,
+    /// The entries of all lists, most severe first.
+    pub(super) findings: Vec<Finding>,
 }
 
 /// Names of the partitions or groups that each observation applies to, and whether `--ignore` matches them.
@@ -140,6 +147,7 @@ pub(super) fn compare(
             key,
             expected,
             live,
+            is_revert: baseline.is_revert,
             now,
         };
         if partition.run(&mut found) {
@@ -191,6 +199,7 @@ impl Comparison {
         for ((observation, noun, is_ignored), names) in observations {
             let (_, effect, is_transient) = observation.rule.row();
             comparison.may_improve |= is_transient && !is_ignored;
+            comparison.verdict_may_improve |= is_transient && !is_ignored && effect != Effect::Reason;
             let list = match effect {
                 Effect::Reason => &mut comparison.notices,
                 _ if is_ignored => &mut comparison.check.ignored,
@@ -198,7 +207,10 @@ impl Comparison {
                 Effect::Gap => &mut comparison.gaps,
             };
             let groups = names.chunks(if effect == Effect::Problem { 1 } else { names.len() });
-            list.extend(groups.map(|names| observation.notice(path(noun, names), is_ignored)));
+            for finding in groups.map(|names| observation.finding(path(noun, names), is_ignored)) {
+                list.push(finding.clone().into());
+                comparison.findings.push(finding);
+            }
         }
         comparison
     }

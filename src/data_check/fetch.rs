@@ -10,7 +10,7 @@ use kraft_bridge_protocol::rpc::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult, EARLIEST_TIMESTAMP, ErrorCode,
     LATEST_TIMESTAMP, ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic, MetadataRequest,
     MetadataRequestTopic, MetadataResponse, OffsetFetchRequest, OffsetFetchRequestGroup,
-    OffsetFetchRequestTopic, OffsetFetchResponseGroup, OffsetForLeaderEpochRequest, OffsetForLeaderPartition,
+    OffsetFetchRequestTopic, OffsetFetchResponseTopic, OffsetForLeaderEpochRequest, OffsetForLeaderPartition,
     OffsetForLeaderTopic, Request,
 };
 use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
@@ -98,7 +98,9 @@ fn connect<'a>(
         match metadata(client, server, &[]) {
             Ok(response) => return Ok((server, endpoints(server, response, baseline)?)),
             Err(ConnectionError::NoCommonVersion { .. }) => {
-                failures.push(format!("{server} is not a client listener of a KRaft broker"));
+                failures.push(format!(
+                    "{server} is not a client listener of a broker from Kafka 1.1 on"
+                ));
             }
             Err(error) => failures.push(format!("{server} {error}")),
         }
@@ -207,6 +209,13 @@ impl Fetcher<'_> {
         }
         let endpoint = self.endpoints.get(&broker).ok_or(FetchError::Missing)?;
         self.client.send(endpoint, request).map_err(|error| {
+            if let ConnectionError::NoCommonVersion {
+                missing_field: Some(_),
+                ..
+            } = error
+            {
+                return FetchError::Unsupported;
+            }
             let error = FetchError::Request(format!("broker {broker} at {endpoint} {error}"));
             self.failed.insert(broker, error.clone());
             error
@@ -315,10 +324,30 @@ impl Fetcher<'_> {
             groups: groups.collect(),
             ..Default::default()
         };
-        let groups = self.send(broker, &request)?.groups.into_iter();
+        let response = match self.send(broker, &request) {
+            Err(FetchError::Unsupported) => {
+                let groups = request.groups.into_iter();
+                return Ok(groups
+                    .map(|group| (group.group_id.clone(), self.single_group(broker, group)))
+                    .collect());
+            }
+            response => response?,
+        };
+        let groups = response.groups.into_iter();
         Ok(groups
-            .map(|group| (group.group_id.clone(), committed_offsets(group)))
+            .map(|group| (group.group_id, committed_offsets(group.error_code, group.topics)))
             .collect())
+    }
+
+    /// Requests a group's offsets from a broker before Kafka 3.0, which accepts one group per request.
+    fn single_group(&mut self, broker: NodeId, group: OffsetFetchRequestGroup) -> Fetched<GroupOffsets> {
+        let request = OffsetFetchRequest {
+            group_id: group.group_id,
+            topics: group.topics,
+            ..Default::default()
+        };
+        let response = self.send(broker, &request)?;
+        committed_offsets(response.error_code, response.topics)
     }
 }
 
@@ -342,9 +371,9 @@ fn retention(topic: &DescribeConfigsResult) -> Fetched<Retention> {
     })
 }
 
-fn committed_offsets(group: OffsetFetchResponseGroup) -> Fetched<GroupOffsets> {
-    let mut offsets = checked(group.error_code, GroupOffsets::new())?;
-    for topic in group.topics {
+fn committed_offsets(error: ErrorCode, topics: Vec<OffsetFetchResponseTopic>) -> Fetched<GroupOffsets> {
+    let mut offsets = checked(error, GroupOffsets::new())?;
+    for topic in topics {
         let partitions = topic.partitions.iter();
         let partitions =
             partitions.map(|it| checked(it.error_code, (it.partition_index, it.committed_offset)));

@@ -20,6 +20,9 @@ pub(super) enum FetchError {
     /// The request failed; the text names the broker and the cause.
     #[error("{0}")]
     Request(String),
+    /// The broker's version of the API lacks a field of the request.
+    #[error("the broker is too old for the request")]
+    Unsupported,
     /// There was no broker to send the request to, or its response omits the value.
     #[error("no broker returned it")]
     Missing,
@@ -31,8 +34,8 @@ pub(super) struct LiveCluster {
     /// Unfenced brokers.
     pub(super) brokers: BTreeSet<NodeId>,
     pub(super) partitions: BTreeMap<TopicPartition, Fetched<LivePartition>>,
-    /// Exclusive end of ZooKeeper's last leader epoch in each leader's log; −1 if the leader's epoch is
-    /// lower.
+    /// Exclusive end of the last leader epoch before the shutdown in each leader's log; −1 if the log has no
+    /// such epoch and no later one.
     pub(super) epoch_end_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) log_start_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) high_watermarks: BTreeMap<TopicPartition, Fetched<Offset>>,

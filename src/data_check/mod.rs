@@ -1,4 +1,5 @@
-//! The data check: verifies that the messages and group offsets at shutdown survived an offline migration.
+//! The data check: verifies that the messages and group offsets at shutdown survived an offline migration
+//! or a revert.
 //!
 //! ```text
 //!  log directories ─record-offsets─▶ BrokerOffsets ─┐
@@ -10,6 +11,7 @@
 //! A high watermark alone proves nothing, because producers refill a partition that was emptied. The check
 //! therefore requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101).
 //! Every record below that offset was written before the migration. Record contents are not read.
+//! After a revert, the metadata log takes the place of ZooKeeper.
 
 mod baseline;
 mod compare;
@@ -17,7 +19,9 @@ mod fetch;
 mod groups;
 mod live;
 mod partitions;
+mod record;
 mod recording;
+mod revert;
 #[cfg(test)]
 mod tests;
 
@@ -26,16 +30,18 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 pub(crate) use baseline::{Baseline, PartitionBaseline};
+use compare::Comparison;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::parity::{CompareOptions, Notice, ParityReport};
+use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, Notice, ParityReport};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
-pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets, offsets_file};
+pub(crate) use recording::{BrokerOffsets, GroupOffsets, ReplicaOffsets, offsets_file};
+pub(crate) use revert::{check_reverted, record_before_revert};
 
 use crate::admin::BrokerClient;
 use crate::clock;
@@ -45,7 +51,7 @@ pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Inputs of the check of messages and consumer group offsets after an offline migration.
+/// Inputs of the check of messages and consumer group offsets after an offline migration or a revert.
 #[derive(Clone, Debug)]
 pub struct DataCheckOptions {
     /// The files written by `kraft-bridge record-offsets`, or directories of them.
@@ -102,22 +108,34 @@ impl DataChecker {
         self.recordings
             .check_cluster(ids::cluster_id(source).as_deref())?;
         let baseline = Baseline::new(source, &self.recordings.brokers);
-        let mut waited = Duration::ZERO;
-        let mut result = loop {
-            let live = fetch::fetch(&mut self.client, &self.bootstrap, &baseline)
-                .context("the data check cannot use --bootstrap-server")?;
-            let result = compare::compare(&baseline, &live, &options.ignore, clock::now()?);
-            if !result.may_improve || waited >= settle {
-                break result;
-            }
-            pause(RETRY_INTERVAL);
-            waited += RETRY_INTERVAL;
-        };
+        let mut result = self
+            .compare(&baseline, &options.ignore, |_| settle)
+            .context("the data check cannot use --bootstrap-server")?;
         let servers: Vec<String> = self.bootstrap.iter().map(Endpoint::to_string).collect();
         result.check.bootstrap_servers = servers.join(",");
         result.check.recordings = self.recordings.evidence;
         report.add_data_check(result.check, result.gaps, result.notices);
         Ok(())
+    }
+
+    /// Compares the live brokers with `baseline`. Retries while the result may improve, up to the time that
+    /// `settle` returns for it.
+    fn compare(
+        &mut self,
+        baseline: &Baseline,
+        ignore: &IgnoreList,
+        settle: impl Fn(&Comparison) -> Duration,
+    ) -> anyhow::Result<Comparison> {
+        let mut waited = Duration::ZERO;
+        loop {
+            let live = fetch::fetch(&mut self.client, &self.bootstrap, baseline)?;
+            let result = compare::compare(baseline, &live, ignore, clock::now()?);
+            if !result.may_improve || waited >= settle(&result) {
+                return Ok(result);
+            }
+            pause(RETRY_INTERVAL);
+            waited += RETRY_INTERVAL;
+        }
     }
 }
 

@@ -12,6 +12,8 @@ pub(super) struct PartitionCheck<'a> {
     pub(super) key: &'a TopicPartition,
     pub(super) expected: &'a PartitionBaseline,
     pub(super) live: &'a LiveCluster,
+    /// See [`Baseline::is_revert`](super::Baseline::is_revert).
+    pub(super) is_revert: bool,
     pub(super) now: Timestamp,
 }
 
@@ -63,7 +65,16 @@ impl PartitionCheck<'_> {
         let expected = self.expected;
         let (start, committed) = (expected.log_start_offset, expected.committed_end_offset);
         let live_start = *get(&self.live.log_start_offsets, self.key)?;
-        let epoch_end = *get(&self.live.epoch_end_offsets, self.key)?;
+        let mut epoch_end = *get(&self.live.epoch_end_offsets, self.key)?;
+        if self.is_revert && epoch_end < Offset(0) {
+            match self.end_without_epoch(live_start, *get(&self.live.high_watermarks, self.key)?) {
+                Ok(end) => epoch_end = end,
+                Err(observation) => {
+                    found.push(observation);
+                    return Ok(());
+                }
+            }
+        }
         // The result is −1 if the leader's epoch is lower than ZooKeeper's: this log is not the migrated one.
         if epoch_end.max(Offset(0)) < committed {
             let (first, last) = (epoch_end.max(start), committed.0 - 1);
@@ -78,9 +89,9 @@ impl PartitionCheck<'_> {
             .leader
             .is_some_and(|leader| expected.replicas.contains(&leader));
         if was_replica && expected.gap.is_none() && epoch_end > expected.log_end_offset.max(live_start) {
-            found.push(
-                Rule::RecordingOutdated.with("records were written in ZooKeeper mode after the recording"),
-            );
+            let mode = if self.is_revert { "KRaft" } else { "ZooKeeper" };
+            let problem = format!("records were written in {mode} mode after the recording");
+            found.push(Rule::RecordingOutdated.with(problem));
         }
         if start < live_start.min(committed) {
             found.push(self.trimmed(live_start.min(committed))?);
@@ -96,6 +107,25 @@ impl PartitionCheck<'_> {
             Err(error) => return Err(error),
         }
         Ok(())
+    }
+
+    /// Returns the end of the records from before the shutdown if the leader did not return it. Kafka 1.1
+    /// starts an epoch only with its first record (KAFKA-7415), and message formats before 0.11 have no epochs.
+    fn end_without_epoch(&self, live_start: Offset, high_watermark: Offset) -> Result<Offset, Observation> {
+        let committed = self.expected.committed_end_offset;
+        if high_watermark < committed {
+            Err(Rule::EndOffsetLower.with(format!(
+                "the partition ends at offset {high_watermark}, but ended at offset {committed} at shutdown"
+            )))
+        } else if high_watermark <= self.expected.log_end_offset || live_start >= committed {
+            Ok(committed)
+        } else {
+            Err(Rule::Unreadable.with(
+                "messages were not checked: producers have written to the partition, and the leader's log has \
+                 no leader epoch from before the shutdown. Unless its message format is older than 0.11, the \
+                 earlier records are lost",
+            ))
+        }
     }
 
     /// Decides whether retention can have removed the records below `end`.

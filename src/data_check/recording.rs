@@ -39,6 +39,9 @@ pub(crate) struct BrokerOffsets {
 pub(crate) struct ReplicaOffsets {
     pub(crate) topic: String,
     pub(crate) partition: PartitionId,
+    /// Id in `partition.metadata`; `None` if the file is missing or malformed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) topic_id: Option<String>,
     pub(crate) log_start_offset: Offset,
     /// Exclusive. It can lag on a follower and after an unclean shutdown, and exceeds the log end if segments
     /// are missing.

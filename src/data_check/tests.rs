@@ -8,7 +8,7 @@ use kraft_bridge_migration::legacy::{LegacyCluster, Partition, PartitionState, T
 use kraft_bridge_migration::parity::{IgnoreList, Notice};
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::rpc::ErrorCode;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionId, Timestamp};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionId, Timestamp, Uuid};
 
 use super::baseline::{Baseline, TopicPartition};
 use super::compare::{Comparison, compare};
@@ -144,6 +144,13 @@ impl Fixture {
             &ignore,
             NOW,
         )
+    }
+
+    /// Returns the codes of the findings after a revert.
+    fn revert_codes(&self) -> String {
+        let baseline = super::revert::baseline(&self.source, self.recorded.clone());
+        let findings = compare(&baseline, &self.live, &IgnoreList::default(), NOW).findings;
+        Vec::from_iter(findings.iter().map(|it| it.code.name())).join(",")
     }
 
     /// Returns the codes of the problems, gaps and stated reasons, separated by `|`.
@@ -391,4 +398,48 @@ fn partition_unknown_to_the_brokers_is_a_problem() {
     fixture.live.partitions.insert(key("orders"), Err(unknown));
 
     assert_eq!(fixture.codes(), "partition-missing||");
+}
+
+#[test]
+fn revert_uses_the_high_watermark_if_the_leader_has_no_epoch() {
+    for (high_watermark, expected) in [(100, ""), (99, "records-lost"), (101, "request-failed")] {
+        assert_eq!(
+            Fixture::new().with_log(10, -1, high_watermark).revert_codes(),
+            expected
+        );
+    }
+    assert_eq!(Fixture::new().with_log(10, 100, 250).revert_codes(), "");
+    assert_eq!(
+        Fixture::new().with_log(10, 99, 250).revert_codes(),
+        "records-lost"
+    );
+}
+
+#[test]
+fn revert_ignores_replicas_of_deleted_and_recreated_topics() {
+    let mut fixture = Fixture::new();
+    fixture.set_isr_at_shutdown(1);
+    fixture.source.topics.get_mut("orders").unwrap().id = Some(Uuid([1; 16]));
+    let stale = fixture.recorded_orders(2);
+    (stale.high_watermark, stale.log_end_offset) = (Offset(300), Offset(300));
+    assert_eq!(fixture.revert_codes(), "records-lost");
+
+    fixture.recorded_orders(2).topic_id = Some(Uuid([2; 16]).to_string());
+    assert_eq!(fixture.revert_codes(), "");
+
+    fixture.source.topics.remove("orders");
+    assert_eq!(fixture.revert_codes(), "");
+}
+
+#[test]
+fn revert_waits_for_a_loading_coordinator_but_not_for_an_empty_one() {
+    let mut fixture = Fixture::new();
+    let loading = FetchError::Code(ErrorCode::CoordinatorLoadInProgress);
+    fixture.live.groups.insert("g".to_owned(), Err(loading));
+    assert_eq!(fixture.revert_codes(), "request-failed");
+    assert!(fixture.compare().verdict_may_improve);
+
+    fixture.live.groups.insert("g".to_owned(), Ok(group_at(-1)));
+    assert_eq!(fixture.revert_codes(), "group-offsets-missing");
+    assert!(!fixture.compare().may_improve);
 }

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
 pub(crate) use leftovers::ran_in_kraft_mode;
+pub(super) use replicas::topic_id;
 use serde::Serialize;
 use strays::Restorations;
 

@@ -142,7 +142,7 @@ fn needs_id(topic: &ExpectedTopic, replica: &ReplicaDir, path: &Path, findings: 
 }
 
 /// Parses the topic id from `partition.metadata`, or describes why the file is malformed.
-pub(super) fn topic_id(content: &[u8]) -> Result<Uuid, String> {
+pub(crate) fn topic_id(content: &[u8]) -> Result<Uuid, String> {
     let text = std::str::from_utf8(content).map_err(|error| error.to_string())?;
     let mut lines = text.lines();
     let mut value = |key: &str| {

@@ -1,0 +1,122 @@
+//! The data check after a revert: compares ZooKeeper-mode brokers with their shutdown in KRaft mode.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::parity::IgnoreList;
+use kraft_bridge_migration::translate::project;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
+
+use super::{Baseline, BrokerOffsets, DataCheckOptions};
+use crate::broker_dir::LogDir;
+use crate::revert::CommittedMetadata;
+
+/// Time for the brokers to elect leaders and load the committed offsets.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
+/// Time for followers to join the ISR before they are reported in a warning.
+const ISR_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Records the offsets of the stopped KRaft broker with the configuration file `config` in `output_dir`, and
+/// returns the path of the file.
+///
+/// # Errors
+///
+/// Fails if the broker is running, or if a log directory is unreadable or already reverted.
+pub(crate) fn record_before_revert(config: &Path, output_dir: &Path) -> anyhow::Result<PathBuf> {
+    BrokerOffsets::record(config, require_kraft_mode)?.write_into(output_dir)
+}
+
+/// Rejects a reverted directory, because offsets that were recorded there could not reveal a loss.
+fn require_kraft_mode(directory: &LogDir) -> anyhow::Result<()> {
+    let identity = directory.meta_properties.as_deref().map(MetaProperties::decode);
+    ensure!(
+        !matches!(identity, Some(Ok(identity)) if identity.version == 0),
+        "{} is already in ZooKeeper mode, so its offsets at the shutdown can no longer be recorded; run \
+         `kraft-bridge revert-broker --undo` first",
+        directory.path.display()
+    );
+    Ok(())
+}
+
+/// Checks the running ZooKeeper-mode brokers against the files of [`record_before_revert`]. Both a loss and
+/// anything that could not be checked are blockers. Waits for leaders and for coordinators that are loading.
+///
+/// # Errors
+///
+/// Fails if a file is invalid, no broker responds, or the brokers or the files belong to another cluster.
+pub(crate) fn check_reverted(
+    metadata: &CommittedMetadata,
+    options: &DataCheckOptions,
+) -> anyhow::Result<Vec<Finding>> {
+    let mut checker = options.prepare()?;
+    checker.recordings.check_cluster(Some(&metadata.cluster_id))?;
+    let topics = metadata.image().topics.iter();
+    let source = LegacyCluster {
+        topics: topics
+            .map(|(name, topic)| (name.to_owned(), project::topic(topic)))
+            .collect(),
+        ..LegacyCluster::default()
+    };
+    let mut baseline = baseline(&source, std::mem::take(&mut checker.recordings.brokers));
+    baseline.cluster_id = Some(metadata.cluster_id.clone());
+    let result = checker.compare(&baseline, &IgnoreList::default(), |result| {
+        if result.verdict_may_improve {
+            LOAD_TIMEOUT
+        } else {
+            ISR_TIMEOUT
+        }
+    });
+    let findings = result.context("cannot check the messages and offsets")?.findings;
+    Ok(findings.into_iter().map(with_revert_advice).collect())
+}
+
+/// Returns the baseline without the replicas of topics that were deleted while their broker was down.
+pub(super) fn baseline(source: &LegacyCluster, mut brokers: BTreeMap<NodeId, BrokerOffsets>) -> Baseline {
+    for broker in brokers.values_mut() {
+        broker.replicas.retain(|replica| {
+            let topic = source.topics.get(&replica.topic);
+            topic.is_some_and(|topic| {
+                replica.topic_id.is_none() || replica.topic_id == topic.id.map(|id| id.to_string())
+            })
+        });
+    }
+    Baseline {
+        is_revert: true,
+        ..Baseline::new(source, &brokers)
+    }
+}
+
+/// Replaces the fixes that apply only to a migration.
+fn with_revert_advice(finding: Finding) -> Finding {
+    let fix = match finding.code {
+        Code::RecordsLost | Code::PartitionMissing | Code::PartitionNotMigrated => {
+            "unless the topic was deleted on purpose, stop all producers and brokers now, and delete nothing. \
+             Check that log.dirs is the same in the old and the KRaft configuration files"
+        }
+        Code::RecordsDeleted => {
+            "search the leader's log for \"log start offset\". No action is needed if a client sent \
+             DeleteRecords, as Kafka Streams does"
+        }
+        Code::GroupOffsetsMissing | Code::GroupOffsetsLower => {
+            "unless the group was reset or deleted on purpose, stop its consumers now, and search the brokers' \
+             logs for \"Error loading offsets\". If it occurs, the brokers run an older release than the revert \
+             was made for: start that release. The *.offsets.json files contain the offsets at shutdown"
+        }
+        Code::NotAuthorized => {
+            "grant the principal Describe on all topics and groups, DescribeConfigs on topics and, before \
+             Kafka 2.3, ClusterAction on the cluster, or use a super user"
+        }
+        Code::OffsetsNotRecorded | Code::OffsetsRecordedLater | Code::OffsetsOutdated => {
+            "the check needs the metadata and every broker's offsets from the last shutdown in KRaft mode. \
+             Without them, compare the end offsets and the groups' offsets with your monitoring"
+        }
+        _ => return finding,
+    };
+    let impact = finding.impact;
+    finding.with_advice(impact, fix)
+}
