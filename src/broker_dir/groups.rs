@@ -1,21 +1,15 @@
 //! Committed offsets of consumer groups, replayed from a replica of `__consumer_offsets` as a coordinator
 //! loads them.
 //!
-//! ```text
-//!  key     version 0 or 1, group, topic, partition     other versions are not offset commits
-//!  value   version, offset, …                          null deletes the offset
-//!          version 1 continues: metadata, commit time, expiry time
-//! ```
-//!
-//! Source: `OffsetCommitKey.json`, `OffsetCommitValue.json`; KIP-98 for offsets in transactions; KIP-211 for
-//! expiry.
+//! Source: KIP-98 for offsets in transactions; KIP-211 for expiry.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, PartitionId, ProducerId, Timestamp};
 
-use super::records::{Record, RecordError, nullable_bytes};
+use super::coordinator::schemas::{OffsetCommitValue, decode, key_string};
+use super::records::{Record, RecordError};
 use crate::data_check::GroupOffsets;
 
 /// Type of a transaction marker that commits.
@@ -24,13 +18,17 @@ const COMMIT: i16 = 1;
 /// Group, topic and partition.
 type Key = (String, String, PartitionId);
 
+/// A committed offset.
 #[derive(Clone, Copy, Debug)]
-struct Commit {
+pub(super) struct Commit {
     offset: Offset,
     /// Position in `__consumer_offsets`. The later commit wins, whichever transaction ends first.
     written_at: Offset,
     /// Fixed expiry time, which only brokers with an inter-broker protocol before 2.1 write.
-    expires_at: Option<Timestamp>,
+    pub(super) expires_at: Option<Timestamp>,
+    pub(super) committed_at: Timestamp,
+    /// Version of the record's value.
+    pub(super) version: i16,
 }
 
 /// State of the replay of one partition.
@@ -52,7 +50,11 @@ impl GroupReplay {
         if let (true, Some(producer)) = (record.is_control, record.transaction) {
             self.end_transaction(producer, i16::read(key, "marker type")? == COMMIT);
         } else if !record.is_control && matches!(version, 0 | 1) {
-            let key = (string(key)?, string(key)?, PartitionId::read(key, "partition")?);
+            let key = (
+                key_string(key)?,
+                key_string(key)?,
+                PartitionId::read(key, "partition")?,
+            );
             self.apply_commit(key, record)?;
         }
         Ok(())
@@ -63,12 +65,13 @@ impl GroupReplay {
             self.committed.remove(&key);
             return Ok(());
         };
-        let value = &mut Reader::new(value);
-        let version = i16::read(value, "value version")?;
+        let (version, value) = decode::<OffsetCommitValue>(value)?;
         let commit = Commit {
-            offset: Offset::read(value, "offset")?,
+            offset: value.offset,
             written_at: record.batch_offset,
-            expires_at: if version == 1 { expiry(value)? } else { None },
+            expires_at: Some(value.expire_timestamp).filter(|time| time.0 >= 0),
+            committed_at: value.commit_timestamp,
+            version,
         };
         let commits = match record.transaction {
             Some(producer) => self.open_transactions.entry(producer).or_default(),
@@ -86,6 +89,15 @@ impl GroupReplay {
                 *current = commit;
             }
         }
+    }
+
+    /// Returns each committed offset with its group, ordered by group.
+    pub(super) fn commits(&self) -> impl Iterator<Item = (&str, &Commit)> {
+        let commits = self
+            .committed
+            .iter()
+            .filter(|(_, commit)| commit.offset >= Offset(0));
+        commits.map(|((group, ..), commit)| (group.as_str(), commit))
     }
 
     /// Returns the earliest fixed expiry time of each group that has one.
@@ -114,20 +126,6 @@ impl GroupReplay {
     }
 }
 
-/// Reads the fields that follow the offset in version 1 of the value.
-fn expiry(value: &mut Reader<'_>) -> Result<Option<Timestamp>, WireError> {
-    let _metadata = string(value)?;
-    let _commit_time = Timestamp::read(value, "commit time")?;
-    let time = Timestamp::read(value, "expiry time")?;
-    Ok((time.0 >= 0).then_some(time))
-}
-
-fn string(reader: &mut Reader<'_>) -> Result<String, WireError> {
-    let length = i16::read(reader, "string length")?;
-    let bytes = nullable_bytes(reader, length.into())?;
-    Ok(String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -146,7 +144,7 @@ mod tests {
             let commit_key = vec![0, 1, 0, 1, b'g', 0, 1, b't', 0, 0, 0, 0];
             let (producer, key, value) = match *event {
                 Event::Commit(producer, offset) => {
-                    let value = [&[0, 3][..], &offset.to_be_bytes()].concat();
+                    let value = [&[0, 3][..], &offset.to_be_bytes(), &[0; 14]].concat();
                     (producer, commit_key, Some(value))
                 }
                 Event::Tombstone => (None, commit_key, None),

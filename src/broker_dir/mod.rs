@@ -25,6 +25,7 @@
 
 mod apply;
 mod commits;
+pub(crate) mod coordinator;
 mod expected;
 mod groups;
 mod journal;

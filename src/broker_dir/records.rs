@@ -5,11 +5,12 @@
 use std::io::{self, Read};
 
 use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
+use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, ProducerId};
 use lz4_flex::frame::FrameDecoder;
 
-use super::segments::{Format, Header};
+use super::segments::{Format, Header, codec};
 
 /// Largest accepted size of a batch's records after decompression.
 const DECOMPRESSED_BYTES_MAX: u64 = 256 * 1024 * 1024;
@@ -19,7 +20,6 @@ const SNAPPY_MAGIC: &[u8] = b"\x82SNAPPY\0";
 const LZ4_HEADER: &[u8] = b"\x04\x22\x4d\x18\x60\x40\x82";
 /// The header with the incorrect checksum that Kafka writes in format v0 (KIP-57).
 const LZ4_HEADER_V0: &[u8] = b"\x04\x22\x4d\x18\x60\x40\x1a";
-const COMPRESSION: u8 = 0x07;
 const TRANSACTIONAL: u8 = 0x10;
 const CONTROL: u8 = 0x20;
 
@@ -37,7 +37,16 @@ pub(super) struct Record<'a> {
     pub(super) value: Option<&'a [u8]>,
 }
 
-/// Failure to decode a batch.
+/// The fields of a record in format v2 that surround its value, as encoded.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ValueContext<'a> {
+    /// The attributes, the timestamp delta, the offset delta and the key.
+    pub(super) before: &'a [u8],
+    /// The record headers.
+    pub(super) after: &'a [u8],
+}
+
+/// Failure to decode or to rewrite a batch.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RecordError {
     /// A field is malformed.
@@ -49,6 +58,15 @@ pub(crate) enum RecordError {
     /// The bytes are not a complete batch.
     #[error("incomplete batch")]
     Incomplete,
+    /// The checksum does not match the content.
+    #[error("checksum mismatch")]
+    Checksum,
+    /// A value does not fit an older version of its schema.
+    #[error(transparent)]
+    Encode(#[from] EncodeError),
+    /// The batch is valid, but cannot be rewritten for an older release.
+    #[error("{0}")]
+    Unconvertible(String),
 }
 
 /// Receives each record of a batch.
@@ -74,16 +92,16 @@ pub(super) fn read_batch(file: &mut impl Read, batch: &mut Vec<u8>) -> io::Resul
 pub(super) fn for_each(batch: &[u8], visit: &mut Visitor<'_>) -> Result<(), RecordError> {
     let header = Header::decode(batch).ok_or(RecordError::Incomplete)?;
     if header.format == Format::V2 {
-        return for_each_v2(batch, visit);
+        return for_each_v2(batch, header.codec, &mut |record, _| visit(record));
     }
-    let (codec, wrapper) = old_message(&mut Reader::new(batch))?;
-    if codec == 0 {
+    let wrapper = old_message(&mut Reader::new(batch))?;
+    if header.codec == codec::NONE {
         return visit(wrapper);
     }
-    let inner = decompress(codec, wrapper.value.unwrap_or_default())?;
+    let inner = decompress(header.codec, wrapper.value.unwrap_or_default())?;
     let inner = &mut Reader::new(&inner);
     while inner.remaining() > 0 {
-        let (_, record) = old_message(inner)?;
+        let record = old_message(inner)?;
         visit(Record {
             batch_offset: wrapper.batch_offset,
             ..record
@@ -92,7 +110,12 @@ pub(super) fn for_each(batch: &[u8], visit: &mut Visitor<'_>) -> Result<(), Reco
     Ok(())
 }
 
-fn for_each_v2(batch: &[u8], visit: &mut Visitor<'_>) -> Result<(), RecordError> {
+/// Like [`for_each`] for a batch in format v2, and also passes the bytes around each value.
+pub(super) fn for_each_v2(
+    batch: &[u8],
+    codec: u8,
+    visit: &mut dyn FnMut(Record<'_>, ValueContext<'_>) -> Result<(), RecordError>,
+) -> Result<(), RecordError> {
     let (header, body) = batch
         .split_first_chunk::<HEADER_LENGTH>()
         .ok_or(RecordError::Incomplete)?;
@@ -102,56 +125,61 @@ fn for_each_v2(batch: &[u8], visit: &mut Visitor<'_>) -> Result<(), RecordError>
     let producer = ProducerId::read(&mut field(43), "producer id")?;
     let count = i32::read(&mut field(57), "record count")?;
     let decompressed;
-    let records = &mut Reader::new(match attributes & COMPRESSION {
-        0 => body,
+    let records = &mut Reader::new(match codec {
+        codec::NONE => body,
         codec => {
             decompressed = decompress(codec, body)?;
             &decompressed
         }
     });
     for _ in 0..count {
-        let record = &mut Reader::new(varint_bytes(records)?.unwrap_or_default());
+        let bytes = varint_bytes(records)?.unwrap_or_default();
+        let record = &mut Reader::new(bytes);
         let _attributes = record.take(1)?;
         let _timestamp_delta = record.varlong()?;
         let _offset_delta = record.varint()?;
-        visit(Record {
+        let key = varint_bytes(record)?;
+        let before = &bytes[..record.position()];
+        let value = varint_bytes(record)?;
+        let after = &bytes[record.position()..];
+        let record = Record {
             batch_offset,
             transaction: (attributes & TRANSACTIONAL != 0).then_some(producer),
             is_control: attributes & CONTROL != 0,
-            key: varint_bytes(record)?,
-            value: varint_bytes(record)?,
-        })?;
+            key,
+            value,
+        };
+        visit(record, ValueContext { before, after })?;
     }
     Ok(())
 }
 
-/// Reads a message of format v0 or v1, and returns its compression codec with it.
-fn old_message<'a>(reader: &mut Reader<'a>) -> Result<(u8, Record<'a>), WireError> {
+/// Reads a message of format v0 or v1.
+fn old_message<'a>(reader: &mut Reader<'a>) -> Result<Record<'a>, WireError> {
     let batch_offset = Offset::read(reader, "offset")?;
     let message = &mut Reader::new(int32_bytes(reader)?.unwrap_or_default());
     let _checksum = message.take(4)?;
     let magic = i8::read(message, "magic")?;
-    let attributes = i8::read(message, "attributes")?.cast_unsigned();
+    let _attributes = message.take(1)?;
     let _timestamp = message.take(if magic == 0 { 0 } else { 8 })?;
-    let record = Record {
+    Ok(Record {
         batch_offset,
         transaction: None,
         is_control: false,
         key: int32_bytes(message)?,
         value: int32_bytes(message)?,
-    };
-    Ok((attributes & COMPRESSION, record))
+    })
 }
 
 fn decompress(codec: u8, bytes: &[u8]) -> Result<Vec<u8>, RecordError> {
     let decoder: Box<dyn Read> = match codec {
-        1 => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
-        2 => return decompress_snappy(bytes),
-        3 => match bytes.strip_prefix(LZ4_HEADER_V0) {
+        codec::GZIP => Box::new(flate2::read::MultiGzDecoder::new(bytes)),
+        codec::SNAPPY => return decompress_snappy(bytes),
+        codec::LZ4 => match bytes.strip_prefix(LZ4_HEADER_V0) {
             Some(blocks) => Box::new(FrameDecoder::new(LZ4_HEADER.chain(blocks))),
             None => Box::new(FrameDecoder::new(bytes)),
         },
-        4 => Box::new(zstd::Decoder::new(bytes)?),
+        codec::ZSTD => Box::new(zstd::Decoder::new(bytes)?),
         _ => return Err(io::Error::other(format!("unknown compression codec {codec}")).into()),
     };
     let mut plain = Vec::new();
@@ -198,10 +226,7 @@ fn varint_bytes<'a>(reader: &mut Reader<'a>) -> Result<Option<&'a [u8]>, WireErr
 }
 
 /// Takes `length` bytes; a negative length means null.
-pub(super) fn nullable_bytes<'a>(
-    reader: &mut Reader<'a>,
-    length: i32,
-) -> Result<Option<&'a [u8]>, WireError> {
+fn nullable_bytes<'a>(reader: &mut Reader<'a>, length: i32) -> Result<Option<&'a [u8]>, WireError> {
     let length = u64::try_from(length).ok();
     length.map(|length| reader.take(length)).transpose()
 }

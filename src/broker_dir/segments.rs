@@ -5,7 +5,9 @@
 //!   0      8  offset of the last record     offset of the first record
 //!   8      4  length of what follows        length of what follows
 //!  16      1  magic                         magic
+//!  17      1  attributes
 //!  18      8  timestamp (v1 only)
+//!  22      1                                attributes, lower byte
 //!  23      4                                last offset delta
 //!  35      8                                largest timestamp
 //! ```
@@ -75,13 +77,27 @@ pub(super) struct SegmentFile {
     lacks_time_index: bool,
 }
 
+/// Bits of a batch's attributes that contain its compression codec.
+pub(super) const COMPRESSION: u8 = 0x07;
+
+/// Compression codecs, as stored in a batch's attributes.
+pub(super) mod codec {
+    pub(in crate::broker_dir) const NONE: u8 = 0;
+    pub(in crate::broker_dir) const GZIP: u8 = 1;
+    pub(in crate::broker_dir) const SNAPPY: u8 = 2;
+    pub(in crate::broker_dir) const LZ4: u8 = 3;
+    pub(in crate::broker_dir) const ZSTD: u8 = 4;
+}
+
 /// The fields of a batch header that all formats have.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Header {
     pub(super) format: Format,
     /// Size of the whole batch in bytes.
     pub(super) size: u64,
-    last_offset: i64,
+    pub(super) last_offset: i64,
+    /// One of the constants in [`codec`], unless the batch is corrupt.
+    pub(super) codec: u8,
     /// Largest timestamp in the batch; `None` if it has none.
     pub(super) timestamp: Option<Timestamp>,
 }
@@ -221,13 +237,19 @@ impl Header {
             format,
             size,
             last_offset,
+            codec: bytes.get(if format == Format::V2 { 22 } else { 17 })? & COMPRESSION,
             timestamp: (timestamp >= 0).then_some(Timestamp(timestamp)),
         })
     }
 }
 
 /// Visits the complete batches that start in `position..end`. Stops at a torn or preallocated tail.
-fn walk(file: &File, mut position: u64, end: u64, mut visit: impl FnMut(Header)) -> io::Result<()> {
+pub(super) fn walk(
+    file: &File,
+    mut position: u64,
+    end: u64,
+    mut visit: impl FnMut(Header),
+) -> io::Result<()> {
     let length = file.metadata()?.len();
     let mut reader = BufReader::new(file);
     reader.seek(SeekFrom::Start(position))?;

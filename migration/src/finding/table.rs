@@ -1342,5 +1342,44 @@ codes! {
 
     "Revert: groups and transactions":
 
+    RevertGroupProtocol = "revert-group-protocol", Warning,
+        summary: "a group uses the consumer or the streams rebalance protocol, which ZooKeeper mode lacks",
+        impact: "its committed offsets are kept, but clients that use this protocol cannot join it",
+        fix: "set group.protocol=classic in the group's clients";
+    RevertStaticMembers = "revert-static-members", Warning,
+        summary: "a group has static members, which releases before 2.3 lack",
+        impact: "its committed offsets are kept, but these clients cannot join it",
+        fix: "remove group.instance.id from the group's clients, or revert to Kafka 2.3 or later";
+    RevertShareGroup = "revert-share-group", Blocker(ByCode),
+        summary: "ZooKeeper mode has no share groups",
+        impact: "the group's progress is lost, and its clients cannot consume",
+        fix: "replace its clients with consumers, set their offsets to the start offsets that \
+            `kafka-share-groups.sh --describe` prints, and delete the share group";
+    RevertOffsetsExpire = "revert-offsets-expire", Blocker(ByCode),
+        summary: "the old brokers would expire committed offsets soon after they start",
+        impact: "the group's consumers would start at auto.offset.reset, and skip or reprocess messages",
+        fix: "commit the offsets again, or raise offsets.retention.minutes in the old configuration files",
+        note: "the old brokers do not see the members of a consumer or streams group, so they count the \
+            retention from each commit. Offsets in the format of Kafka 2.0 or older have a fixed expiry time, \
+            which only a new commit changes. Offsets are reported if less than a tenth of the retention is left";
+    RevertTransaction = "revert-transaction", Blocker(ByCode),
+        summary: "the old brokers cannot continue a transaction that is in progress",
+        impact: "the transaction could hang or be aborted, or its producer could be fenced",
+        fix: "let the transaction complete in KRaft mode, or end it with `kafka-transactions.sh \
+            forceTerminateTransaction`";
+    RevertUnknownRecords = "revert-unknown-records", Blocker(ByCode),
+        summary: "`__consumer_offsets` contains a type of record that kraft-bridge does not know",
+        impact: "the old brokers do not load these records, so the state in them is lost",
+        fix: "use a version of kraft-bridge that supports the brokers' release";
+    RevertUnconvertible = "revert-unconvertible", Blocker(Never("the old brokers would report no error to clients")),
+        summary: "a coordinator's record can be neither read by the old release nor converted",
+        impact: "the old brokers would serve the partition without its committed offsets or transactions",
+        fix: "revert to a newer release, or use a version of kraft-bridge that supports the brokers' release";
+    RevertCompression = "revert-compression", Blocker(ByCode),
+        summary: "a replica contains zstd batches, which releases before 2.1 cannot read",
+        impact: "the old broker could fail to recover, replicate or compact the log",
+        fix: "revert to Kafka 2.1 or later. Or change compression.type in the producers and the topic, and wait \
+            until retention has deleted these batches";
+
     "Revert: data check":
 }

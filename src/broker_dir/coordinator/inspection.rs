@@ -1,0 +1,107 @@
+//! Replays the replicas of the coordinators' topics, and collects what a revert would lose or change.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::text::counted;
+
+use super::group_state::GroupState;
+use super::segment::SegmentReader;
+use super::transaction_state::TransactionState;
+use super::{Conversion, CoordinatorTopic, batches, segment};
+use crate::broker_dir::records;
+use crate::broker_dir::scan::file_names;
+use crate::broker_dir::segments::{Header, SegmentFile};
+
+/// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
+const LIVE_ATTEMPTS: usize = 5;
+
+/// The findings for the coordinators' replicas on one broker.
+#[derive(Debug)]
+pub(crate) struct Inspection {
+    conversion: Conversion,
+    is_live: bool,
+    /// Findings by path and code. A replica and its future replica contain the same groups.
+    findings: BTreeMap<(String, Code), Finding>,
+}
+
+impl Inspection {
+    /// Starts an inspection. `is_live` is true if the broker may be running.
+    pub(crate) fn new(conversion: Conversion, is_live: bool) -> Inspection {
+        Inspection {
+            conversion,
+            is_live,
+            findings: BTreeMap::new(),
+        }
+    }
+
+    /// Reads every record of the replica in `directory`, and converts it without writing the result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a segment is unreadable or corrupt.
+    pub(crate) fn add_replica(&mut self, topic: CoordinatorTopic, directory: &Path) -> anyhow::Result<()> {
+        let mut attempts_left = if self.is_live { LIVE_ATTEMPTS } else { 1 };
+        let findings = loop {
+            attempts_left -= 1;
+            match inspect(topic, directory, &self.conversion) {
+                Err(error) if attempts_left > 0 => {
+                    tracing::debug!(directory = %directory.display(), %error, "Reading a live replica again");
+                }
+                result => break result?,
+            }
+        };
+        for finding in findings {
+            self.findings
+                .insert((finding.path.clone(), finding.code), finding);
+        }
+        Ok(())
+    }
+
+    /// Returns the findings, ordered by path.
+    pub(crate) fn finish(self) -> Vec<Finding> {
+        self.findings.into_values().collect()
+    }
+}
+
+fn inspect(
+    topic: CoordinatorTopic,
+    directory: &Path,
+    conversion: &Conversion,
+) -> anyhow::Result<Vec<Finding>> {
+    let (mut groups, mut transactions) = (GroupState::default(), TransactionState::default());
+    let (mut failures, mut first_failure) = (0_u64, None);
+    let files = SegmentFile::list(directory, &file_names(directory)?);
+    for (index, file) in files.iter().enumerate() {
+        let may_be_torn = index + 1 == files.len() && segment::may_be_torn(&file.path)?;
+        let mut reader = SegmentReader::open(&file.path, may_be_torn)?;
+        while reader.advance()? {
+            let batch = reader.batch();
+            let time = Header::decode(batch)
+                .and_then(|header| header.timestamp)
+                .unwrap_or_default();
+            let replayed = batches::convert(topic, batch, conversion).and_then(|_| {
+                records::for_each(batch, &mut |record| match topic {
+                    CoordinatorTopic::Offsets => groups.apply(record, time),
+                    CoordinatorTopic::Transactions => transactions.apply(record),
+                })
+            });
+            if let Err(error) = replayed {
+                failures += 1;
+                first_failure.get_or_insert_with(|| format!("{}: {error}", reader.location()));
+            }
+        }
+    }
+    let path = directory.display().to_string();
+    let mut findings = groups.findings(&path, conversion);
+    findings.extend(transactions.findings());
+    findings.extend(first_failure.map(|first| {
+        let (batches, release) = (counted(failures, "batch", "batches"), conversion.release);
+        Code::RevertUnconvertible.at(
+            path,
+            format!("{batches} cannot be converted for Kafka {release}, starting with {first}"),
+        )
+    }));
+    Ok(findings)
+}
