@@ -1,12 +1,16 @@
 //! Executes a plan: writes the journal, then performs the steps.
 
 use std::collections::BTreeSet;
-use std::fs;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
 use std::mem::discriminant;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use kraft_bridge_raft::storage::{atomic_file, private};
+use rustix::fs::{Mode, OFlags};
+use serde::{Deserialize, Serialize};
 
 use super::journal::FILE_NAME as JOURNAL;
 use super::plan::PreparePlan;
@@ -29,6 +33,45 @@ pub(crate) trait FileOps {
     fn create_directory(&mut self, path: &Path) -> Result<(), FileError>;
     /// Removes an empty directory.
     fn remove_directory(&mut self, path: &Path) -> Result<(), FileError>;
+    /// Sets the owner and the mode of a directory.
+    fn set_access(&mut self, path: &Path, access: Access) -> Result<(), FileError>;
+    /// Creates or replaces a file with the owner, mode and modification time of `original`. Unlike the other
+    /// operations, it can leave a partial file.
+    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> anyhow::Result<()>;
+}
+
+/// A function that streams the content of a file.
+pub(crate) type Fill<'a> = &'a dyn Fn(&mut dyn Write) -> anyhow::Result<()>;
+
+/// The owner and the mode of a file or directory.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Access {
+    uid: u32,
+    gid: u32,
+    mode: u32,
+}
+
+impl From<&fs::Metadata> for Access {
+    fn from(metadata: &fs::Metadata) -> Access {
+        Access {
+            uid: metadata.uid(),
+            gid: metadata.gid(),
+            mode: metadata.mode() & 0o7777,
+        }
+    }
+}
+
+impl Access {
+    /// Applies the owner, if this process is permitted to, and the mode. Then syncs the file.
+    fn apply(self, file: &File) -> io::Result<()> {
+        match fchown(file, Some(self.uid), Some(self.gid)) {
+            // Only the superuser can change the owner of a file.
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+            result => result?,
+        }
+        file.set_permissions(fs::Permissions::from_mode(self.mode))?;
+        file.sync_all()
+    }
 }
 
 /// [`FileOps`] on the real file system.
@@ -69,6 +112,28 @@ impl FileOps for Disk {
     fn remove_directory(&mut self, path: &Path) -> Result<(), FileError> {
         fs::remove_dir(path).map_err(FileError::at(path, "remove"))?;
         atomic_file::sync_parent(path)
+    }
+
+    fn set_access(&mut self, path: &Path, access: Access) -> Result<(), FileError> {
+        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW;
+        let directory = rustix::fs::open(path, flags, Mode::empty()).map_err(io::Error::from);
+        let applied = directory.and_then(|directory| access.apply(&directory.into()));
+        applied.map_err(FileError::at(path, "set the owner and the mode"))
+    }
+
+    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> anyhow::Result<()> {
+        let original = fs::metadata(original).map_err(FileError::at(original, "stat"))?;
+        if_exists(fs::remove_file(path)).map_err(FileError::at(path, "remove"))?;
+        let file = private::create_file(path)?;
+        let mut out = BufWriter::new(&file);
+        fill(&mut out)?;
+        let mut finish = || {
+            out.flush()?;
+            file.set_modified(original.modified()?)?;
+            Access::from(&original).apply(&file)
+        };
+        finish().map_err(FileError::at(path, "write"))?;
+        Ok(atomic_file::sync_parent(path)?)
     }
 }
 

@@ -132,7 +132,8 @@ fn is_valid_entry(file: &str, change: &FileChange) -> bool {
         }
 }
 
-fn is_inside(file: &str) -> bool {
+/// Returns true if `file` is a relative path that stays inside its directory.
+pub(super) fn is_inside(file: &str) -> bool {
     !file.is_empty()
         && Path::new(file)
             .components()

@@ -21,6 +21,8 @@
 //! `--undo` reverts it. Kafka treats every *directory* in a log directory as a partition and fails to start
 //! if it cannot parse the name, so all backups are plain files.
 //!
+//! [`revert`] returns the directories of a broker that has run in KRaft mode to ZooKeeper mode.
+//!
 //! Source: KIP-631, KIP-516, KIP-858, KIP-966.
 
 mod apply;
@@ -35,9 +37,12 @@ pub(crate) mod ownership;
 mod plan;
 mod records;
 mod replica_name;
+pub(crate) mod revert;
 mod scan;
 mod segments;
 mod step;
+#[cfg(test)]
+mod test_disk;
 #[cfg(test)]
 mod testing;
 #[cfg(test)]
@@ -50,7 +55,7 @@ pub(crate) use journal::FILE_NAME as JOURNAL;
 use kraft_bridge_protocol::NodeId;
 pub(crate) use offsets::{epoch_end_offset, replica_offsets};
 pub(crate) use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};
-pub(crate) use scan::{HIGH_WATERMARKS, LogDir, log_dirs};
+pub(crate) use scan::{HIGH_WATERMARKS, LogDir, lock, log_dirs, probe_locks};
 pub(crate) use step::{FileChange, FileStep};
 pub(crate) use undo::UndoPlan;
 

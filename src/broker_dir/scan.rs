@@ -6,6 +6,7 @@ use std::{fs, io};
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
+use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists};
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
@@ -26,7 +27,7 @@ pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Checkpoint file with the high watermarks of a log directory's replicas.
 pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 /// Index cache of tiered storage: the only non-replica directory that Kafka accepts.
-const REMOTE_INDEX_CACHE: &str = "remote-log-index-cache";
+pub(super) const REMOTE_INDEX_CACHE: &str = "remote-log-index-cache";
 
 /// Scan result for one log directory.
 #[derive(Clone, Debug, Default)]
@@ -155,6 +156,34 @@ pub(crate) fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
         Err(ScanError::Missing { key, path })
     };
     log_dir_paths(config).into_iter().map(directory).collect()
+}
+
+/// Locks the directories against Kafka, and marks those that are already locked as in use.
+///
+/// # Errors
+///
+/// [`FileError`] if a lock file cannot be created.
+pub(crate) fn lock(directories: &mut [LogDir]) -> Result<Vec<DirLock>, FileError> {
+    let mut locks = Vec::new();
+    for directory in directories {
+        match DirLock::try_acquire(&directory.path)? {
+            Some(lock) => locks.push(lock),
+            None => directory.in_use = true,
+        }
+    }
+    Ok(locks)
+}
+
+/// Marks the directories that are locked as in use, without modifying them.
+///
+/// # Errors
+///
+/// [`FileError`] if a lock file cannot be read.
+pub(crate) fn probe_locks(directories: &mut [LogDir]) -> Result<(), FileError> {
+    for directory in directories {
+        directory.in_use = DirLock::is_held(&directory.path)?;
+    }
+    Ok(())
 }
 
 impl LogDir {
@@ -341,7 +370,7 @@ pub(super) fn file_names(path: &Path) -> Result<Vec<String>, FileError> {
 
 /// Returns the sorted names in a directory, each with whether it is a directory. Non-UTF-8 names get a
 /// replacement character, so they cannot match a topic name.
-fn entries(path: &Path) -> Result<Vec<(String, bool)>, FileError> {
+pub(super) fn entries(path: &Path) -> Result<Vec<(String, bool)>, FileError> {
     let list = || -> io::Result<Vec<(String, bool)>> {
         fs::read_dir(path)?
             .map(|entry| {

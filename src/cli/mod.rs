@@ -33,6 +33,7 @@ mod random_uuid;
 mod record_offsets;
 mod rehearse;
 mod retired_controllers;
+mod revert_broker;
 mod rollback;
 mod run_task;
 mod serve;
@@ -99,6 +100,7 @@ enum Command {
     RandomUuid(random_uuid::RandomUuid),
     RecordOffsets(record_offsets::RecordOffsets),
     Rehearse(rehearse::Rehearse),
+    RevertBroker(revert_broker::RevertBroker),
     Rollback(rollback::Rollback),
     RunTask(run_task::RunTask),
     Serve(serve::Serve),
@@ -174,6 +176,7 @@ fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
         Command::RandomUuid(command) => command.run(out),
         Command::RecordOffsets(command) => command.run(out),
         Command::Rehearse(command) => command.run(out),
+        Command::RevertBroker(command) => command.run(out),
         Command::Rollback(command) => command.run(out),
         Command::RunTask(command) => command.run(),
         Command::Serve(command) => command.run(),

@@ -1340,6 +1340,64 @@ codes! {
 
     "Revert: log directories":
 
+    RevertExportLive = "revert-export-live", Blocker(Never("the controllers must be stopped first")),
+        summary: "a controller was running during its export",
+        impact: "the export may lack committed records, and is valid only for dry runs",
+        fix: "stop all brokers and controllers, and run `kraft-bridge export-metadata` again on every controller";
+    RevertExportBehind = "revert-export-behind", Blocker(Never("committed metadata could be lost")),
+        summary: "the broker's copy of the metadata log is ahead of the export",
+        impact: "the export may lack committed records, such as a new topic or a change of leader",
+        fix: "run `kraft-bridge export-metadata` again on every controller. If the broker is still ahead, start \
+            the controllers until they elect a leader, stop them, and export again";
+    RevertEpochAhead = "revert-epoch-ahead", Blocker(ByCode),
+        summary: "a replica has a later leader epoch than the export",
+        impact: "a replica that lacks the latest messages could become the leader, and followers may stop \
+            replicating",
+        fix: "check that the exports are from the cluster's current controllers and were made after the last \
+            shutdown";
+    RevertConfigDiffers = "revert-config-differs", Blocker(Never("the file must be fixed first")),
+        summary: "the old configuration has another broker.id or other log directories than the KRaft one",
+        impact: "the broker would not start, or would start without some of its replicas",
+        fix: "pass this broker's own file as --old-config, and set its broker.id and log.dirs to the values in \
+            the KRaft configuration";
+    RevertDirectoryMissing = "revert-directory-missing", Blocker(ByCode),
+        summary: "a log directory is empty or missing",
+        impact: "it is not reverted, and the broker would start without its replicas",
+        fix: "check that log.dirs lists every directory and that each disk is mounted. Accept this blocker \
+            only if the disk is lost or was never used";
+    RevertDirectoryNotMovable = "revert-directory-not-movable", Blocker(INVALID_DIRECTORY),
+        summary: "the files of a directory cannot be set aside",
+        impact: "the directory cannot be reverted",
+        fix: "replace it with a plain directory on the file system of its log directory, without \
+            subdirectories";
+    RevertReplicaMissing = "revert-replica-missing", Blocker(ByCode),
+        summary: "a replica that can become the leader is missing",
+        impact: "if it is elected while empty, the other replicas truncate all their messages",
+        fix: "check that log.dirs lists every directory, that each disk is mounted, and that the replica was not \
+            moved or renamed. Accept this blocker only if it is lost, and then start this broker only after \
+            the partition has another leader";
+    RevertReplicaSetAside = "revert-replica-set-aside", Warning,
+        summary: "the metadata does not assign a replica directory to this broker",
+        impact: "--apply sets its files aside. A broker in ZooKeeper mode would keep them, and could serve them \
+            as part of a new topic of that name";
+    RevertNotInKraftMode = "revert-not-in-kraft-mode",
+        Blocker(Never("messages written in ZooKeeper mode would be lost")),
+        summary: "the broker last ran in ZooKeeper mode",
+        impact: "the export and the files that were set aside no longer match its logs",
+        fix: "leave the directories as they are. To run the cluster in KRaft mode, migrate it again";
+    RevertOtherRun = "revert-other-run", Blocker(Never("the directories would mix two reverts")),
+        summary: "an earlier --apply had another release, export or set of log directories",
+        impact: "it can be neither finished nor undone with these arguments",
+        fix: "repeat the earlier arguments, with every disk mounted. To change them, run --undo first";
+    RevertDiskSpace = "revert-disk-space", Blocker(ByCode),
+        summary: "a file system has too little free space for the converted segments",
+        impact: "--apply would fail, and the broker could not start until it is repeated or undone",
+        fix: "free that space, or revert to Kafka 3.4.1 or newer, which needs no conversion";
+    RevertExportNotChecked = "revert-export-not-checked", Warning,
+        summary: "the broker has no copy of the metadata log",
+        impact: "the export was not compared with it",
+        fix: "if the broker has run in KRaft mode, check metadata.log.dir";
+
     "Revert: groups and transactions":
 
     RevertGroupProtocol = "revert-group-protocol", Warning,

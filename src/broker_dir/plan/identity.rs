@@ -104,7 +104,12 @@ fn read(expected: &ExpectedState, directory: &LogDir) -> Result<Option<MetaPrope
     }
 }
 
-fn check_owner(cluster_id: &str, node: BrokerNode, found: &MetaProperties) -> Result<(), IdentityError> {
+/// Checks that `meta.properties` is valid and belongs to this node and cluster.
+pub(crate) fn check_owner(
+    cluster_id: &str,
+    node: BrokerNode,
+    found: &MetaProperties,
+) -> Result<(), IdentityError> {
     if !(0..=1).contains(&found.version) {
         let problem = format!("unsupported version {}", found.version);
         return Err((Code::MalformedMetaProperties, problem));

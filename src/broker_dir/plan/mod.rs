@@ -9,6 +9,7 @@ mod strays;
 
 use std::path::{Path, PathBuf};
 
+pub(super) use identity::check_owner;
 use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
 pub(crate) use leftovers::ran_in_kraft_mode;
 pub(super) use replicas::topic_id;

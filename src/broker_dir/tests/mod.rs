@@ -3,69 +3,21 @@
 mod epochs;
 mod strays;
 
-use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::fs;
+use std::path::Path;
 
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::PartitionId;
-use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
+use kraft_bridge_raft::storage::atomic_file::FileError;
 use proptest::prelude::*;
 use tempfile::TempDir;
 
 use super::apply::FileOps;
 use super::expected::ReplicaSync;
+use super::test_disk::{CrashingDisk, Tree, tree};
 use super::testing::{AUDIT_ID, BROKER, batch, codes, expected, replica};
 use super::undo::UndoError;
 use super::{BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, apply};
-
-/// Snapshot of a directory tree: files map to their content, directories to `None`.
-type Tree = BTreeMap<PathBuf, Option<Vec<u8>>>;
-
-/// A disk that fails after a number of operations and leaves the current file half written.
-struct CrashingDisk(usize);
-
-impl CrashingDisk {
-    fn tick(&mut self, path: &Path) -> Result<Disk, FileError> {
-        let remaining = self.0.checked_sub(1).ok_or_else(|| io::Error::other("killed"));
-        self.0 = remaining.map_err(FileError::at(path, "access"))?;
-        Ok(Disk)
-    }
-}
-
-impl FileOps for CrashingDisk {
-    fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
-        for (path, content) in files {
-            let temporary = sibling(path, TEMPORARY_SUFFIX);
-            fs::write(&temporary, &content[..content.len() / 2]).unwrap();
-            self.tick(path)?;
-            fs::write(&temporary, content).unwrap();
-        }
-        for (path, _) in files {
-            self.tick(path)?.rename(&sibling(path, TEMPORARY_SUFFIX), path)?;
-        }
-        Ok(())
-    }
-
-    fn rename(&mut self, from: &Path, to: &Path) -> Result<(), FileError> {
-        self.tick(from)?.rename(from, to)
-    }
-
-    fn remove(&mut self, paths: &[PathBuf]) -> Result<(), FileError> {
-        for path in paths {
-            self.tick(path)?.remove(std::slice::from_ref(path))?;
-        }
-        Ok(())
-    }
-
-    fn create_directory(&mut self, path: &Path) -> Result<(), FileError> {
-        self.tick(path)?.create_directory(path)
-    }
-
-    fn remove_directory(&mut self, path: &Path) -> Result<(), FileError> {
-        self.tick(path)?.remove_directory(path)
-    }
-}
 
 /// A broker with two log directories. The first is the metadata log directory.
 struct Broker {
@@ -170,21 +122,7 @@ impl Broker {
     }
 
     fn tree(&self) -> Tree {
-        let mut tree = Tree::new();
-        read_tree(self.root.path(), Path::new(""), &mut tree);
-        tree
-    }
-}
-
-fn read_tree(root: &Path, inside: &Path, tree: &mut Tree) {
-    for entry in fs::read_dir(root.join(inside)).unwrap() {
-        let path = inside.join(entry.unwrap().file_name());
-        if root.join(&path).is_dir() {
-            tree.insert(path.clone(), None);
-            read_tree(root, &path, tree);
-        } else {
-            tree.insert(path.clone(), Some(fs::read(root.join(&path)).unwrap()));
-        }
+        tree(self.root.path())
     }
 }
 

@@ -92,6 +92,13 @@ pub(super) const GROUPS: &[CommandGroup] = &[
     ]},
     CommandGroup { title: "Revert to ZooKeeper", commands: &[
         ("export-metadata", &[("Save the metadata of a stopped controller", "--config controller.properties --output exports")]),
+        ("revert-broker", &[
+            ("Show what a revert to Kafka 2.8 changes on this broker",
+             "--config kraft-broker.properties --old-config server.properties --from exports --to 2.8"),
+            ("Make the changes; the broker and the controllers must be stopped",
+             "--config kraft-broker.properties --old-config server.properties --from exports --to 2.8 --apply"),
+            ("Undo them", "--config kraft-broker.properties --undo"),
+        ]),
     ]},
     CommandGroup { title: "Run a controller", commands: &[
         ("format", &[

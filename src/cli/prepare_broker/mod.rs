@@ -19,7 +19,6 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_plan::check;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
-use kraft_bridge_raft::storage::DirLock;
 use serde::Serialize;
 
 use self::phase::Phase;
@@ -28,7 +27,9 @@ use super::source::SourceArgs;
 use crate::Source;
 use crate::accept::{Acceptance, accept};
 use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
-use crate::broker_dir::{self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, ownership};
+use crate::broker_dir::{
+    self, BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, lock, ownership, probe_locks,
+};
 use crate::output::Output;
 use crate::workflows::source::CapturedCluster;
 
@@ -227,25 +228,6 @@ fn undo(node: BrokerNode, mut directories: Vec<LogDir>, out: &mut Output) -> any
         undone: undo,
     })?;
     Ok(Outcome::Done)
-}
-
-/// Locks the directories against Kafka, and marks those that are already locked as in use.
-fn lock(directories: &mut [LogDir]) -> anyhow::Result<Vec<DirLock>> {
-    let mut locks = Vec::new();
-    for directory in directories {
-        match DirLock::try_acquire(&directory.path)? {
-            Some(lock) => locks.push(lock),
-            None => directory.in_use = true,
-        }
-    }
-    Ok(locks)
-}
-
-fn probe_locks(directories: &mut [LogDir]) -> anyhow::Result<()> {
-    for directory in directories {
-        directory.in_use = DirLock::is_held(&directory.path)?;
-    }
-    Ok(())
 }
 
 /// Returns the source's findings that affect this broker's replicas, and those about running brokers.

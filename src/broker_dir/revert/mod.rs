@@ -1,0 +1,72 @@
+//! Returns the log directories of a KRaft broker to ZooKeeper mode, and undoes that.
+//!
+//! | in a log directory | change |
+//! |---|---|
+//! | `meta.properties` | version 0, with `broker.id` |
+//! | replicas that the metadata does not assign to the broker, `-stray` and `-future` directories | set aside |
+//! | `__cluster_metadata-0`, `bootstrap.checkpoint` and the journal of `prepare-broker` | set aside |
+//! | `remote-log-index-cache`, before 3.6 | set aside |
+//! | `partition.metadata`, before 2.8 | set aside: these releases would not keep it up to date |
+//! | segments of the coordinators' topics, before 3.4.1 | converted; the originals and their indexes are set aside |
+//! | `.kafka_cleanshutdown`, checkpoints, `-delete` directories, `.cleaned` and `.deleted` files | none |
+//!
+//! ```text
+//!            apply ─▶             apply ─▶
+//! Untouched ────────── InProgress ────────── Reverted
+//!            ◀─ undo              ◀─ undo
+//! ```
+//!
+//! `meta.properties` shows the [`Stage`] of a directory. While it is in progress, the file has a version that no
+//! release accepts. Files change only while every directory is in progress. Kafka 3.7 and newer start without such a
+//! directory, unless it holds the metadata log: that one is therefore the first to leave KRaft mode, and the last
+//! to return.
+
+mod apply;
+mod changes;
+mod identity;
+mod journal;
+mod metadata_log;
+mod plan;
+mod replicas;
+mod space;
+mod state;
+mod undo;
+
+use std::path::Path;
+
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_protocol::OffsetAndEpoch;
+
+pub(crate) use self::identity::check_old_config;
+pub(crate) use self::plan::{DirectorySummary, RevertPlan};
+pub(crate) use self::space::{Backups, size_text};
+pub(crate) use self::state::Stage;
+pub(crate) use self::undo::RevertUndo;
+use super::BrokerNode;
+use super::coordinator::Conversion;
+use crate::accept::Acceptance;
+
+/// The inputs of one broker's revert.
+pub(crate) struct BrokerRevert<'a> {
+    pub(crate) node: BrokerNode,
+    pub(crate) cluster_id: &'a str,
+    /// The exported metadata.
+    pub(crate) image: &'a MetadataImage,
+    /// The end of the exported log.
+    pub(crate) end: OffsetAndEpoch,
+    /// True if a controller was running during its export.
+    pub(crate) is_export_live: bool,
+    /// The release that the broker will run.
+    pub(crate) release: ZkRelease,
+    pub(crate) conversion: Conversion,
+    pub(crate) accepted: &'a [Acceptance],
+    /// True if the plan will not be applied, so that the cluster may be running.
+    pub(crate) is_dry_run: bool,
+}
+
+/// Returns a finding about a file or directory.
+fn finding(code: Code, path: &Path, problem: impl Into<String>) -> Finding {
+    code.at(path.display().to_string(), problem)
+}
