@@ -52,7 +52,7 @@ crate::messages! {
     }
 
     /// Results for one group.
-    OffsetFetchResponseGroup (versions 0..=0) {
+    OffsetFetchResponseGroup (versions 0..=8) {
         /// Group id.
         group_id: String, since 0;
         /// Results by topic.
@@ -81,5 +81,34 @@ crate::messages! {
         metadata: Option<String>, since 0;
         /// Error for this partition.
         error_code: ErrorCode = ErrorCode::None, since 0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::messages::Message;
+    use crate::wire::Reader;
+
+    #[test]
+    fn partition_in_a_group_has_a_leader_epoch() {
+        let partition = OffsetFetchResponsePartition {
+            committed_leader_epoch: LeaderEpoch(7),
+            ..Default::default()
+        };
+        let mut response = OffsetFetchResponse::default();
+        response.groups.push(OffsetFetchResponseGroup::default());
+        response.groups[0]
+            .topics
+            .push(OffsetFetchResponseTopic::default());
+        response.groups[0].topics[0].partitions.push(partition);
+        let mut bytes = Vec::new();
+
+        response.encode(8, &mut bytes).unwrap();
+
+        assert_eq!(
+            OffsetFetchResponse::decode(8, &mut Reader::new(&bytes)),
+            Ok(response)
+        );
     }
 }
