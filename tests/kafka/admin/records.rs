@@ -64,22 +64,17 @@ fn snapshots(node: &Node) -> Vec<PathBuf> {
 pub(crate) fn assert_snapshot_is_read_first(node: &Node) -> Vec<Value> {
     let poll = Duration::from_millis(100);
     let polls = SNAPSHOT_TIMEOUT.as_millis() / poll.as_millis();
-    let appeared = (0..polls).any(|_| {
-        pause(poll);
-        !snapshots(node).is_empty()
-    });
-    assert!(appeared, "no snapshot within {SNAPSHOT_TIMEOUT:?}");
+    // Kafka creates the snapshot's file some time before it offers the snapshot to readers.
     let lines = (0..polls).find_map(|_| {
+        pause(poll);
         let lines = fetch_log(node);
+        let records = records(&lines);
+        let has_snapshot = records.first()?["type"] == "SnapshotHeader";
         // The next no-op record arrives shortly.
-        let has_log = lines.last().is_some_and(|line| line["type"] != "SnapshotFooter");
-        has_log.then_some(lines).or_else(|| {
-            pause(poll);
-            None
-        })
+        let has_log = records.last()?["type"] != "SnapshotFooter";
+        (has_snapshot && has_log).then_some(lines)
     });
-    let lines = lines.expect("records follow the snapshot");
-    assert_eq!(records(&lines)[0]["type"], "SnapshotHeader");
+    let lines = lines.expect("the fetched log must start with a snapshot, and records must follow it");
     assert_eq!(of_type(&lines, "PartitionRecord").len(), 403);
     lines
 }
