@@ -34,6 +34,7 @@ mod record_offsets;
 mod rehearse;
 mod retired_controllers;
 mod revert_broker;
+mod revert_metadata;
 mod rollback;
 mod run_task;
 mod serve;
@@ -101,6 +102,7 @@ enum Command {
     RecordOffsets(record_offsets::RecordOffsets),
     Rehearse(rehearse::Rehearse),
     RevertBroker(revert_broker::RevertBroker),
+    RevertMetadata(revert_metadata::RevertMetadata),
     Rollback(rollback::Rollback),
     RunTask(run_task::RunTask),
     Serve(serve::Serve),
@@ -177,6 +179,7 @@ fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
         Command::RecordOffsets(command) => command.run(out),
         Command::Rehearse(command) => command.run(out),
         Command::RevertBroker(command) => command.run(out),
+        Command::RevertMetadata(command) => command.run(out),
         Command::Rollback(command) => command.run(out),
         Command::RunTask(command) => command.run(),
         Command::Serve(command) => command.run(),

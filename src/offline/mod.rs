@@ -21,5 +21,5 @@ pub(crate) use nodes::{
 pub(crate) use pipeline::pipeline;
 pub(crate) use read_back::read_back;
 pub(crate) use tally::RecordTally;
-pub(crate) use verify::verify_written;
+pub(crate) use verify::{problems, verify_written};
 pub(crate) use voter::{ListedVoters, VoterMismatchError, voter_directory_id};

@@ -1,7 +1,9 @@
 //! Last step of an offline migration: compares the written metadata with the source, field by field, in both
 //! directions.
 
-use kraft_bridge_migration::parity::{self, CompareOptions, KraftInput, Verdict, ZookeeperInput};
+use kraft_bridge_migration::parity::{
+    self, CompareOptions, KraftInput, ParityCheck, Verdict, ZookeeperInput,
+};
 
 /// Maximum number of differences listed in the error.
 const PROBLEMS_MAX: usize = 5;
@@ -34,15 +36,17 @@ pub(crate) fn verify_written(
     if check.summary.verdict == Verdict::Equal {
         return Ok(check.entities);
     }
-    let differences = check.differences.iter().map(ToString::to_string);
-    let not_compared = check
-        .summary
-        .not_compared
-        .iter()
-        .map(|notice| format!("{}: {}", notice.path, notice.problem));
     Err(ReadBackMismatchError {
         target: written.target.to_owned(),
         verdict: check.summary.verdict,
-        problems: differences.chain(not_compared).take(PROBLEMS_MAX).collect(),
+        problems: problems(&check),
     })
+}
+
+/// Describes the first differences, and what could not be compared.
+pub(crate) fn problems(check: &ParityCheck) -> Vec<String> {
+    let differences = check.differences.iter().map(ToString::to_string);
+    let not_compared = check.summary.not_compared.iter();
+    let not_compared = not_compared.map(|notice| format!("{}: {}", notice.path, notice.problem));
+    differences.chain(not_compared).take(PROBLEMS_MAX).collect()
 }

@@ -7,21 +7,10 @@
 
 mod committed;
 mod export;
+mod metadata;
+mod output;
 
 pub(crate) use committed::CommittedMetadata;
 pub(crate) use export::{MetadataExport, export_file};
-
-// Pushed next:
-//
-// pub(crate) struct MetadataRevert {
-//     pub(crate) exports: PathBuf,
-//     pub(crate) old_configs: Vec<PathBuf>,
-//     pub(crate) zookeeper_jaas: Option<PathBuf>,
-//     pub(crate) release: ZkRelease,
-//     pub(crate) accepted: Vec<Acceptance>,
-//     pub(crate) backup: PathBuf,
-//     pub(crate) mode: Mode, // DryRun, Apply, Undo
-// }
-// pub(crate) struct MetadataOutput { pub(crate) findings: Vec<Finding>, pub(crate) summary: TreeSummary, .. }
-// Both MetadataOutput (summary, findings, verdict) and TreeSummary (only what is written) are Serialize + Display.
-// pub(crate) fn revert_metadata(&MetadataRevert) -> anyhow::Result<MetadataOutput>
+pub(crate) use metadata::{MetadataRevert, Mode, revert_metadata};
+pub(crate) use output::{MetadataOutput, TreeSummary};

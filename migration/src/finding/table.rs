@@ -1256,7 +1256,7 @@ codes! {
 
     "Revert: metadata":
 
-    RevertNotMigrated = "revert-not-migrated", Blocker(Never("`rollback` is the way to return")),
+    RevertNotMigrated = "revert-not-migrated", Blocker(Never("ZooKeeper is still up to date")),
         summary: "the metadata log is not the cluster's source of truth",
         impact: "the revert would replace the metadata in ZooKeeper with an incomplete or outdated copy",
         fix: "run `kraft-bridge rollback` instead";
@@ -1323,8 +1323,8 @@ codes! {
         summary: "the old release does not know a config or a quota",
         impact: "it is written, but has no effect";
     RevertConfigDropped = "revert-config-dropped", Warning,
-        summary: "ZooKeeper mode has no place for the configs of a group or a client metrics subscription",
-        impact: "they are not written";
+        summary: "ZooKeeper mode has no place for a setting, such as the configs of a group",
+        impact: "it is not written";
     RevertMinIsrDefault = "revert-min-isr-default", Warning,
         summary: "the cluster-wide min.insync.replicas differs from an old configuration file",
         impact: "it is written as a dynamic default, which overrides the file",

@@ -48,7 +48,7 @@ fn encode(cluster: &LegacyCluster) -> Znodes {
         znodes.insert(acl_path(pattern), (acls::encode(entries), 0));
     }
     for (id, token) in &cluster.tokens {
-        znodes.insert(token_path(id), (tokens::encode(id, token), 0));
+        znodes.insert(token_path(id), (tokens::encode(id, token, false), 0));
     }
     if let Some(block) = &cluster.producer_ids {
         znodes.insert(

@@ -61,21 +61,22 @@ pub(super) fn decode(data: &[u8], token_id: &str, sink: &mut FindingSink<'_>) ->
     })
 }
 
-/// Encodes a token in the format of Kafka 3.3 and later.
-pub(crate) fn encode(token_id: &str, token: &DelegationToken) -> Vec<u8> {
+/// Encodes a token. Releases before 3.3 accept only version 1, which has no requester.
+pub(crate) fn encode(token_id: &str, token: &DelegationToken, omits_requester: bool) -> Vec<u8> {
     let renewers = token.renewers.iter().map(|renewer| sanitizer::encode(renewer));
-    json!({
-        "version": 3,
+    let mut payload = json!({
+        "version": if omits_requester { 1 } else { 3 },
         "owner": sanitizer::encode(&token.owner),
-        "tokenRequester": sanitizer::encode(&token.requester),
         "renewers": renewers.collect::<Vec<_>>(),
         "issueTimestamp": token.issue_timestamp.0,
         "maxTimestamp": token.max_timestamp.0,
         "expiryTimestamp": token.expiry_timestamp.0,
         "tokenId": token_id,
-    })
-    .to_string()
-    .into_bytes()
+    });
+    if !omits_requester {
+        payload["tokenRequester"] = sanitizer::encode(&token.requester).into();
+    }
+    payload.to_string().into_bytes()
 }
 
 /// Unescapes a principal. Tokens store the whole `Type:name` string escaped.

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{Diff, DiffItem, Difference, Kind, Rule, Scope, relation};
+use crate::diff::{Diff, DiffItem, Difference, Kind, Relation, Rule, Scope, relation};
 use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
 use crate::translate::ids;
@@ -85,6 +85,8 @@ pub struct CompareOptions {
     pub decisions: DecisionOptions,
     /// The brokers' static `min.insync.replicas`, if known.
     pub min_insync_replicas: Option<u32>,
+    /// The relation whose rules apply; `None` to derive it from both sides.
+    pub relation: Option<Relation>,
     /// Current time.
     pub now: Timestamp,
     /// Random per-run salt for the digests of secrets.
@@ -99,9 +101,14 @@ impl CompareOptions {
             ignore: IgnoreList::default(),
             decisions: DecisionOptions::default(),
             min_insync_replicas: None,
+            relation: None,
             now,
             salt,
         }
+    }
+
+    fn relation(&self, observed: &LegacyCluster, wanted: &MetadataImage) -> Relation {
+        self.relation.unwrap_or_else(|| relation(observed, wanted))
     }
 }
 
@@ -113,7 +120,7 @@ pub fn compare(
     confirmed: Option<&ConfirmedDifferences>,
 ) -> ParityReport {
     let projection = Projection::new(wanted.replay.image()).sharing_acls(&observed.cluster.acls);
-    let relation = relation(observed.cluster, projection.image);
+    let relation = options.relation(observed.cluster, projection.image);
     let ((tally, check), (zookeeper, kraft)) = rayon::join(
         || run(&observed, &wanted, &projection, options, confirmed),
         || rayon::join(|| zookeeper_side(&observed), || kraft_side(&wanted, &projection)),
@@ -246,7 +253,7 @@ fn diff<'a>(
         observed: observed.cluster,
         wanted: projection,
         kraft_cluster_id: wanted.cluster_id,
-        relation: relation(observed.cluster, projection.image),
+        relation: options.relation(observed.cluster, projection.image),
         // The current time cannot precede the last write, even if the local clock is behind.
         now: options.now.max(observed.last_modified),
         decisions: &options.decisions,

@@ -42,6 +42,11 @@ impl ZkRelease {
         self.line() < (major, minor)
     }
 
+    /// Returns true if a user can request a delegation token for another user (KIP-373).
+    pub(super) fn has_token_requesters(self) -> bool {
+        !self.is_before(3, 3)
+    }
+
     /// Returns true if the release's coordinators fail to load the records of newer releases (KIP-915).
     pub fn needs_record_conversion(self) -> bool {
         self < ZkRelease::new(3, 4, 1)

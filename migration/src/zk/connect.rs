@@ -101,6 +101,8 @@ async fn auth_failure_message(options: &ConnectOptions) -> String {
 pub(super) fn connector(options: &ConnectOptions) -> Result<Connector, CaptureError> {
     let mut connector = Client::connector()
         .with_session_timeout(options.session_timeout)
+        // Selects the form of a create request that all releases accept.
+        .with_server_version(3, 4, 0)
         .with_fail_eagerly();
     match &options.credentials {
         Some(ZookeeperCredentials::Digest(digest)) => {

@@ -4,7 +4,7 @@ use super::connect::ensemble_error;
 use super::estimate::SizeEstimator;
 use super::options::ConnectOptions;
 use super::passes::Passes;
-use super::session::Session;
+use super::session::{Session, await_response};
 use super::walk::ReadResult;
 use crate::capture::{Capture, CaptureError, CaptureSummary};
 use crate::znode::layout::TOP_LEVEL;
@@ -23,6 +23,22 @@ impl LiveEnsemble {
     /// Creates the source without connecting.
     pub fn new(options: ConnectOptions) -> LiveEnsemble {
         LiveEnsemble { options }
+    }
+
+    /// Returns true if the chroot exists. Must not be called from an async runtime.
+    ///
+    /// # Errors
+    ///
+    /// [`CaptureError`] if the ensemble cannot be read.
+    pub fn has_chroot(&self) -> Result<bool, CaptureError> {
+        runtime(&self.options)?.block_on(async {
+            let session = Session::open(self.options.clone()).await?;
+            let stat = await_response(session.client(), session.client().check_stat("/")).await;
+            session.close().await;
+            let stat = stat
+                .map_err(|error| ensemble_error(&self.options, format!("cannot read the chroot: {error}")))?;
+            Ok(stat.is_some())
+        })
     }
 }
 

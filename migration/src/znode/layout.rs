@@ -22,3 +22,12 @@ pub(crate) const TOP_LEVEL: [&str; 16] = [
     "/isr_change_notification",
     "/log_dir_event_notification",
 ];
+
+/// The znodes that identify the cluster and its controller, each before its parent.
+pub(crate) const CONTROL: [&str; 5] = [
+    "/migration",
+    "/controller_epoch",
+    "/controller",
+    "/cluster/id",
+    "/cluster",
+];

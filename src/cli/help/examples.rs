@@ -92,6 +92,10 @@ pub(super) const GROUPS: &[CommandGroup] = &[
     ]},
     CommandGroup { title: "Revert to ZooKeeper", commands: &[
         ("export-metadata", &[("Save the metadata of a stopped controller", "--config controller.properties --output exports")]),
+        ("revert-metadata", &[
+            ("Show what is written to ZooKeeper", "--from exports --to 2.8 --old-config b1.properties b2.properties"),
+            ("Write it", "--from exports --to 2.8 --old-config b1.properties b2.properties --apply"),
+        ]),
         ("revert-broker", &[
             ("Show what a revert to Kafka 2.8 changes on this broker",
              "--config kraft-broker.properties --old-config server.properties --from exports --to 2.8"),

@@ -62,6 +62,11 @@ impl PasswordEncoder {
         }
     }
 
+    /// Returns true if both encrypt with the same secret.
+    pub(crate) fn has_same_secret(&self, other: &PasswordEncoder) -> bool {
+        self.secrets.first() == other.secrets.first()
+    }
+
     /// Decrypts an encoded password.
     ///
     /// # Errors

@@ -7,20 +7,10 @@ use kraft_bridge_metadata::image::MetadataImage;
 use super::seen::ancestors;
 use super::unmigrated::unmigrated;
 use crate::capture::chroot;
+use crate::finding::Finding;
 use crate::legacy::{Decoder, LegacyCluster};
-use crate::znode::layout::TOP_LEVEL;
+use crate::znode::layout::{CONTROL, TOP_LEVEL};
 use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeOp, ZnodeSink, descendant_range};
-
-/// Znodes that are deleted last, in one request. While they exist, no broker can become controller and the
-/// remaining znodes can be attributed to a cluster. Without `/cluster/id`, no former broker of the cluster
-/// starts.
-const DELETED_LAST: [&str; 5] = [
-    "/migration",
-    "/controller_epoch",
-    "/controller",
-    "/cluster/id",
-    "/cluster",
-];
 
 /// The znodes under a chroot, split into Kafka's and all others.
 #[derive(Debug, Default)]
@@ -71,6 +61,21 @@ impl ZnodeInventory {
         self.decoder.cluster()
     }
 
+    /// Returns the problems found in Kafka's znodes.
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        self.decoder.findings()
+    }
+
+    /// Returns the stat of one of Kafka's znodes.
+    pub(crate) fn stat(&self, path: &str) -> Option<&Stat> {
+        self.kafka_znodes.get(path)
+    }
+
+    /// Returns the paths of all znodes.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
+        self.kafka_znodes.keys().map(String::as_str).chain(self.others())
+    }
+
     /// Returns the znodes to keep: those not created by Kafka, in use, or unreadable.
     pub fn others(&self) -> impl Iterator<Item = &str> {
         self.others.iter().map(String::as_str)
@@ -96,10 +101,10 @@ impl ZnodeInventory {
         let has_kept_descendant = |path: &str| self.others.range(descendant_range(path)).next().is_some();
         // A parent's path is a prefix of its children's, so it sorts first.
         let children_first = self.kafka_znodes.keys().rev().map(String::as_str);
-        let removed =
-            children_first.filter(|path| !DELETED_LAST.contains(path) && !has_kept_descendant(path));
+        let removed = children_first.filter(|path| !CONTROL.contains(path) && !has_kept_descendant(path));
         let mut txns: Vec<ZkTransaction> = removed.map(|path| vec![ZnodeOp::delete(path)]).collect();
-        let last = DELETED_LAST
+        // While these exist, no broker can become controller and the remaining znodes can be attributed to a cluster.
+        let last = CONTROL
             .into_iter()
             .filter(|path| self.kafka_znodes.contains_key(*path) && !has_kept_descendant(path));
         let last: ZkTransaction = last.map(ZnodeOp::delete).collect();

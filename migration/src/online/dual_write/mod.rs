@@ -71,6 +71,8 @@ pub struct PlanOptions {
     /// True if brokers may have received topics that are not in ZooKeeper yet. They then created the logs
     /// without the topic configs, and need a config change notification.
     pub brokers_may_be_ahead: bool,
+    /// True to write tokens for brokers before Kafka 3.3.
+    pub omits_token_requesters: bool,
     /// The current time, used to expire notifications.
     pub now: Timestamp,
     /// The znodes read back after ZooKeeper rejected a transaction of the previous plan.

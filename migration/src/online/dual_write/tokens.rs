@@ -12,7 +12,10 @@ impl Planner<'_> {
         let path = token_path(id);
         let known = self.observed.tokens.contains_key(id);
         let mut txn = match self.wanted.image.tokens.get(id) {
-            Some(token) => self.write(path, tokens::encode(id, &project::token(token)), known),
+            Some(token) => {
+                let data = tokens::encode(id, &project::token(token), self.options.omits_token_requesters);
+                self.write(path, data, known)
+            }
             None => self.remove(&path, known.then(|| path.clone())),
         };
         txn.extend(self.notify("/delegation_token/token_changes/token_change_", id.into()));

@@ -8,7 +8,9 @@ use super::ensemble::{
 };
 use super::error::{WriteError, ZnodeConflict};
 use super::ownership::{find_mismatch, identities};
+use super::separate::{send_each, supports_transactions};
 use crate::capture::CaptureError;
+use crate::zk::connect::ensemble_error;
 use crate::zk::options::ConnectOptions;
 use crate::zk::session::{Session, await_response};
 use crate::znode::ZnodeOp;
@@ -20,6 +22,8 @@ use crate::znode::ZnodeOp;
 pub struct EnsembleClient {
     session: Session,
     set_acl: bool,
+    /// False if the operations of a multi are sent as [separate](super::separate) requests.
+    is_atomic: bool,
 }
 
 impl EnsembleClient {
@@ -31,7 +35,49 @@ impl EnsembleClient {
     /// [`CaptureError`] if no server is reachable or authentication fails.
     pub async fn open(options: ConnectOptions, set_acl: bool) -> Result<EnsembleClient, CaptureError> {
         let session = Session::open(options).await?;
-        Ok(EnsembleClient { session, set_acl })
+        Ok(EnsembleClient {
+            session,
+            set_acl,
+            is_atomic: true,
+        })
+    }
+
+    /// Like [`EnsembleClient::open`], but also supports ZooKeeper 3.4, where its writes are not atomic.
+    ///
+    /// # Errors
+    ///
+    /// See [`EnsembleClient::open`].
+    pub async fn open_for_revert(
+        options: ConnectOptions,
+        set_acl: bool,
+    ) -> Result<EnsembleClient, CaptureError> {
+        let mut client = EnsembleClient::open(options.clone(), set_acl).await?;
+        let is_atomic = supports_transactions(client.session.client()).await;
+        client.is_atomic = is_atomic.map_err(|error| ensemble_error(&options, error.to_string()))?;
+        Ok(client)
+    }
+
+    /// Creates the chroot and its ancestors, unless they exist.
+    ///
+    /// # Errors
+    ///
+    /// [`CaptureError`] if no server is reachable or a znode cannot be created.
+    pub async fn create_chroot(mut options: ConnectOptions, set_acl: bool) -> Result<(), CaptureError> {
+        let chroot = std::mem::replace(&mut options.chroot, "/".to_owned());
+        let session = Session::open(options.clone()).await?;
+        let client = session.client();
+        let create = async {
+            if client.check_stat(&chroot).await?.is_none() {
+                client
+                    .mkdir(&chroot, &CreateMode::Persistent.with_acls(acls("/", set_acl)))
+                    .await?;
+            }
+            Ok(())
+        };
+        let created: Result<(), Error> = await_response(client, create).await;
+        session.close().await;
+        created
+            .map_err(|error| ensemble_error(&options, format!("cannot create the chroot {chroot}: {error}")))
     }
 
     fn fill(&self, writer: &mut MultiWriter<'_>, writes: &[MultiOp<'_>]) -> Result<(), WriteFailure> {
@@ -97,12 +143,30 @@ impl Ensemble for EnsembleClient {
 
     fn send(&self, writes: &[MultiOp<'_>]) -> impl Future<Output = MultiOutcome> + use<'_> {
         let client = self.session.client();
+        let is_separate = |write: &&MultiOp<'_>| !self.is_atomic && matches!(write, MultiOp::Planned(_));
+        let atomic = writes.iter().take_while(|write| !is_separate(write)).count();
+        let separate = writes[atomic..].iter().filter_map(|write| match write {
+            MultiOp::Planned(operation) => Some(ZnodeOp::clone(operation)),
+            MultiOp::Check(..) | MultiOp::Replace(..) => None,
+        });
+        let separate: Vec<ZnodeOp> = separate.collect();
         let mut writer = client.new_multi_writer();
-        let reply = self.fill(&mut writer, writes).map(|()| writer.commit());
+        let reply = self
+            .fill(&mut writer, &writes[..atomic])
+            .map(|()| writer.commit());
         async move {
-            match reply {
+            let guarded = match reply {
                 Ok(reply) => outcome(await_response(client, reply).await),
                 Err(failure) => MultiOutcome::Rejected(failure),
+            };
+            match guarded {
+                MultiOutcome::Applied => send_each(client, &separate, atomic, self.set_acl).await,
+                // The guards may have been applied, which must not count as the whole multi.
+                MultiOutcome::Lost(problem) if !self.is_atomic => MultiOutcome::Rejected(WriteFailure {
+                    index: 0,
+                    cause: FailureCause::Rejected(problem),
+                }),
+                guarded => guarded,
             }
         }
     }
@@ -165,7 +229,7 @@ fn outcome(reply: Result<Vec<MultiWriteResult>, MultiWriteError>) -> MultiOutcom
     }
 }
 
-fn write_failure(write: usize, error: Error) -> WriteFailure {
+pub(super) fn write_failure(write: usize, error: Error) -> WriteFailure {
     let cause = match error {
         Error::BadVersion => FailureCause::Conflict(ZnodeConflict::BadVersion),
         Error::NodeExists => FailureCause::Conflict(ZnodeConflict::NodeExists),

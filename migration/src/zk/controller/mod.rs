@@ -26,6 +26,8 @@ mod ownership;
 mod packing;
 mod reading;
 mod results;
+#[cfg(feature = "live")]
+mod separate;
 mod writer;
 
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch, Timestamp};

@@ -1,7 +1,10 @@
-//! The only kind of write request: a multi that starts with a guard on `/controller_epoch`.
+//! The only kind of write request: a multi that starts with a guard on `/controller_epoch`, or that creates it.
 
 use std::borrow::Cow;
 
+use serde_json::json;
+
+use super::ControllerSession;
 use super::claim::{CONTROLLER_EPOCH, Guard, MIGRATION, Versioned};
 use super::ensemble::{Ensemble, FailureCause, MultiOp, MultiOutcome, WriteFailure};
 use super::error::{WriteError, ZnodeConflict};
@@ -60,11 +63,45 @@ impl Multi<'_> {
             None if failure.index == 0 => CONTROLLER_EPOCH,
             None => MIGRATION,
         };
-        let path = path.to_owned();
-        match failure.cause {
-            FailureCause::Conflict(conflict) => WriteError::Mismatch { path, conflict },
-            FailureCause::Rejected(problem) => WriteError::Rejected { path, problem },
+        write_error(path, failure.cause)
+    }
+}
+
+impl<E: Ensemble> ControllerSession<E> {
+    /// Creates the cluster id and the controller epoch where they are missing, so that leadership can be claimed.
+    ///
+    /// # Errors
+    ///
+    /// [`WriteError::Mismatch`], [`WriteError::Rejected`] and [`WriteError::OutcomeUnknown`].
+    pub(crate) async fn initialize(&mut self, cluster_id: &str) -> Result<(), WriteError> {
+        let id = json!({"version": "1", "id": cluster_id}).to_string();
+        let znodes = [("/cluster", ""), ("/cluster/id", &id), (CONTROLLER_EPOCH, "0")];
+        let lost = |problem: String| WriteError::OutcomeUnknown { problem };
+        let missing = self.ensemble.missing(&znodes.map(|(path, _)| path)).await;
+        let missing = missing.ok_or_else(|| lost("the connection was lost".to_owned()))?;
+        let znodes = znodes.into_iter().filter(|(path, _)| missing.contains(path));
+        let create =
+            |(path, data): (&str, &str)| MultiOp::Planned(Cow::Owned(ZnodeOp::create(path, data.into())));
+        let writes: Vec<MultiOp<'_>> = znodes.map(create).collect();
+        if writes.is_empty() {
+            return Ok(());
         }
+        match self.ensemble.send(&writes).await {
+            MultiOutcome::Applied => Ok(()),
+            MultiOutcome::Failed(failure) | MultiOutcome::Rejected(failure) => Err(write_error(
+                missing.get(failure.index).unwrap_or(&"/"),
+                failure.cause,
+            )),
+            MultiOutcome::Lost(problem) => Err(lost(problem)),
+        }
+    }
+}
+
+fn write_error(path: &str, cause: FailureCause) -> WriteError {
+    let path = path.to_owned();
+    match cause {
+        FailureCause::Conflict(conflict) => WriteError::Mismatch { path, conflict },
+        FailureCause::Rejected(problem) => WriteError::Rejected { path, problem },
     }
 }
 

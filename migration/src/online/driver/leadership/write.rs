@@ -70,6 +70,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             self.pending.clear();
         }
         let options = PlanOptions {
+            omits_token_requesters: false,
             controller_epoch: claimed.claim.controller_epoch,
             password_encoder: host.config().password_encoder.clone(),
             entropy: host.entropy()?,
