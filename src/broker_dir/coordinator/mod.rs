@@ -20,6 +20,8 @@ mod group_state;
 mod inspection;
 pub(super) mod schemas;
 mod segment;
+#[cfg(test)]
+mod tests;
 mod transaction_state;
 mod values;
 
