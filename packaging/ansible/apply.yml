@@ -7,6 +7,7 @@
 #   kraft_bridge_nodes           the nodes of the action. Each has `id` and `host`, and
 #                                  for stop and start: `program`, and `config`, the file in the plan
 #                                  for run: the files `request` and `response`, and in the first task the `programs` to check
+#                                  with the program kafka-revert: `release`
 #
 # See docs/executors.md.
 

@@ -7,7 +7,7 @@
 //! controller-client.properties   how kraft-bridge connects to the controllers
 //! zookeeper-jaas.conf            how it authenticates to ZooKeeper, if that is required
 //! runbook.md, alerts.yml         for the operator and for Prometheus
-//! state/                         written by `apply`: the journal, the capture, offsets, reports and logs
+//! state/                         written by `apply` and `revert`: the journal, the capture, offsets, reports and logs
 //! ```
 
 use std::path::{Path, PathBuf};

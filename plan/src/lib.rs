@@ -15,10 +15,12 @@ mod directory;
 pub mod document;
 pub mod generate;
 mod manifest;
+mod revert_target;
 mod runbook;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
 pub use directory::{Plan, PlanError};
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage};
+pub use revert_target::RevertTargetError;
 pub use runbook::runbook;

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
@@ -22,6 +23,9 @@ pub struct Manifest {
     pub release: Release,
     /// The oldest release line that a broker runs, such as `2.8`, as far as it can be detected.
     pub source_release: String,
+    /// True if every broker is known to run that release line.
+    #[serde(default)]
+    pub is_source_release_exact: bool,
     /// True if an online migration first restarts the brokers with Kafka 3.9.
     pub upgrades_brokers: bool,
     /// True if the cluster ends on kraft-bridge controllers instead of Apache Kafka's.
@@ -92,6 +96,8 @@ pub enum Stage {
     Rollback,
     /// The configuration that the node keeps.
     Final,
+    /// A broker in ZooKeeper mode after a revert to a newer release than the source. `revert` writes the file.
+    Revert(ZkRelease),
 }
 
 /// The software that a node runs.
@@ -100,12 +106,14 @@ pub enum Stage {
 pub enum Program {
     /// The Kafka release that the brokers run before the migration.
     KafkaOld,
-    /// Kafka 3.9, for the online migration of older brokers.
+    /// Kafka 3.9, for the online migration of older brokers, or for a revert to that release.
     KafkaBridge,
     /// The target release of Kafka.
     KafkaNew,
     /// `kraft-bridge serve`.
     KraftBridge,
+    /// The release of a revert, if it is none of the others.
+    KafkaRevert(ZkRelease),
 }
 
 impl Manifest {
@@ -152,10 +160,21 @@ impl Stage {
             Stage::Kraft => "kraft",
             Stage::Rollback => "rollback",
             Stage::Final => "server",
+            Stage::Revert(release) => &format!("revert-{release}"),
         };
         match form {
             Form::Properties => format!("{stem}.properties"),
             Form::Environment | Form::BitnamiEnvironment => format!("{stem}.env"),
+        }
+    }
+}
+
+impl Program {
+    /// Returns the value of `KRAFT_BRIDGE_RELEASE`; `None` if the program's name determines its release.
+    pub fn release(self) -> Option<ZkRelease> {
+        match self {
+            Program::KafkaRevert(release) => Some(release),
+            _ => None,
         }
     }
 }
@@ -177,6 +196,7 @@ impl fmt::Display for Program {
             Program::KafkaBridge => "kafka-bridge",
             Program::KafkaNew => "kafka-new",
             Program::KraftBridge => "kraft-bridge",
+            Program::KafkaRevert(_) => "kafka-revert",
         })
     }
 }

@@ -19,6 +19,9 @@ const ROLLING_RESTARTS: &str = "\
 3. Before the next broker stops, it is live in the expected mode and back in its ISRs.
 ";
 
+/// The details of a step that the runbook does not list, because it depends on the release of a revert.
+const REVERT_ONLY: &str = "";
+
 /// Returns the runbook of a plan, as Markdown.
 pub fn runbook(plan: &Plan) -> String {
     let manifest = &plan.manifest;
@@ -30,6 +33,7 @@ pub fn runbook(plan: &Plan) -> String {
             list(manifest, &migration_steps(manifest, false))
         ),
         rollback(manifest, &path),
+        revert(&path),
     ];
     if manifest.method == Method::Online {
         sections.push(ROLLING_RESTARTS.to_owned());
@@ -95,6 +99,20 @@ kraft-bridge rollback {path} --apply
     )
 }
 
+fn revert(path: &str) -> String {
+    format!(
+        "## Revert
+
+After the point of no return, `revert` stops all nodes and returns to ZooKeeper with the current data. Without `--apply`,
+it only runs its checks and lists its steps. It needs this plan and the old release, so keep both.
+
+```sh
+kraft-bridge revert {path} --apply
+```
+"
+    )
+}
+
 fn list(manifest: &Manifest, steps: &[Step]) -> String {
     let is_rollback = !steps.contains(&Step::Confirm);
     let line = |(number, step): (usize, &Step)| {
@@ -118,15 +136,16 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
         Step::Await(condition) => describe_condition(condition).to_owned(),
         Step::Confirm => match manifest.method {
             Method::Offline => {
-                "**A rollback is impossible once a broker starts.** The outage continues until you \
-                                answer; `--yes` answers in advance."
+                "**A rollback is impossible once a broker starts;** only a [revert](#revert) remains. The outage \
+                 continues until you answer; `--yes` answers in advance."
             }
             Method::Online => {
-                "**A rollback is impossible after the next step.** The cluster can stay in this state \
-                               until you trust it: answer `no`, and run `apply` again later."
+                "**A rollback is impossible after the next step;** only a [revert](#revert) remains. The cluster \
+                 can stay in this state until you trust it: answer `no`, and run `apply` again later."
             }
         }
         .to_owned(),
+        Step::ConfirmOutage | Step::Resume(_) => REVERT_ONLY.to_owned(),
         Step::StopBrokers if is_rollback => "Only those that are running.".to_owned(),
         Step::StopBrokers => format!(
             "**The outage begins.** Once all replicas are in sync, stop {brokers} together, or one at a time if a \
@@ -153,7 +172,7 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
                     " Each broker's directories are reverted while it is stopped. The broker in `/controller` is \
                      last. Do not pause: the other brokers cannot forward changes to ACLs, quotas and tokens."
                 }
-                Stage::Migration | Stage::Kraft | Stage::Final => "",
+                Stage::Migration | Stage::Kraft | Stage::Final | Stage::Revert(_) => "",
             };
             let with = with(Group::Brokers, setup);
             format!("Restart {brokers} [one at a time](#gates-of-a-rolling-restart), {with}.{note}")
@@ -177,6 +196,7 @@ fn describe_operation(operation: Operation) -> &'static str {
         Operation::Finalize => "The controllers stop writing to ZooKeeper.",
         Operation::Rollback => "Metadata changes wait for some seconds. Do not delete `/controller` by hand.",
         Operation::UpgradeFeatures => "Older brokers cannot join afterwards.",
+        Operation::Revert(_) => REVERT_ONLY,
     }
 }
 
@@ -187,6 +207,7 @@ fn describe_task(task: Task) -> &'static str {
         Task::CheckPrepared | Task::CheckRestart => "An unprepared broker would start with empty replicas.",
         Task::Format => "Their log directories must be empty.",
         Task::Undo => "What the controllers wrote is set aside.",
+        Task::Revert(_) => REVERT_ONLY,
     }
 }
 
@@ -195,6 +216,7 @@ fn describe_condition(condition: Condition) -> &'static str {
         Condition::Shadow => "The controllers copy the metadata, and write nothing to ZooKeeper.",
         Condition::DualWrite => "The controllers take over, all brokers are live, and a parity check passes.",
         Condition::Leaders => "**The outage ends** when every partition that had a leader has one again.",
+        Condition::Replicas => REVERT_ONLY,
         Condition::Healthy => "Each controller must run the planned program.",
     }
 }

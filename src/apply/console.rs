@@ -4,13 +4,13 @@ use std::fmt;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
-use kraft_bridge_plan::Program;
+use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::span;
 use serde::Serialize;
 
-use crate::output::{LineWriter, Terminal};
+use crate::output::{FindingsText, LineWriter, Terminal};
 
 /// Columns before the text of a step, as in `[ 3/12] `.
 const INDENT: usize = 8;
@@ -23,12 +23,14 @@ pub(super) enum Event {
     Instruction {
         action: &'static str,
         node: NodeId,
-        program: Option<Program>,
+        program: Option<String>,
         config: Option<PathBuf>,
         text: String,
     },
-    /// The question at the last point of rollback.
+    /// The question at the last point of rollback, or before the outage of a revert.
     Question(String),
+    /// The findings of a revert's checks.
+    Findings(Vec<Notice>),
     #[serde(untagged)]
     Progress(Progress),
 }
@@ -79,6 +81,10 @@ impl fmt::Display for Event {
                 (String::new(), format!("done in {}", exact_span(*elapsed_ms)))
             }
             Event::Instruction { text, .. } => ("to do:".to_owned(), text.clone()),
+            Event::Findings(findings) => {
+                let text = FindingsText::from_notices(findings).offering_accept().to_string();
+                return writeln!(f, "\n{}", text.trim_end());
+            }
             Event::Question(question) => (String::new(), question.clone()),
         };
         let lines = text

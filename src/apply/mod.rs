@@ -14,6 +14,7 @@ mod executor;
 mod files;
 pub(crate) mod operations;
 mod process;
+mod revert;
 mod summary;
 mod tasks;
 
@@ -21,9 +22,10 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
+use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
-    self, Action, Effect, Ending, Goal, Input, Launch, Operation, Progress, Sequencer, Task,
+    self, Action, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation, Sequencer, Task,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
@@ -33,6 +35,8 @@ use kraft_bridge_raft::storage::atomic_file::FileError;
 use self::console::{Console, Event};
 use self::executor::{Executor, Service, Verb};
 pub(crate) use self::executor::{ExecutorOptions, quoted};
+use self::revert::Revert;
+pub(crate) use self::revert::RevertChecks;
 use self::summary::Summary;
 use crate::journal::{Journal, open_for_append};
 use crate::observe::Observer;
@@ -43,7 +47,7 @@ use crate::output::{Output, error_message};
 pub(crate) struct ApplyOptions {
     /// The executor of node actions.
     pub(crate) executor: ExecutorOptions,
-    /// True to pass the last point of rollback without asking.
+    /// True to pass the last point of rollback, or to begin the outage of a revert, without asking.
     pub(crate) is_confirmed: bool,
     /// The timeout of each gate. There is no limit if the operator stops and starts the nodes.
     pub(crate) timeout: Duration,
@@ -57,6 +61,8 @@ struct Driver<'a> {
     observer: Observer,
     executor: Executor<'a>,
     console: Console,
+    /// `None` unless the goal is a revert or its undo.
+    revert: Option<Revert<'a>>,
     /// True if the cluster can have been unobserved for a while: between two runs, or during the question.
     has_paused: bool,
     /// True once this run has checked that all brokers are prepared.
@@ -83,21 +89,14 @@ pub(crate) fn run(
         goal,
         sequencer::Options { timeout },
     )?;
-    let logs = files::logs(plan);
-    fs::create_dir_all(&logs).map_err(FileError::at(&logs, "create"))?;
-    let mut driver = Driver {
-        plan,
-        has_paused: !journal.entries().is_empty(),
-        has_checked_brokers: false,
-        journal,
-        observer: Observer::new(plan)?,
-        executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
-        console: Console {
-            lines: out.lines(),
-            is_confirmed: options.is_confirmed,
-        },
+    let release = match goal {
+        Goal::Revert(release) => Some(release),
+        _ => sequencer::position(&plan.manifest, journal.entries())?
+            .revert
+            .map(|state| state.release),
     };
-    driver.wait_for_orphans()?;
+    let mut driver = Driver::new(plan, journal, release, options, out)?;
+    options.executor.save(plan)?;
     if goal == Goal::Migrate && !sequencer.remaining().is_empty() {
         edits::check(plan, &mut driver.observer)?;
     }
@@ -106,13 +105,63 @@ pub(crate) fn run(
         ending: &ending,
         plan,
         goal,
+        revert: sequencer::position(&plan.manifest, driver.journal.entries())?.revert,
         executor: &options.executor,
     })?;
     driver.console.lines.flush()?;
     Ok(ending)
 }
 
+/// Runs the checks that precede the outage of a revert. Changes neither the cluster nor the journal.
+///
+/// # Errors
+///
+/// Fails if the plan is locked, or if ZooKeeper or a node's directories cannot be read.
+pub(crate) fn check_revert(
+    plan: &Plan,
+    release: ZkRelease,
+    options: &ApplyOptions,
+    out: &mut Output,
+) -> anyhow::Result<RevertChecks> {
+    let mut driver = Driver::new(plan, Journal::open(plan)?, Some(release), options, out)?;
+    in_revert(&mut driver.revert)?.check(&driver.executor, &mut driver.console)
+}
+
+fn in_revert<'r, 'a>(revert: &'r mut Option<Revert<'a>>) -> anyhow::Result<&'r mut Revert<'a>> {
+    revert.as_mut().context("internal error: the run is not a revert")
+}
+
 impl<'a> Driver<'a> {
+    /// Creates a driver once the hooks of earlier runs have exited. `release` is that of a revert.
+    fn new(
+        plan: &'a Plan,
+        journal: Journal,
+        release: Option<ZkRelease>,
+        options: &'a ApplyOptions,
+        out: &mut Output,
+    ) -> anyhow::Result<Driver<'a>> {
+        let logs = files::logs(plan);
+        fs::create_dir_all(&logs).map_err(FileError::at(&logs, "create"))?;
+        let revert = release
+            .map(|release| Revert::new(plan, journal.entries(), release))
+            .transpose()?;
+        let mut driver = Driver {
+            plan,
+            has_paused: !journal.entries().is_empty(),
+            has_checked_brokers: false,
+            journal,
+            observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
+            executor: Executor::new(plan, &options.executor, options.hook_timeout),
+            console: Console {
+                lines: out.lines(),
+                is_confirmed: options.is_confirmed,
+            },
+            revert,
+        };
+        driver.wait_for_orphans()?;
+        Ok(driver)
+    }
+
     fn wait_for_orphans(&mut self) -> anyhow::Result<()> {
         let orphans = self.executor.supervisor.orphans()?;
         if !orphans.is_empty() {
@@ -144,8 +193,8 @@ impl<'a> Driver<'a> {
                     }
                     Effect::Confirm(question) => {
                         let is_confirmed = self.console.confirm(question)?;
-                        // The question can stay open for hours.
-                        if is_confirmed && !self.console.is_confirmed {
+                        // The question can stay open for hours. A revert repeats its checks after it.
+                        if is_confirmed && !self.console.is_confirmed && self.revert.is_none() {
                             self.has_paused = true;
                             edits::check(self.plan, &mut self.observer)?;
                         }
@@ -183,12 +232,26 @@ impl<'a> Driver<'a> {
             }
             Action::Start(launches) => {
                 self.check_restart(&launches)?;
+                if let Some(revert) = &self.revert
+                    && launches.iter().any(|launch| launch.stage == revert.stage())
+                {
+                    revert.check_configs()?;
+                }
                 edits::record(self.plan, &launches)?;
                 self.control(Verb::Start, &launches)
             }
             Action::Run(task, nodes) => {
                 self.run_task(task, nodes)?;
                 self.has_checked_brokers |= task == Task::CheckPrepared;
+                Ok(())
+            }
+            Action::Cluster(Operation::Revert(operation)) => {
+                let revert = in_revert(&mut self.revert)?;
+                revert.operate(operation, &mut self.console)?;
+                if operation == RevertOperation::Apply {
+                    // An observer that has seen the phase `finalized` takes it for permanent.
+                    self.observer = Observer::for_stage(self.plan, revert.stage())?;
+                }
                 Ok(())
             }
             Action::Cluster(operation) => match operations::run(self.plan, operation)? {
@@ -218,7 +281,12 @@ impl<'a> Driver<'a> {
             .into_iter()
             .map(|id| self.node(id))
             .collect::<anyhow::Result<Vec<_>>>()?;
-        tasks::run(self.plan, &self.executor, task, &nodes, &mut self.console)
+        match task {
+            Task::Revert(task) => {
+                in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console)
+            }
+            _ => tasks::run(self.plan, &self.executor, task, &nodes, &mut self.console),
+        }
     }
 
     fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {

@@ -1,7 +1,7 @@
 //! Operations on the cluster as a whole, which run on this host.
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
@@ -50,6 +50,7 @@ pub(crate) fn run(plan: &Plan, operation: Operation) -> anyhow::Result<Option<St
         Operation::Finalize => finalize(plan)?,
         Operation::Rollback => roll_back(plan)?,
         Operation::UpgradeFeatures => upgrade(plan)?,
+        Operation::Revert(_) => bail!("internal error: {operation:?} requires the release of a revert"),
     }
     Ok(None)
 }
@@ -131,22 +132,22 @@ pub(crate) fn verify_inputs(plan: &Plan, with_data: bool) -> (Source, VerifyOpti
         Method::Online => Source::for_plan(plan),
         Method::Offline => captured(plan),
     };
-    let data_check = with_data.then(|| DataCheckOptions {
-        offsets: vec![files::offsets(plan)],
-        bootstrap_servers: plan
-            .manifest
-            .nodes
-            .iter()
-            .filter_map(|node| node.broker.clone())
-            .collect(),
-        command_config: Some(plan.broker_client()),
-    });
     let options = VerifyOptions {
         command_config: Some(plan.controller_client()),
-        data_check,
+        data_check: with_data.then(|| data_check(plan, files::offsets(plan))),
         ..VerifyOptions::new(plan.quorum())
     };
     (source, options)
+}
+
+/// Returns the inputs of a check of the plan's brokers against the files in the directory `offsets`.
+pub(super) fn data_check(plan: &Plan, offsets: PathBuf) -> DataCheckOptions {
+    let nodes = plan.manifest.nodes.iter();
+    DataCheckOptions {
+        offsets: vec![offsets],
+        bootstrap_servers: nodes.filter_map(|node| node.broker.clone()).collect(),
+        command_config: Some(plan.broker_client()),
+    }
 }
 
 fn verify(plan: &Plan, with_data: bool) -> anyhow::Result<Option<String>> {

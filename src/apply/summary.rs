@@ -2,13 +2,15 @@
 
 use std::fmt;
 
-use kraft_bridge_plan::sequencer::{Ending, Goal};
+use itertools::Itertools;
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::sequencer::{Ending, Goal, RevertState};
 use kraft_bridge_plan::{Method, Plan};
 use serde::Serialize;
 
 use super::console::exact_span;
 use super::executor::{ExecutorOptions, quoted};
-use super::files;
+use super::{files, revert};
 use crate::output::{Diagnostic, Terminal};
 
 /// The result of a run.
@@ -19,6 +21,9 @@ pub(super) struct Summary<'a> {
     pub(super) plan: &'a Plan,
     #[serde(skip)]
     pub(super) goal: Goal,
+    /// The revert according to the journal, at the end of the run.
+    #[serde(skip)]
+    pub(super) revert: Option<RevertState>,
     #[serde(skip)]
     pub(super) executor: &'a ExecutorOptions,
 }
@@ -34,6 +39,65 @@ impl Summary<'_> {
 
     fn rollback_command(&self) -> String {
         format!("`kraft-bridge rollback {} --apply`", quoted(&self.plan.path))
+    }
+
+    fn revert_command(&self, options: &str) -> String {
+        format!("`kraft-bridge revert {}{options}`", quoted(&self.plan.path))
+    }
+
+    fn reverted(&self, release: ZkRelease) -> Diagnostic {
+        let (plan, manifest) = (self.plan, &self.plan.manifest);
+        let names = manifest
+            .brokers()
+            .map(|node| manifest.revert_stage(release).file_name(node.form));
+        let management = format!(
+            "put Kafka {release} and each broker's {} in {} into your configuration management",
+            names.unique().join(" or "),
+            plan.path.join("nodes").display()
+        );
+        let originals = if release.needs_record_conversion() {
+            ", including the original segments of the coordinators' topics"
+        } else {
+            ""
+        };
+        let aside = format!(
+            "each node has files that were set aside{originals}. Remove them when you trust the cluster; the \
+             node's log in {} names them",
+            files::logs(plan).display()
+        );
+        Diagnostic::ok(format!("the cluster runs Kafka {release} in ZooKeeper mode"))
+            .line("next", management)
+            .line(
+                "next",
+                "disable the services of the controllers, and those that start the brokers in KRaft mode",
+            )
+            .line("kept", aside)
+            .line(
+                "kept",
+                format!(
+                    "{} has ZooKeeper's earlier content, including secrets",
+                    revert::backup(plan).display()
+                ),
+            )
+            .line(
+                "note",
+                "to migrate again, run `kraft-bridge plan` with a new --output; this plan is out of date",
+            )
+    }
+
+    /// Adds the commands that continue and undo an unfinished revert.
+    fn revert_options(&self, diagnostic: Diagnostic, release: ZkRelease) -> Diagnostic {
+        let diagnostic = diagnostic.line(
+            "continue",
+            self.revert_command(&format!(" --to {release} --apply")),
+        );
+        match self.revert {
+            None => diagnostic.line("note", "the cluster was not changed"),
+            Some(state) if state.is_past_undo => diagnostic.line("undo", "no longer possible"),
+            Some(_) => diagnostic
+                .line("undo", self.revert_command(" --undo"))
+                .line("note", "the cluster may be DOWN until you continue or undo"),
+        }
     }
 
     fn migrated(&self, downtime_ms: Option<i64>) -> Diagnostic {
@@ -52,13 +116,17 @@ impl Summary<'_> {
             "next",
             format!(
                 "put each node's server file in {} into your configuration management. ZooKeeper is no \
-                     longer used. Delete the plan when you no longer need it: it contains secrets",
+                     longer used. Keep the plan for as long as you may need `kraft-bridge revert`, then delete \
+                     it: it contains secrets",
                 plan.path.join("nodes").display()
             ),
         )
     }
 
     fn paused(&self) -> Diagnostic {
+        if let Goal::Revert(release) = self.goal {
+            return self.revert_options(Diagnostic::warning("the revert is paused"), release);
+        }
         let state = match self.plan.manifest.method {
             Method::Offline => {
                 "the brokers are stopped, so the cluster is DOWN until you continue or roll back"
@@ -72,22 +140,19 @@ impl Summary<'_> {
 
     fn failed(&self, step: &str, can_roll_back: bool) -> Diagnostic {
         let failed = Diagnostic::error(format!("stopped at this step: {step}"));
-        if self.goal == Goal::RollBack {
-            return failed.line(
-                "continue",
-                format!("fix the problem, then run {}", self.rollback_command()),
-            );
-        }
-        let rollback = if can_roll_back {
-            self.rollback_command()
-        } else {
-            "no longer possible".to_owned()
+        let retry = |command| format!("fix the problem, then run {command}");
+        let rollback = match self.goal {
+            Goal::Revert(release) => return self.revert_options(failed, release),
+            Goal::UndoRevert => return failed.line("continue", retry(self.revert_command(" --undo"))),
+            Goal::RollBack => return failed.line("continue", retry(self.rollback_command())),
+            Goal::Migrate if can_roll_back => self.rollback_command(),
+            Goal::Migrate => format!(
+                "no longer possible; {} checks a return to ZooKeeper with an outage",
+                self.revert_command("")
+            ),
         };
         failed
-            .line(
-                "continue",
-                format!("fix the problem, then run {}", self.apply_command()),
-            )
+            .line("continue", retry(self.apply_command()))
             .line("roll back", rollback)
     }
 }
@@ -98,6 +163,16 @@ impl fmt::Display for Summary<'_> {
             Ending::Migrated { downtime_ms } => self.migrated(*downtime_ms),
             Ending::RolledBack => Diagnostic::ok("the cluster runs in ZooKeeper mode")
                 .line("next", format!("{} starts another attempt", self.apply_command())),
+            Ending::Reverted { release } => self.reverted(*release),
+            Ending::RevertUndone => {
+                Diagnostic::ok("the revert is undone, and the cluster runs in KRaft mode").line(
+                    "next",
+                    format!(
+                        "`kraft-bridge status {}` shows the replicas, and any steps that remain",
+                        quoted(&self.plan.path)
+                    ),
+                )
+            }
             Ending::Paused => self.paused(),
             Ending::Failed {
                 step,

@@ -1,11 +1,13 @@
 //! Sends a task to several nodes, and checks and stores their responses.
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_plan::sequencer::Task;
-use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_plan::sequencer::{Task, programs};
+use kraft_bridge_plan::{Node, Plan, Program};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 
 use super::console::Console;
@@ -14,7 +16,10 @@ use super::{files, operations};
 use crate::data_check::offsets_file;
 use crate::task::{Request, Response};
 
-/// Runs `task` on the nodes' hosts.
+/// Creates a node's request, and returns it with the programs that the executor is to check on the node's host.
+pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<(Request, BTreeSet<Program>)>;
+
+/// Runs a task of a migration or a rollback on the nodes' hosts.
 ///
 /// # Errors
 ///
@@ -26,10 +31,41 @@ pub(super) fn run(
     nodes: &[&Node],
     console: &mut Console,
 ) -> anyhow::Result<()> {
+    files::recreate(&files::tasks(plan))?;
+    let capture = capture_for(plan, task)?;
+    let request = |node: &Node| {
+        // Later, checking the programs would extend the downtime, and could block a rollback.
+        let programs = (task == Task::Check).then(|| programs(&plan.manifest, node));
+        Ok((
+            Request::new(plan, task, node, capture.as_deref())?,
+            programs.unwrap_or_default(),
+        ))
+    };
+    let responses = exchange(plan, executor, nodes, &request, console)?;
+    match task {
+        Task::Check => check_owners(&responses),
+        Task::Prepare => {
+            check_digests(&responses).and_then(|()| store_offsets(&files::offsets(plan), &responses))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Sends a request to each node, through the directory [`files::tasks`], which must have no earlier responses.
+///
+/// # Errors
+///
+/// Fails if the task fails on any node.
+pub(super) fn exchange<'a>(
+    plan: &Plan,
+    executor: &Executor<'_>,
+    nodes: &[&'a Node],
+    request: RequestFactory<'_>,
+    console: &mut Console,
+) -> anyhow::Result<Vec<(&'a Node, Response)>> {
     let directory = files::tasks(plan);
-    files::recreate(&directory)?;
-    let exchanges = write_requests(plan, task, nodes)?;
-    executor.deliver(task, &exchanges, console)?;
+    let exchanges = write_requests(&directory, nodes, request)?;
+    executor.deliver(&exchanges, console)?;
     let mut responses = Vec::new();
     for exchange in &exchanges {
         let response = read_response(exchange)?;
@@ -39,32 +75,36 @@ pub(super) fn run(
     // The requests contain copies of the capture.
     files::recreate(&directory)?;
     require_success(&responses)?;
-    match task {
-        Task::Check => check_owners(&responses),
-        Task::Prepare => check_digests(&responses).and_then(|()| store_offsets(plan, &responses)),
-        Task::CheckPrepared | Task::CheckRestart | Task::Format | Task::CheckKraft | Task::Undo => Ok(()),
-    }
+    Ok(responses)
 }
 
-fn write_requests<'a>(plan: &Plan, task: Task, nodes: &[&'a Node]) -> anyhow::Result<Vec<Exchange<'a>>> {
-    let directory = files::tasks(plan);
-    let capture = match task {
+/// Returns the capture that a task reads, after taking it if it must be current.
+fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
+    Ok(match task {
         Task::Prepare | Task::CheckPrepared | Task::CheckRestart => Some(plan.capture()),
         // One read of ZooKeeper serves all nodes.
         Task::Check | Task::CheckKraft => {
-            let live = directory.join("live.capture");
+            let live = files::tasks(plan).join("live.capture");
             operations::capture(plan, &live)?;
             Some(live)
         }
-        Task::Format | Task::Undo => None,
-    };
+        Task::Format | Task::Undo | Task::Revert(_) => None,
+    })
+}
+
+fn write_requests<'a>(
+    directory: &Path,
+    nodes: &[&'a Node],
+    request: RequestFactory<'_>,
+) -> anyhow::Result<Vec<Exchange<'a>>> {
     let exchange = |node: &&'a Node| {
-        let request = Request::new(plan, task, node, capture.as_deref())?;
+        let (request, programs) = request(node)?;
         let path = directory.join(format!("request-{}.json", node.id));
         atomic_file::write_new(&path, &serde_json::to_vec(&request)?)?;
         Ok(Exchange {
             node,
             id: request.id,
+            programs,
             request: path,
             response: directory.join(format!("response-{}.json", node.id)),
         })
@@ -135,23 +175,24 @@ fn check_digests(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn store_offsets(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+/// Writes the brokers' offsets files into `directory`.
+pub(super) fn store_offsets(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
     for (node, response) in responses.iter().filter(|(node, _)| node.broker.is_some()) {
         let offsets = response.offsets.as_ref();
         let offsets = offsets.with_context(|| format!("broker {} returned no offsets", node.id))?;
-        atomic_file::replace(&offsets_file(&files::offsets(plan), node.id), offsets.as_bytes())?;
+        atomic_file::replace(&offsets_file(directory, node.id), offsets.as_bytes())?;
     }
     Ok(())
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use kraft_bridge_plan::Form;
     use kraft_bridge_protocol::NodeId;
 
     use super::*;
 
-    fn node(id: i32, is_broker: bool) -> Node {
+    pub(in crate::apply) fn node(id: i32, is_broker: bool) -> Node {
         let endpoint = || "host:9092".parse().unwrap();
         Node {
             id: NodeId(id),
@@ -199,6 +240,7 @@ mod tests {
         let exchange = Exchange {
             node: &node,
             id: "new".to_owned(),
+            programs: BTreeSet::new(),
             request: directory.path().join("request"),
             response: directory.path().join("response"),
         };

@@ -1,4 +1,4 @@
-//! `kraft-bridge apply`, and the options that `finalize PLAN` and `rollback PLAN` share with it.
+//! `kraft-bridge apply`, and the options that `finalize PLAN`, `rollback PLAN` and `revert` share with it.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -41,7 +41,8 @@ pub(crate) struct Apply {
 #[command(next_help_heading = "Node actions of a plan")]
 pub(super) struct ExecutorArgs {
     /// Run `SCRIPT stop|start NODE_ID` to control the nodes, with KRAFT_BRIDGE_HOST, KRAFT_BRIDGE_CONFIG and
-    /// KRAFT_BRIDGE_PROGRAM (kafka-old, kafka-bridge, kafka-new or kraft-bridge) in the environment.
+    /// KRAFT_BRIDGE_PROGRAM (kafka-old, kafka-bridge, kafka-new, kraft-bridge, or kafka-revert with
+    /// KRAFT_BRIDGE_RELEASE) in the environment.
     #[arg(long, value_name = "SCRIPT")]
     hook: Option<PathBuf>,
     /// Run `SCRIPT NODE_ID COMMAND...` for steps on data directories; it must run the command on the node's host,
@@ -59,8 +60,8 @@ pub(super) struct ExecutorArgs {
     hook_timeout: Duration,
 }
 
-/// The dry run of `finalize PLAN` or `rollback PLAN`.
-#[derive(Serialize)]
+/// The dry run of `finalize PLAN`, `rollback PLAN` or `revert`.
+#[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Preview<T> {
     /// The steps that `--apply` would run.
@@ -77,8 +78,8 @@ pub(super) struct Preview<T> {
 impl Apply {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
-        let executor = self.executor.given();
-        self.executor.drive(&plan, Goal::Migrate, executor, self.yes, out)
+        let options = self.executor.options(self.executor.given(), self.yes)?;
+        drive(&plan, Goal::Migrate, &options, out)
     }
 }
 
@@ -108,12 +109,21 @@ impl ExecutorArgs {
         is_confirmed: bool,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
+        drive(plan, goal, &self.or_last_used(plan, is_confirmed)?, out)
+    }
+
+    /// Returns the options of a run with the given executor, or else with that of the plan's last run.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file of the executor is missing.
+    pub(super) fn or_last_used(&self, plan: &Plan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
         let executor = if self.is_given() {
             self.given()
         } else {
             ExecutorOptions::last_used(plan)?
         };
-        self.drive(plan, goal, executor, is_confirmed, out)
+        self.options(executor, is_confirmed)
     }
 
     fn given(&self) -> ExecutorOptions {
@@ -124,26 +134,22 @@ impl ExecutorArgs {
         }
     }
 
-    fn drive(
-        &self,
-        plan: &Plan,
-        goal: Goal,
-        executor: ExecutorOptions,
-        is_confirmed: bool,
-        out: &mut Output,
-    ) -> anyhow::Result<Outcome> {
-        let options = ApplyOptions {
+    fn options(&self, executor: ExecutorOptions, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
+        Ok(ApplyOptions {
             executor: executor.resolve()?,
             is_confirmed,
             timeout: self.timeout,
             hook_timeout: self.hook_timeout,
-        };
-        let ending = apply::run(plan, goal, &options, out)?;
-        Ok(Outcome::from_success(matches!(
-            ending,
-            Ending::Migrated { .. } | Ending::RolledBack
-        )))
+        })
     }
+}
+
+fn drive(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Output) -> anyhow::Result<Outcome> {
+    let ending = apply::run(plan, goal, options, out)?;
+    Ok(Outcome::from_success(!matches!(
+        ending,
+        Ending::Paused | Ending::Failed { .. }
+    )))
 }
 
 impl<T: Serialize + fmt::Display> Preview<T> {
@@ -158,11 +164,13 @@ impl<T: Serialize + fmt::Display> Preview<T> {
             Ok(sequencer) => sequencer.remaining(),
             Err(rejection) => return Ok(Preview::blocked(rejection.to_string())),
         };
-        let name = match goal {
-            Goal::Migrate => "finalize",
-            Goal::RollBack => "rollback",
+        let path = quoted(&plan.path);
+        let command = match goal {
+            Goal::Migrate => format!("kraft-bridge finalize {path} --apply"),
+            Goal::RollBack => format!("kraft-bridge rollback {path} --apply"),
+            Goal::Revert(release) => format!("kraft-bridge revert {path} --to {release} --apply"),
+            Goal::UndoRevert => format!("kraft-bridge revert {path} --undo"),
         };
-        let command = format!("kraft-bridge {name} {} --apply", quoted(&plan.path));
         Ok(Preview {
             steps,
             problem: None,
@@ -184,6 +192,12 @@ impl<T: Serialize + fmt::Display> Preview<T> {
     /// Returns true if there are steps, and nothing is known to block them.
     pub(super) fn is_pending(&self) -> bool {
         self.problem.is_none() && !self.steps.is_empty()
+    }
+
+    /// Adds the given executor to the next command, because a dry run does not save it.
+    pub(super) fn with_executor(mut self, executor: &ExecutorArgs) -> Preview<T> {
+        self.command += &executor.given().arguments();
+        self
     }
 
     /// Adds the result of checks.

@@ -2,7 +2,7 @@
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use kraft_bridge_plan::sequencer::{Goal, Operation, position};
+use kraft_bridge_plan::sequencer::{Goal, Operation, position, require_no_revert};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::rpc::MigrationAction;
 
@@ -15,7 +15,7 @@ use crate::journal;
 use crate::observe::Observer;
 use crate::output::Output;
 
-/// Finalize a migration. This cannot be undone.
+/// Finalize a migration, which rules out a rollback.
 ///
 /// With a PLAN that `apply` has paused at the last point of rollback, the command repeats the checks and lists the
 /// remaining steps. With --apply, it asks for confirmation and runs them.
@@ -25,7 +25,8 @@ use crate::output::Output;
 /// fenced, while ZooKeeper lags behind KRaft, and unless the active controller's full parity check has passed
 /// within the last hour. If ZooKeeper is lost, restart the controllers without
 /// zookeeper.metadata.migration.enable; then only the broker checks apply. After finalizing, rollback is
-/// impossible and the controllers no longer connect to ZooKeeper.
+/// impossible and the controllers no longer connect to ZooKeeper; only `revert`, which stops all nodes,
+/// returns to it.
 ///
 /// Exit status: 0 if the migration is or can be finalized, 1 if there are blockers, 2 if the quorum could not
 /// be queried.
@@ -69,7 +70,11 @@ impl Finalize {
 
 /// Returns a problem unless `apply` has reached the confirmation.
 fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
-    let position = position(&plan.manifest, &journal::read(plan)?)?;
+    let entries = journal::read(plan)?;
+    let position = position(&plan.manifest, &entries)?;
+    if let Err(rejection) = require_no_revert(&plan.manifest, &entries) {
+        return Ok(Some(rejection.to_string()));
+    }
     let is_ready =
         position.goal == Goal::Migrate && (position.is_at_confirmation || position.is_past_rollback);
     Ok((!is_ready).then(|| {

@@ -33,6 +33,7 @@ mod random_uuid;
 mod record_offsets;
 mod rehearse;
 mod retired_controllers;
+mod revert;
 mod revert_broker;
 mod revert_metadata;
 mod rollback;
@@ -103,6 +104,7 @@ enum Command {
     Rehearse(rehearse::Rehearse),
     RevertBroker(revert_broker::RevertBroker),
     RevertMetadata(revert_metadata::RevertMetadata),
+    Revert(revert::Revert),
     Rollback(rollback::Rollback),
     RunTask(run_task::RunTask),
     Serve(serve::Serve),
@@ -180,6 +182,7 @@ fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
         Command::Rehearse(command) => command.run(out),
         Command::RevertBroker(command) => command.run(out),
         Command::RevertMetadata(command) => command.run(out),
+        Command::Revert(command) => command.run(out),
         Command::Rollback(command) => command.run(out),
         Command::RunTask(command) => command.run(),
         Command::Serve(command) => command.run(),

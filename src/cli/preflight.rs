@@ -9,6 +9,7 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
 use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::require_no_revert;
 use kraft_bridge_protocol::text::{counted, grouped};
 use serde::Serialize;
 
@@ -68,6 +69,7 @@ impl Preflight {
         let source = self.source.as_ref().map(Source::from);
         if let Some(directory) = &self.plan {
             let plan = Plan::load(directory)?;
+            require_no_revert(&plan.manifest, &crate::journal::read(&plan)?)?;
             let source = source.unwrap_or_else(|| Source::for_plan(&plan));
             let output = PlanOutput(check_plan_with(&plan, &source, &self.accept)?);
             out.print(&output)?;

@@ -56,7 +56,7 @@ pub(crate) struct Observer {
     /// `None` if only the controllers' addresses are known.
     planned: Option<Planned>,
     is_first: bool,
-    /// True once the phase has been `finalized`, which is permanent.
+    /// True once the phase has been `finalized`, which only a revert ends.
     is_finalized: bool,
     runtime: Runtime,
 }
@@ -77,10 +77,19 @@ impl Observer {
     ///
     /// Fails if one of the plan's files, a key store or a trust store is invalid.
     pub(crate) fn new(plan: &Plan) -> anyhow::Result<Observer> {
+        Observer::for_stage(plan, Stage::Original)
+    }
+
+    /// Creates an observer that takes the settings of ZooKeeper mode from the brokers' files of `stage`.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Observer::new`].
+    pub(crate) fn for_stage(plan: &Plan, stage: Stage) -> anyhow::Result<Observer> {
         let controllers = endpoints(&plan.manifest, |node| &node.controller);
         let config = ClientConfig::load(&plan.controller_client())?;
         let quorum = Quorum::new(controllers.values().cloned().collect(), controllers, &config)?;
-        Observer::with(quorum, config, Some(Planned::new(plan)?))
+        Observer::with(quorum, config, Some(Planned::new(plan, stage)?))
     }
 
     /// Creates an observer that reads only from the controllers. It has no health while ZooKeeper is the source
@@ -209,14 +218,15 @@ impl Drop for Observer {
 }
 
 impl Planned {
-    fn new(plan: &Plan) -> anyhow::Result<Planned> {
+    fn new(plan: &Plan, stage: Stage) -> anyhow::Result<Planned> {
         let manifest = plan.manifest.clone();
-        let old = ZkBrokerConfig::load(&plan.old_config())?;
+        let first = manifest.brokers().next().context("the plan has no broker")?;
+        let old = ZkBrokerConfig::load(&plan.config(first, stage))?;
         let (mut options, _) = old.connections()?;
         if let Some(file) = plan.existing_zookeeper_jaas() {
             options.credentials = Some(zookeeper_credentials(&file)?);
         }
-        let load = |node| Properties::load(&plan.config(node, Stage::Original));
+        let load = |node| Properties::load(&plan.config(node, stage));
         let files: Vec<Properties> = manifest.brokers().map(load).collect::<Result<_, _>>()?;
         let brokers = endpoints(&manifest, |node| &node.broker);
         let ports = endpoints(&manifest, |node| &node.controller)

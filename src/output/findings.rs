@@ -53,7 +53,15 @@ impl<'a> FindingsText<'a> {
         text
     }
 
-    /// Groups the notices of a parity report.
+    /// Names the `--accept` option of each blocker that has one.
+    pub(crate) fn offering_accept(self) -> FindingsText<'a> {
+        FindingsText {
+            offers_accept: true,
+            ..self
+        }
+    }
+
+    /// Groups the notices of a parity report or of a node task.
     pub(crate) fn from_notices(notices: impl IntoIterator<Item = &'a Notice>) -> FindingsText<'a> {
         let mut text = FindingsText::default();
         for notice in notices {

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, ensure};
 use kraft_bridge_plan::Plan;
 
-/// An invocation of `capture`, `format`, `prepare-broker` or `record-offsets`.
+/// An invocation of `capture`, `format`, `prepare-broker`, `record-offsets` or `revert-broker`.
 #[derive(Debug)]
 pub(crate) struct BuildingBlock {
     name: &'static str,
@@ -43,6 +43,24 @@ impl BuildingBlock {
             Some(file) => self.option("--zookeeper-jaas", file),
             None => self,
         }
+    }
+
+    /// Runs the command with `--json`, and returns its stdout even if it found blockers.
+    ///
+    /// # Errors
+    ///
+    /// Fails with its stderr unless the command exits with 0 or 1.
+    pub(crate) fn report(mut self) -> anyhow::Result<Vec<u8>> {
+        let name = self.name;
+        let output = self.command.arg("--json").output();
+        let output = output.with_context(|| format!("cannot run `kraft-bridge {name}`"))?;
+        ensure!(
+            matches!(output.status.code(), Some(0 | 1)),
+            "`kraft-bridge {name}` failed ({}):\n{}",
+            output.status,
+            String::from_utf8_lossy(&output.stderr)
+        );
+        Ok(output.stdout)
     }
 
     /// Runs the command and returns what it printed.

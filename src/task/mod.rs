@@ -9,6 +9,7 @@
 
 mod command;
 mod directories;
+pub(crate) mod revert;
 mod runner;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Manifest, Node, Plan};
 use kraft_bridge_protocol::NodeId;
@@ -25,6 +27,7 @@ use kraft_bridge_raft::storage::atomic_file::write_new;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::command::BuildingBlock;
+use self::revert::{DirectoryChanges, RevertInput, Stamp};
 use self::runner::Runner;
 use crate::output::error_message;
 
@@ -37,6 +40,8 @@ pub(crate) struct Request {
     /// The version of kraft-bridge that wrote the request.
     version: String,
     task: Task,
+    /// `None` unless the task is part of a revert.
+    pub(crate) revert: Option<RevertInput>,
     node: NodeId,
     /// The plan's directory on the host that runs `apply`, for messages.
     plan: PathBuf,
@@ -59,8 +64,22 @@ pub(crate) struct Response {
     pub(crate) is_owned_by_root: Option<bool>,
     /// [`Task::Prepare`] on a controller: the digest of the records that were written.
     pub(crate) digest: Option<String>,
-    /// [`Task::Prepare`] on a broker: the content of the file that `record-offsets` wrote.
+    /// [`Task::Prepare`] on a broker, and its last check in a revert: the content of its offsets file.
     pub(crate) offsets: Option<String>,
+    /// In a revert: the content of a controller's export.
+    pub(crate) export: Option<String>,
+    /// In a revert: the findings of `revert-broker`.
+    #[serde(default)]
+    pub(crate) findings: Vec<Notice>,
+    /// In a revert: the changes that `revert-broker` would make.
+    #[serde(default)]
+    pub(crate) directories: Vec<DirectoryChanges>,
+    /// In a revert: the files of the metadata log, which change when the node runs in KRaft mode.
+    #[serde(default)]
+    pub(crate) metadata_stamp: Stamp,
+    /// In a revert: files that change when a broker runs in either mode.
+    #[serde(default)]
+    pub(crate) broker_stamp: Stamp,
 }
 
 impl Request {
@@ -81,24 +100,35 @@ impl Request {
             paths.extend(runner::controller_inputs(plan));
         }
         paths.extend(plan.existing_zookeeper_jaas());
-        let copies = paths.iter().map(|path| (path.clone(), path.as_path()));
-        let mut files = BTreeMap::new();
-        for (name, path) in copies.chain(capture.map(|path| (plan.capture(), path))) {
-            let content = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-            files.insert(
-                name.strip_prefix(&plan.path)?.to_owned(),
-                STANDARD.encode(content),
-            );
-        }
-        Ok(Request {
+        let mut request = Request {
             id: format!("{:016x}", getrandom::u64()?),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             task,
+            revert: None,
             node: node.id,
             plan: plan.path.clone(),
             manifest: plan.manifest.clone(),
-            files,
-        })
+            files: BTreeMap::new(),
+        };
+        let copies = paths.iter().map(|path| (path.clone(), path.as_path()));
+        for (name, path) in copies.chain(capture.map(|path| (plan.capture(), path))) {
+            request.add_file(plan, &name, path)?;
+        }
+        Ok(request)
+    }
+
+    /// Adds the content of `source` as the file `name` of the plan.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it cannot be read.
+    pub(crate) fn add_file(&mut self, plan: &Plan, name: &Path, source: &Path) -> anyhow::Result<()> {
+        let content = fs::read(source).with_context(|| format!("cannot read {}", source.display()))?;
+        self.files.insert(
+            name.strip_prefix(&plan.path)?.to_owned(),
+            STANDARD.encode(content),
+        );
+        Ok(())
     }
 
     /// Runs the task on this host.
@@ -122,9 +152,14 @@ impl Request {
             manifest: self.manifest,
         };
         let mut response = Response::default();
-        let result = Runner::new(&plan, &node, &mut response).run(self.task);
+        let result = Runner::new(&plan, &node, &mut response).run(self.task, self.revert);
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
+        for finding in &mut response.findings {
+            for text in [&mut finding.path, &mut finding.problem, &mut finding.action] {
+                *text = text.replace(&*copy, &original);
+            }
+        }
         Ok(Response {
             id: self.id,
             problem: result

@@ -12,6 +12,7 @@ use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
+use super::revert::RevertInput;
 use super::{BuildingBlock, Response, directories};
 use crate::accept::{accept, count_blockers, parse_accepted};
 use crate::broker_dir::JOURNAL;
@@ -21,9 +22,9 @@ use crate::{Destination, MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
 pub(super) struct Runner<'a> {
-    plan: &'a Plan,
-    node: &'a Node,
-    response: &'a mut Response,
+    pub(super) plan: &'a Plan,
+    pub(super) node: &'a Node,
+    pub(super) response: &'a mut Response,
 }
 
 /// Returns the files of other nodes that a controller's tasks read.
@@ -54,7 +55,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs the task, and adds its output to the response.
-    pub(super) fn run(mut self, task: Task) -> anyhow::Result<()> {
+    pub(super) fn run(mut self, task: Task, revert: Option<RevertInput>) -> anyhow::Result<()> {
         match task {
             Task::Check => self.check(),
             Task::Prepare => self.prepare(),
@@ -65,6 +66,7 @@ impl<'a> Runner<'a> {
             Task::Format => self.format(),
             Task::CheckKraft => self.execute(self.prepare_broker(Stage::Kraft)?.flag("--online")),
             Task::Undo => self.undo(),
+            Task::Revert(task) => self.revert(task, revert.context("the request has no release")?),
         }
     }
 
@@ -183,7 +185,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Removes what an earlier `Prepare` or `Format` of this node wrote.
-    fn clear_controller(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
+    pub(super) fn clear_controller(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
         if self.node.broker.is_some() {
             return directories::remove_unused_metadata_log(config);
         }
@@ -205,7 +207,7 @@ impl<'a> Runner<'a> {
         Ok(accepted.fold(command, |command, code| command.option("--accept", code)))
     }
 
-    fn execute(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
+    pub(super) fn execute(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
         self.response.log += &command.run()?;
         Ok(())
     }
@@ -236,11 +238,11 @@ impl<'a> Runner<'a> {
         }
     }
 
-    fn config(&self, stage: Stage) -> PathBuf {
+    pub(super) fn config(&self, stage: Stage) -> PathBuf {
         self.plan.config(self.node, stage)
     }
 
-    fn load(&self, stage: Stage) -> anyhow::Result<KafkaConfig> {
+    pub(super) fn load(&self, stage: Stage) -> anyhow::Result<KafkaConfig> {
         let jaas = self.plan.existing_zookeeper_jaas();
         let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
         Ok(KafkaConfig::decode(properties)?)

@@ -12,13 +12,13 @@ use crate::plan::{CAPTURE, plan};
 use crate::support::{kraft_bridge, names, tree};
 
 /// Writes an offline plan for a cluster that is not running, and returns its path.
-fn offline_plan(dir: &Path) -> PathBuf {
+pub(crate) fn offline_plan(dir: &Path) -> PathBuf {
     plan(dir, "offline", &[1, 2, 3]).assert().success();
     dir.join("plan")
 }
 
 /// Runs a command on a plan, and returns its exit code and all its output.
-fn run(command: &str, plan: &Path, options: &[&str]) -> (i32, String) {
+pub(crate) fn run(command: &str, plan: &Path, options: &[&str]) -> (i32, String) {
     let output = kraft_bridge()
         .arg(command)
         .arg(plan)
@@ -30,7 +30,7 @@ fn run(command: &str, plan: &Path, options: &[&str]) -> (i32, String) {
 }
 
 /// Returns a request for controller 3000 with all files of the plan.
-fn request(plan: &Path, task: &str) -> Value {
+pub(crate) fn request(plan: &Path, task: &str) -> Value {
     let mut files = tree(plan);
     files.insert("state/cluster.capture".into(), fs::read(CAPTURE).unwrap());
     let manifest: Value = serde_json::from_slice(&files[Path::new("plan.json")]).unwrap();
@@ -43,7 +43,7 @@ fn request(plan: &Path, task: &str) -> Value {
     })
 }
 
-fn run_task(request: &Value) -> Value {
+pub(crate) fn run_task(request: &Value) -> Value {
     let result = kraft_bridge()
         .arg("run-task")
         .write_stdin(request.to_string())

@@ -119,6 +119,7 @@ mod tests {
             method,
             release: Release::NEWEST,
             source_release: "3.9".to_owned(),
+            is_source_release_exact: true,
             upgrades_brokers: false,
             keeps_controllers,
             has_dynamic_quorum: false,

@@ -13,6 +13,7 @@ mod controllers;
 mod findings;
 mod quorum;
 mod releases;
+mod revert;
 mod shared;
 mod stages;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub use self::broker::BrokerFile;
 use self::quorum::Quorum;
 use self::releases::Releases;
 pub use self::releases::{ReportedVersions, Version};
+pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
 use crate::{Manifest, Method, Node, Stage};
@@ -246,6 +248,7 @@ impl<'a> Generator<'a> {
             method: options.method,
             release: options.release,
             source_release: releases.oldest().to_string(),
+            is_source_release_exact: releases.is_exact(),
             upgrades_brokers: releases.upgrades_brokers,
             keeps_controllers: options.keeps_controllers,
             has_dynamic_quorum: options.has_dynamic_quorum,

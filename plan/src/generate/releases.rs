@@ -96,6 +96,12 @@ impl Releases {
         releases.min().unwrap_or(BRIDGE.into())
     }
 
+    /// Returns true if all brokers are known to run one release line.
+    pub(super) fn is_exact(&self) -> bool {
+        let mut lines = self.brokers.values().map(|release| release.earliest.line());
+        self.unknown().next().is_none() && lines.all_equal()
+    }
+
     /// Returns the brokers whose release line is not known.
     pub(super) fn unknown(&self) -> impl Iterator<Item = NodeId> {
         let unknown = self.brokers.iter().filter(|(_, release)| !release.is_known);

@@ -19,6 +19,7 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
     let mut document = translate::for_kafka_3(broker, release);
     match stage {
         Stage::Original => return broker.file.document.clone(),
+        Stage::Revert(_) => unreachable!("`Manifest::stages` does not list it"),
         Stage::Upgrade => {
             document.heading("Kafka 3.9 with the protocol of the brokers that are not upgraded yet");
             document.set(PROTOCOL_VERSION, &release.protocol.protocol_name());

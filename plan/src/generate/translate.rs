@@ -7,9 +7,10 @@ use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
+use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
-use super::broker::Broker;
+use super::broker::{Broker, BrokerFile};
 use super::releases::{BrokerRelease, PROTOCOL_VERSION, Version};
 use crate::document::Document;
 
@@ -80,8 +81,23 @@ const NEEDED_AT_STARTUP: [&str; 9] = [
 
 /// Returns a broker's file for Kafka 3.x in ZooKeeper mode.
 pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
-    let (mut document, file) = (broker.file.document.clone(), broker.file.document.values());
-    if release.earliest < Version(3, 0, 0) {
+    let mut document = broker.file.document.clone();
+    replace_removed_in_3(&mut document, &broker.file, release.earliest);
+    if release.is_known {
+        keep_defaults(
+            &mut document,
+            &broker.protocols,
+            release.earliest,
+            ZkRelease::NEWEST.into(),
+        );
+    }
+    document
+}
+
+/// Replaces the keys and classes of `original` that Kafka 3.x has removed or renamed since `source`.
+pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFile, source: Version) {
+    let file = original.document.values();
+    if source < Version(3, 0, 0) {
         document.heading("Kafka 3.0 removed the keys that set these addresses");
         for (key, value) in listeners_for_old_keys(file) {
             document.set(key, &value);
@@ -91,7 +107,7 @@ pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
         |key: &str| key.ends_with(PRINCIPAL_BUILDER) && file.get(key) == Some(OLD_PRINCIPAL_BUILDER);
     document.remove(|key| REMOVED_IN_3.contains(&key) || is_removed_class(key));
     let [authorizer, removed_authorizer] = ZOOKEEPER_AUTHORIZERS;
-    if broker.resolved.get(AUTHORIZER_CLASS) == Some(removed_authorizer) {
+    if original.resolved.get(AUTHORIZER_CLASS) == Some(removed_authorizer) {
         document.set(AUTHORIZER_CLASS, authorizer);
     }
     for (old, new) in RENAMED {
@@ -99,18 +115,23 @@ pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
             document.replace(old, new, file.get(new).unwrap_or(value));
         }
     }
-    let uses_tls = broker
-        .protocols
-        .values()
-        .any(|protocol| protocol.ends_with("SSL"));
+}
+
+/// Sets the defaults of `source` that differ in `target`. `protocols` has each listener's security protocol.
+pub(super) fn keep_defaults(
+    document: &mut Document,
+    protocols: &BTreeMap<String, &str>,
+    source: Version,
+    target: Version,
+) {
+    let uses_tls = protocols.values().any(|protocol| protocol.ends_with("SSL"));
     for (key, changed, value) in CHANGED_DEFAULTS {
-        let is_older = release.is_known && release.earliest < changed;
-        if is_older && file.get(key).is_none() && (uses_tls || !key.starts_with("ssl.")) {
+        let differs = source < changed && changed <= target;
+        if differs && document.values().get(key).is_none() && (uses_tls || !key.starts_with("ssl.")) {
             document.heading(format!("The default before Kafka {changed}"));
             document.set(key, value);
         }
     }
-    document
 }
 
 /// Writes the broker's dynamic configs that must also be static.

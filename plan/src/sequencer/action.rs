@@ -50,6 +50,46 @@ pub enum Task {
     /// Any stopped node, in a rollback: revert `Prepare` or `Format`, and set aside what a controller wrote.
     /// After an online migration, make a broker's directories valid for ZooKeeper mode and for another attempt.
     Undo,
+    /// A task of a revert.
+    Revert(RevertTask),
+}
+
+/// Work on the directories of one node in a revert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RevertTask {
+    /// A controller, which may be running: export its metadata for the checks. Changes nothing.
+    Export,
+    /// A broker, which may be running: the dry run of `revert-broker`.
+    Check,
+    /// Any stopped node: note the state of its metadata log, and export a controller's. Changes nothing.
+    ExportFinal,
+    /// A stopped broker: the dry run of `revert-broker` with the final export, and record its offsets.
+    CheckFinal,
+    /// Any node: fail if it has run since `ExportFinal`. Changes nothing.
+    CheckStopped,
+    /// A stopped broker: `revert-broker --apply`.
+    Apply,
+    /// A stopped broker: `revert-broker --undo`.
+    Undo,
+    /// A stopped controller that is not a broker: set its files aside.
+    SetAside,
+}
+
+/// Work on the cluster as a whole in a revert.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum RevertOperation {
+    /// The dry run of `revert-metadata` with the exports of [`RevertTask::Export`].
+    Check,
+    /// The dry run of `revert-metadata` with the final exports.
+    CheckFinal,
+    /// `revert-metadata --apply`.
+    Apply,
+    /// `revert-metadata --undo`.
+    Undo,
+    /// Check the brokers in ZooKeeper mode against the recorded offsets.
+    Verify,
 }
 
 /// Work on the cluster as a whole.
@@ -74,4 +114,6 @@ pub enum Operation {
     Rollback,
     /// Online: raise `metadata.version` and the other features to the levels of the target release.
     UpgradeFeatures,
+    /// An operation of a revert.
+    Revert(RevertOperation),
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use kraft_bridge_migration::revert::ZkRelease;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Entry, Observation, Scope};
@@ -12,8 +13,12 @@ use super::{Action, Entry, Observation, Scope};
 pub enum Goal {
     /// Start or continue the migration.
     Migrate,
-    /// Return to ZooKeeper mode.
+    /// Return to ZooKeeper mode before the point of no return.
     RollBack,
+    /// Return to ZooKeeper mode with this release, after the point of no return.
+    Revert(ZkRelease),
+    /// Return to KRaft mode from a revert that has started no broker.
+    UndoRevert,
 }
 
 /// The settings of a run.
@@ -94,7 +99,14 @@ pub enum Ending {
     },
     /// The rollback is complete.
     RolledBack,
-    /// The operator did not confirm the point of no return.
+    /// The revert is complete.
+    Reverted {
+        /// The release that the brokers run.
+        release: ZkRelease,
+    },
+    /// The revert is undone.
+    RevertUndone,
+    /// The operator did not confirm the point of no return, or the outage of a revert.
     Paused,
     /// A gate timed out, an action failed, or the cluster does not match the journal.
     Failed {

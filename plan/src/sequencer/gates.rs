@@ -148,7 +148,7 @@ impl<'a> Situation<'a> {
     pub(super) fn are_serving(&self, brokers: &[NodeId], stage: Stage) -> Gate {
         self.are_live(brokers.to_vec())?;
         let mode = match stage {
-            Stage::Original | Stage::Upgrade | Stage::Rollback => BrokerMode::Zookeeper,
+            Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => BrokerMode::Zookeeper,
             Stage::Migration => BrokerMode::Migration,
             Stage::Kraft | Stage::Final => BrokerMode::Kraft,
         };

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::journal::{Event, Order, outline};
+use super::revert::Revert;
 use super::step::{Changes, Condition, Group, Setup, Step, migration_steps, rollback_steps};
 use super::{Action, Entry, Goal, Launch, Operation, Rejection, Task};
 use crate::{Manifest, Method, Stage};
@@ -51,13 +52,14 @@ pub(super) struct History {
     /// The index of the first unfinished step.
     pub(super) next: usize,
     /// The index at which a resumed run continues: only checks lie between it and `next`.
-    resume_at: usize,
+    pub(super) resume_at: usize,
     pub(super) launches: BTreeMap<NodeId, Launch>,
     processes: BTreeMap<NodeId, Process>,
     /// The last action that changes something, unless it reported success.
     pub(super) in_doubt: Option<Action>,
     has_raised_protocol: bool,
     pub(super) attempt: Attempt,
+    pub(super) revert: Option<Revert>,
 }
 
 impl History {
@@ -76,6 +78,7 @@ impl History {
             in_doubt: None,
             has_raised_protocol: false,
             attempt: Attempt::default(),
+            revert: None,
         };
         for (line, entry) in (1..).zip(journal) {
             if let Some(problem) = history.misfit(manifest, &entry.event, line == 1) {
@@ -83,6 +86,7 @@ impl History {
             }
             history.apply(manifest, entry);
         }
+        history.drop_void_revert();
         Ok(history)
     }
 
@@ -167,6 +171,7 @@ impl History {
     }
 
     pub(super) fn begin(&mut self, manifest: &Manifest, goal: Goal) {
+        self.drop_void_revert();
         if goal != self.goal {
             self.steps = match goal {
                 Goal::RollBack => rollback_steps(manifest, self.changes(manifest)),
@@ -174,10 +179,17 @@ impl History {
                     self.attempt = Attempt::default();
                     migration_steps(manifest, self.has_raised_protocol)
                 }
+                Goal::Revert(release) => self.begin_revert(manifest, release),
+                Goal::UndoRevert => self
+                    .revert
+                    .iter()
+                    .flat_map(|revert| revert.undo_steps(manifest))
+                    .collect(),
             };
             self.goal = goal;
             self.resume_at = 0;
         }
+        self.resume_at = self.revert_resume_point().unwrap_or(self.resume_at);
         self.next = self.resume_at;
         self.in_doubt = None;
         if self.attempt.is_past_rollback {
@@ -198,8 +210,11 @@ impl History {
     }
 
     fn execute(&mut self, manifest: &Manifest, action: &Action, time: Timestamp) {
-        if self.step().is_some_and(Step::is_check) {
+        let Some(step) = self.step().filter(|step| !step.is_check()) else {
             return;
+        };
+        if let Some(revert) = &mut self.revert {
+            revert.execute(step);
         }
         self.in_doubt = Some(action.clone());
         match action {
@@ -211,7 +226,7 @@ impl History {
             Action::Stop(nodes) => {
                 self.set(nodes, Process::Stopping);
                 self.attempt.handled.extend(nodes);
-                if self.step() == Some(Step::StopBrokers) {
+                if step == Step::StopBrokers {
                     self.attempt.stopped_at.get_or_insert(time);
                 }
             }
@@ -247,6 +262,9 @@ impl History {
         self.next += 1;
         if !step.is_check() {
             self.resume_at = self.next;
+        }
+        if let Some(revert) = &mut self.revert {
+            revert.finish(step);
         }
         let attempt = &mut self.attempt;
         match step {

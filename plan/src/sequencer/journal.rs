@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
+use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -52,7 +53,7 @@ pub(super) struct Order {
     pub(super) leaderless: Vec<String>,
 }
 
-/// The reason why a plan cannot be applied or rolled back.
+/// The reason why a plan cannot be applied, rolled back or reverted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
     /// The journal was edited, or was written for another manifest.
@@ -67,7 +68,7 @@ pub enum Rejection {
     },
     /// The cluster is past the point of no return.
     #[error(
-        "the migration cannot be rolled back, because it is past the confirmation; `kraft-bridge apply PLAN` runs any steps that remain"
+        "the migration cannot be rolled back, because it is past the confirmation; `kraft-bridge apply PLAN` runs any steps that remain, and `kraft-bridge revert PLAN` returns to ZooKeeper with an outage"
     )]
     PastRollback,
     /// A rollback has begun.
@@ -75,12 +76,53 @@ pub enum Rejection {
         "a rollback is in progress; complete it with `kraft-bridge rollback PLAN --apply` before another attempt"
     )]
     RollbackInProgress,
+    /// The cluster is not past the point of no return.
+    #[error(
+        "there is nothing to revert, because the migration is not past the point of no return; use `kraft-bridge rollback PLAN`"
+    )]
+    BeforeRevert,
+    /// A revert has stopped a node.
+    #[error(
+        "a revert is in progress; complete it with `kraft-bridge revert PLAN --apply`. Until it has started a broker, `--undo` returns to KRaft mode"
+    )]
+    RevertInProgress,
+    /// The revert in progress, or the completed one, is to this release.
+    #[error("this plan's revert is to Kafka {0}; omit --to. Another release requires `--undo` first")]
+    OtherRelease(ZkRelease),
+    /// The undo of a revert has begun.
+    #[error("a revert is being undone; complete that with `kraft-bridge revert PLAN --undo`")]
+    UndoInProgress,
+    /// No revert has changed the cluster.
+    #[error("there is nothing to undo, because no revert is in progress")]
+    NothingToUndo,
+    /// A revert has started a broker.
+    #[error(
+        "the revert cannot be undone, because a broker was started in ZooKeeper mode; `kraft-bridge revert PLAN --apply` runs any steps that remain, and a new plan migrates the cluster again"
+    )]
+    PastUndo,
+    /// The cluster was reverted to this release.
+    #[error(
+        "the cluster was reverted to Kafka {0} in ZooKeeper mode, so this plan is out of date; for another migration, run `kraft-bridge plan` with a new --output"
+    )]
+    Reverted(ZkRelease),
     /// A broker ran during the outage of an offline migration.
     #[error("{0}")]
     CaptureInvalid(String),
     /// The plan needs steps that the sequencer does not have.
     #[error("the plan cannot be applied: {0}")]
     Unsupported(&'static str),
+}
+
+/// The progress of a revert that has changed the cluster, and is not completely undone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RevertState {
+    /// The release that the data is prepared for.
+    pub release: ZkRelease,
+    /// True if ZooKeeper or a broker's directories may have been written, and are not restored.
+    pub has_written: bool,
+    /// True once a broker may have started in ZooKeeper mode.
+    pub is_past_undo: bool,
 }
 
 /// The progress of a plan.
@@ -92,7 +134,7 @@ pub struct Position {
     pub total: usize,
     /// The title of the next step; `None` if the goal is reached.
     pub next: Option<String>,
-    /// The goal of the last run.
+    /// The goal of the last run, not counting a revert that has changed nothing or is undone.
     pub goal: Goal,
     /// True if only checks and the confirmation remain before the point of no return.
     pub is_at_confirmation: bool,
@@ -100,6 +142,8 @@ pub struct Position {
     pub is_past_rollback: bool,
     /// The last launch of each node. A controller that was never started is missing.
     pub running: BTreeMap<NodeId, Launch>,
+    /// The revert; `None` unless the goal is a revert or its undo.
+    pub revert: Option<RevertState>,
 }
 
 /// Returns how far a plan has been applied.
@@ -116,8 +160,20 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
         goal: history.goal,
         is_at_confirmation: history.is_at_confirmation(),
         is_past_rollback: history.attempt.is_past_rollback,
+        revert: history.revert.map(|revert| revert.state),
         running: history.launches,
     })
+}
+
+/// Checks that a plan still describes a migration.
+///
+/// # Errors
+///
+/// [`Rejection`] if it is being or has been reverted, or if the journal does not fit.
+pub fn require_no_revert(manifest: &Manifest, journal: &[Entry]) -> Result<(), Rejection> {
+    History::replay(manifest, journal)?
+        .revert_rejection()
+        .map_or(Ok(()), Err)
 }
 
 /// Describes the parts of a manifest that determine the steps, and therefore the meaning of a journal.

@@ -3,6 +3,7 @@
 use std::mem;
 use std::time::Duration;
 
+use kraft_bridge_migration::health::Phase;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::span;
 
@@ -15,7 +16,7 @@ use super::step::Step;
 use super::{Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope};
 use crate::{Manifest, Method};
 
-/// The shortest poll interval of an offline migration, where every delay adds to the downtime.
+/// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
 const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The shortest interval between the attempts of an operation.
@@ -35,7 +36,7 @@ enum Pending {
     Exit,
 }
 
-/// One run of `apply`, `finalize` or `rollback`.
+/// One run of `apply`, `finalize`, `rollback` or `revert`.
 #[derive(Debug)]
 pub struct Sequencer {
     manifest: Manifest,
@@ -48,6 +49,8 @@ pub struct Sequencer {
     is_complete: bool,
     /// True if the last action of an earlier run did not report success.
     was_interrupted: bool,
+    /// True for a revert that can begin only if the controllers report that the migration is finalized.
+    needs_finalized: bool,
     pending: Pending,
     done: Done,
     now: Timestamp,
@@ -78,6 +81,7 @@ impl Sequencer {
         check_goal(manifest, &history, goal)?;
         let is_complete = history.goal == goal && history.step().is_none();
         let was_interrupted = history.in_doubt.is_some();
+        let needs_finalized = matches!(goal, Goal::Revert(_)) && history.is_finalize_in_doubt();
         if !is_complete {
             history.begin(manifest, goal);
         }
@@ -88,6 +92,7 @@ impl Sequencer {
             has_begun: false,
             is_complete,
             was_interrupted,
+            needs_finalized,
             pending: Pending::Begin,
             done: Done::default(),
             now: Timestamp(0),
@@ -138,6 +143,14 @@ impl Sequencer {
             let interrupted_at = self.was_interrupted.then_some(self.progress_at);
             if let Err(wait) = self.situation(observation).can_begin(interrupted_at) {
                 return self.wait(wait, scope);
+            }
+            if self.needs_finalized {
+                let situation = self.situation(observation);
+                match situation.controllers().and(situation.phase()) {
+                    Ok(Phase::Finalized) => {}
+                    Ok(_) => return self.fail(Rejection::BeforeRevert.to_string()),
+                    Err(wait) => return self.wait(wait, scope),
+                }
             }
             self.begin();
         }
@@ -277,8 +290,8 @@ impl Sequencer {
             return self.observe(Scope::Partitions);
         }
         let interval = match self.manifest.method {
-            Method::Offline => OFFLINE_POLL_INTERVAL,
-            Method::Online => ONLINE_POLL_INTERVAL,
+            Method::Online if self.history.revert.is_none() => ONLINE_POLL_INTERVAL,
+            Method::Online | Method::Offline => OFFLINE_POLL_INTERVAL,
         };
         self.sleep(wait, interval);
     }
@@ -336,11 +349,18 @@ impl Sequencer {
         self.effects.push(Effect::Exit(match self.history.goal {
             Goal::Migrate => Ending::Migrated { downtime_ms },
             Goal::RollBack => Ending::RolledBack,
+            Goal::Revert(release) => Ending::Reverted { release },
+            Goal::UndoRevert => Ending::RevertUndone,
         }));
     }
 }
 
 fn check_goal(manifest: &Manifest, history: &History, goal: Goal) -> Result<(), Rejection> {
+    match goal {
+        Goal::Revert(release) => return history.check_revert(Some(release)),
+        Goal::UndoRevert => return history.check_revert(None),
+        Goal::Migrate | Goal::RollBack => history.revert_rejection().map_or(Ok(()), Err)?,
+    }
     let attempt = &history.attempt;
     match (history.goal, goal, &attempt.invalidated_by) {
         (_, Goal::RollBack, _) if attempt.is_past_rollback => return Err(Rejection::PastRollback),

@@ -4,6 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_migration::health::Phase;
 use kraft_bridge_protocol::NodeId;
 
+use super::Goal;
 use super::gates::named;
 use super::situation::Situation;
 use super::step::Group;
@@ -34,11 +35,24 @@ pub(super) fn stale_capture(brokers: &[NodeId], is_past_rollback: bool) -> Strin
 
 impl Situation<'_> {
     pub(super) fn mismatch(&self) -> Option<Mismatch> {
+        let revert = self.history.revert.as_ref().map(|revert| revert.state);
+        // A tree that is half written may lack its id. `revert-metadata` checks whose it is.
+        let is_being_written = revert.is_some_and(|state| state.has_written && !state.is_past_undo);
         let expected = &self.manifest.cluster_id;
-        if let Some(id) = self.observation.cluster_id.as_ref().filter(|id| *id != expected) {
+        if let Some(id) = self
+            .observation
+            .cluster_id
+            .as_ref()
+            .filter(|id| *id != expected && !is_being_written)
+        {
             return Some(Mismatch::Other(format!(
                 "the cluster id is {id}, but the plan is for cluster {expected}; check the addresses in the plan"
             )));
+        }
+        if let Some(state) = revert {
+            let mismatch = self.revert_mismatch(state).map(Mismatch::Other);
+            let is_undo = self.history.goal == Goal::UndoRevert;
+            return mismatch.or_else(|| self.unknown_brokers().filter(|_| !is_undo));
         }
         let by_method = match self.manifest.method {
             Method::Offline => self.offline_mismatch(),
@@ -49,7 +63,7 @@ impl Situation<'_> {
             .or_else(|| self.unknown_brokers())
     }
 
-    fn registered_brokers(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn registered_brokers(&self) -> impl Iterator<Item = NodeId> {
         self.observation.zookeeper_brokers.iter().flatten().copied()
     }
 
@@ -130,7 +144,8 @@ impl Situation<'_> {
             }
             Phase::Finalized if self.is_rollback() => {
                 return Some(Mismatch::PastRollback(
-                    "the migration is already finalized; continue with `kraft-bridge apply PLAN`".to_owned(),
+                    "the migration is already finalized; continue with `kraft-bridge apply PLAN`, or return to \
+                     ZooKeeper with `kraft-bridge revert PLAN`".to_owned(),
                 ));
             }
             Phase::DualWrite if !attempt.has_migration_brokers => {

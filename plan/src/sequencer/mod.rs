@@ -19,6 +19,7 @@ mod machine;
 mod mismatch;
 mod observation;
 mod outage;
+mod revert;
 mod rolling;
 #[cfg(test)]
 mod simulation;
@@ -27,9 +28,9 @@ pub(crate) mod step;
 #[cfg(test)]
 pub(crate) mod testing;
 
-pub use action::{Action, Launch, Operation, Task};
+pub use action::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
 pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
-pub use journal::{Entry, Position, Rejection, position};
+pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};
 pub use step::programs;

@@ -1,16 +1,16 @@
-//! Stops and starts groups of nodes: the brokers of an offline migration, and the controllers.
+//! Stops and starts groups of nodes: the brokers of an offline migration or a revert, and the controllers.
 
 use itertools::Itertools;
 use kraft_bridge_migration::health::PartitionHealth;
 use kraft_bridge_protocol::NodeId;
 
-use super::Action;
 use super::gates::{Gate, named, partition_list};
 use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
 use super::step::{Group, Setup, combined_nodes_needed};
-use crate::Manifest;
+use super::{Action, Goal, Launch};
+use crate::{Manifest, Stage};
 
 impl Situation<'_> {
     pub(super) fn stop_brokers(&self) -> Gate<Decision> {
@@ -18,7 +18,7 @@ impl Situation<'_> {
         // If an earlier run has stopped no broker, its checks may be out of date.
         let has_begun = self.history.attempt.order.is_some()
             && (self.done.has_ordered || self.are_listening("broker", &brokers).is_err());
-        if !has_begun && !self.is_rollback() {
+        if !has_begun && self.history.goal == Goal::Migrate {
             return self.choose_order(&brokers);
         }
         for batch in self.batches().iter().rev() {
@@ -26,7 +26,9 @@ impl Situation<'_> {
                 return Ok(Decision::Execute(stop, self.outage_warnings()));
             }
             self.are_closed("broker", batch)?;
-            self.have_left_zookeeper(batch)?;
+            if self.history.revert.is_none() {
+                self.have_left_zookeeper(batch)?;
+            }
         }
         Ok(Decision::Finish)
     }
@@ -87,7 +89,7 @@ impl Situation<'_> {
 
     pub(super) fn start_brokers(&self, setup: Setup) -> Gate<Decision> {
         for batch in self.batches() {
-            if let Some(decision) = self.start_together("broker", batch, setup)? {
+            if let Some(decision) = self.start_together("broker", batch, &|node| setup.launch(node))? {
                 return Ok(decision);
             }
             self.are_serving(batch, setup.stage)?;
@@ -103,7 +105,7 @@ impl Situation<'_> {
 
     pub(super) fn start_controllers(&self, setup: Setup) -> Gate<Decision> {
         let controllers = Group::Controllers.ids(self.manifest);
-        if let Some(decision) = self.start_together("controller", &controllers, setup)? {
+        if let Some(decision) = self.start_together("controller", &controllers, &|node| setup.launch(node))? {
             return Ok(decision);
         }
         if combined_nodes_needed(self.manifest) == 0 {
@@ -112,14 +114,40 @@ impl Situation<'_> {
         Ok(self.finish_start(&controllers))
     }
 
+    /// Starts the nodes that a revert has stopped, as they ran before.
+    pub(super) fn resume(&self, group: Group) -> Gate<Decision> {
+        let launches = &self.history.launches;
+        // `apply` starts the brokers that an offline migration had not reached.
+        let has_run = |node| {
+            launches
+                .get(&node)
+                .is_some_and(|launch| launch.stage != Stage::Original)
+        };
+        let nodes = select(&group.ids(self.manifest), has_run);
+        if let Some(decision) = self.start_together("node", &nodes, &|node| launches[&node])? {
+            return Ok(decision);
+        }
+        if group == Group::Brokers {
+            self.are_serving(&nodes, Stage::Final)?;
+        } else if combined_nodes_needed(self.manifest) == 0 {
+            self.controllers()?;
+        }
+        Ok(self.finish_start(&nodes))
+    }
+
     /// Returns what has to be done until `nodes` accept connections; `None` if they do.
-    fn start_together(&self, noun: &str, nodes: &[NodeId], setup: Setup) -> Gate<Option<Decision>> {
+    fn start_together(
+        &self,
+        noun: &str,
+        nodes: &[NodeId],
+        launch: &dyn Fn(NodeId) -> Launch,
+    ) -> Gate<Option<Decision>> {
         let is_stopped = |node: NodeId| self.history.process(node) == Process::Stopped;
-        // A rollback keeps the brokers that are still running.
+        // A rollback and an undo keep the nodes that are still running.
         let foreign = select(nodes, |node| {
             is_stopped(node) && self.is_listening(node) && !self.done.stopped.contains(&node)
         });
-        if !foreign.is_empty() && !self.is_rollback() {
+        if !foreign.is_empty() && !matches!(self.history.goal, Goal::RollBack | Goal::UndoRevert) {
             return Ok(Some(Decision::Fail(format!(
                 "a process that this plan has not started is using the port of {}; stop it",
                 named(noun, &foreign)
@@ -142,11 +170,11 @@ impl Situation<'_> {
             return self.are_listening(noun, nodes).map(|()| None);
         }
         self.are_closed(noun, &stopped)?;
-        if self.is_rollback() {
+        if matches!(self.history.goal, Goal::RollBack | Goal::Revert(_)) {
             // A broker exits if the znode of its previous session still exists.
             self.have_left_zookeeper(&stopped)?;
         }
-        let launches = stopped.into_iter().map(|node| setup.launch(node)).collect();
+        let launches = stopped.into_iter().map(launch).collect();
         Ok(Some(Decision::Execute(Action::Start(launches), Vec::new())))
     }
 

@@ -54,7 +54,7 @@ impl Situation<'_> {
     /// Opens if the services that a broker needs in `stage` are available.
     fn can_run(&self, stage: Stage) -> Gate {
         let (phases, needs_zookeeper, needs_controllers): (&[Phase], _, _) = match stage {
-            Stage::Original | Stage::Upgrade | Stage::Rollback => {
+            Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => {
                 (&[Phase::Zookeeper, Phase::Shadow, Phase::RolledBack], true, false)
             }
             Stage::Migration => (&[Phase::Shadow, Phase::DualWrite], true, true),

@@ -84,6 +84,8 @@ impl Situation<'_> {
             Step::Run(task, group) => Ok(self.run(task, group)),
             Step::Await(condition) => self.holds(condition).map(|()| Decision::Finish),
             Step::Confirm => Ok(Decision::Confirm(self.question())),
+            Step::ConfirmOutage => Ok(Decision::Confirm(self.outage_question())),
+            Step::Resume(group) => self.resume(group),
             Step::StopBrokers => self.stop_brokers(),
             Step::StopControllers => self.stop_controllers(),
             Step::StartBrokers(setup) => self.start_brokers(setup),
@@ -111,6 +113,7 @@ impl Situation<'_> {
                 self.has_parity()
             }
             Condition::Leaders => self.have_leaders(),
+            Condition::Replicas => self.are_in_sync(&Group::Brokers.ids(self.manifest)),
             Condition::Healthy => {
                 let mut controllers = self.manifest.controllers();
                 controllers.try_for_each(|node| self.is_controller_ready(node.id))?;
@@ -125,8 +128,23 @@ impl Situation<'_> {
             Method::Online => "Finalize the migration",
         };
         format!(
-            "{action}? Cluster {} cannot be rolled back afterwards.",
+            "{action}? Cluster {} cannot be rolled back afterwards: only `kraft-bridge revert`, which stops all nodes, \
+             returns it to ZooKeeper.",
             self.manifest.cluster_id
+        )
+    }
+
+    fn outage_question(&self) -> String {
+        let mut setups = self.history.steps.iter().filter_map(|step| match step {
+            Step::StartBrokers(setup) => Some(setup.program),
+            _ => None,
+        });
+        let program = setups.next().expect("a revert starts the brokers");
+        format!(
+            "Stop all nodes of cluster {}, and start the brokers in ZooKeeper mode with {} (`{program}`)? All \
+             partitions are unavailable in between. The revert cannot be undone once a broker starts.",
+            self.manifest.cluster_id,
+            program.software(self.manifest)
         )
     }
 

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Launch, Operation, Task};
+use super::{Launch, Operation, RevertOperation, RevertTask, Task};
 use crate::{Manifest, Method, Node, Program, Stage};
 
-/// A step of a migration or of a rollback.
+/// A step of a migration, a rollback, a revert or its undo.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Step {
@@ -16,12 +16,15 @@ pub(crate) enum Step {
     Run(Task, Group),
     Await(Condition),
     Confirm,
+    ConfirmOutage,
     StopBrokers,
     StopControllers,
     StartBrokers(Setup),
     StartControllers(Setup),
     RestartBrokers(Setup),
     RestartControllers(Setup),
+    /// Start the nodes as they were last started in KRaft mode.
+    Resume(Group),
 }
 
 /// A set of nodes.
@@ -33,6 +36,8 @@ pub(crate) enum Group {
     Brokers,
     /// The controllers that are not brokers.
     Controllers,
+    /// The controllers, including combined nodes.
+    Voters,
 }
 
 /// A state of the cluster that a step waits for.
@@ -42,6 +47,7 @@ pub(crate) enum Condition {
     Shadow,
     DualWrite,
     Leaders,
+    Replicas,
     Healthy,
 }
 
@@ -75,6 +81,7 @@ impl Group {
             Group::All => true,
             Group::Brokers => node.broker.is_some(),
             Group::Controllers => node.broker.is_none(),
+            Group::Voters => node.controller.is_some(),
         })
     }
 
@@ -227,7 +234,7 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
     }
 }
 
-fn included(steps: impl IntoIterator<Item = (bool, Step)>) -> Vec<Step> {
+pub(super) fn included(steps: impl IntoIterator<Item = (bool, Step)>) -> Vec<Step> {
     let steps = steps.into_iter();
     steps
         .filter_map(|(is_included, step)| is_included.then_some(step))
@@ -241,6 +248,7 @@ impl Program {
             Program::KafkaOld => "the old Kafka release".to_owned(),
             Program::KafkaBridge => "Kafka 3.9".to_owned(),
             Program::KafkaNew => format!("Kafka {}", manifest.release),
+            Program::KafkaRevert(release) => format!("Kafka {release}"),
             Program::KraftBridge => "kraft-bridge".to_owned(),
         }
     }
@@ -251,10 +259,19 @@ impl Step {
     /// because their results may be weeks old.
     pub(crate) fn is_check(self) -> bool {
         use Operation::{CheckFinalize, CheckShadow, Preflight, VerifyData, VerifyMetadata};
+        use RevertTask::{Check, CheckFinal, CheckStopped, Export, ExportFinal};
         matches!(
             self,
             Step::Await(_)
                 | Step::Confirm
+                | Step::ConfirmOutage
+                | Step::Run(
+                    Task::Revert(Export | Check | ExportFinal | CheckFinal | CheckStopped),
+                    _
+                )
+                | Step::Cluster(Operation::Revert(
+                    RevertOperation::Check | RevertOperation::CheckFinal | RevertOperation::Verify
+                ))
                 | Step::Run(Task::Check | Task::CheckPrepared | Task::CheckKraft, _)
                 | Step::Cluster(Preflight | CheckShadow | VerifyMetadata | VerifyData | CheckFinalize)
         )
@@ -283,6 +300,7 @@ impl Step {
                 Operation::Finalize => "Finalize the migration",
                 Operation::Rollback => "Make ZooKeeper the source of truth again",
                 Operation::UpgradeFeatures => return format!("Enable the features of Kafka {release}"),
+                Operation::Revert(operation) => operation.title(),
             },
             Step::Run(task, _) => match task {
                 Task::Check => "Check the directories and key stores of every node",
@@ -291,12 +309,17 @@ impl Step {
                 Task::Format => "Format the controllers",
                 Task::CheckKraft => "Check that the brokers can run in KRaft mode",
                 Task::Undo => "Revert the changes to the directories",
+                Task::Revert(task) => task.title(),
             },
             Step::Await(Condition::Shadow) => "Wait for the shadow phase",
             Step::Await(Condition::DualWrite) => "Wait for dual write",
             Step::Await(Condition::Leaders) => "Wait until the partitions have leaders",
+            Step::Await(Condition::Replicas) => "Wait until all replicas are in sync",
             Step::Await(Condition::Healthy) => "Wait until all replicas and controllers have caught up",
             Step::Confirm => "Confirm the point of no return",
+            Step::ConfirmOutage => "Confirm the outage",
+            Step::Resume(Group::Controllers) => "Start the controllers again",
+            Step::Resume(_) => "Start the brokers in KRaft mode again",
             Step::StopBrokers => "Stop the brokers",
             Step::StopControllers => "Stop the controllers",
             Step::StartBrokers(setup) => return format!("Start the brokers with {}", software(setup)),
@@ -306,7 +329,9 @@ impl Step {
             Step::RestartBrokers(setup) => match setup.stage {
                 Stage::Migration => "Restart the brokers in migration mode",
                 Stage::Kraft => "Restart the brokers in KRaft mode",
-                Stage::Original | Stage::Rollback => "Restart the brokers in ZooKeeper mode",
+                Stage::Original | Stage::Rollback | Stage::Revert(_) => {
+                    "Restart the brokers in ZooKeeper mode"
+                }
                 Stage::Upgrade | Stage::Final => {
                     return format!("Restart the brokers with {}", software(setup));
                 }
@@ -316,5 +341,32 @@ impl Step {
             }
         }
         .to_owned()
+    }
+}
+
+impl RevertTask {
+    fn title(self) -> &'static str {
+        match self {
+            RevertTask::Export => "Export the metadata for the checks",
+            RevertTask::Check => "Check the brokers' directories",
+            RevertTask::ExportFinal => "Export the final metadata",
+            RevertTask::CheckFinal => "Check the brokers' directories again, and record the offsets",
+            RevertTask::CheckStopped => "Check that no node has run since the export",
+            RevertTask::Apply => "Prepare the brokers' directories for ZooKeeper mode",
+            RevertTask::Undo => "Restore the brokers' directories",
+            RevertTask::SetAside => "Set the controllers' directories aside",
+        }
+    }
+}
+
+impl RevertOperation {
+    fn title(self) -> &'static str {
+        match self {
+            RevertOperation::Check => "Check the metadata",
+            RevertOperation::CheckFinal => "Check the final metadata",
+            RevertOperation::Apply => "Back up ZooKeeper, and write the metadata to it",
+            RevertOperation::Undo => "Restore ZooKeeper from the backup",
+            RevertOperation::Verify => "Verify the messages and group offsets",
+        }
     }
 }

@@ -32,6 +32,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         method,
         release: Release::V4_4,
         source_release: "3.9".to_owned(),
+        is_source_release_exact: true,
         upgrades_brokers: false,
         keeps_controllers: false,
         has_dynamic_quorum: false,

@@ -6,8 +6,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::ensure;
 use itertools::Itertools;
-use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Task, programs};
+use kraft_bridge_plan::{Plan, Program};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde_json::{Value, json};
 
@@ -40,30 +39,26 @@ pub(super) fn control(
     verb: Verb,
     services: &[Service<'_>],
 ) -> anyhow::Result<Job> {
-    let nodes = services.iter().map(
-        |Service {
-             node,
-             program,
-             config,
-         }| { json!({"id": node.id, "host": node.host, "program": program, "config": config}) },
-    );
+    let nodes = services.iter().map(|service| {
+        let (node, program) = (service.node, service.program);
+        json!({
+            "id": node.id, "host": node.host, "program": program.to_string(), "release": program.release(),
+            "config": service.config,
+        })
+    });
     job(plan, inventory, verb.name(), nodes.collect())
 }
 
 /// Returns the job that runs the task on each node.
-pub(super) fn deliver(
-    plan: &Plan,
-    inventory: &Path,
-    task: Task,
-    exchanges: &[Exchange<'_>],
-) -> anyhow::Result<Job> {
+pub(super) fn deliver(plan: &Plan, inventory: &Path, exchanges: &[Exchange<'_>]) -> anyhow::Result<Job> {
     let nodes = exchanges.iter().map(|exchange| {
         let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
         let mut variables =
             json!({"id": node.id, "host": node.host, "request": request, "response": response});
-        // Later, checking the units would extend the downtime, and could block a rollback.
-        if task == Task::Check {
-            variables["programs"] = json!(programs(&plan.manifest, node));
+        if !exchange.programs.is_empty() {
+            let programs = exchange.programs.iter();
+            variables["programs"] = programs.clone().map(ToString::to_string).collect();
+            variables["release"] = json!(programs.copied().find_map(Program::release));
         }
         variables
     });

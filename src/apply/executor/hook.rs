@@ -20,6 +20,12 @@ pub(super) fn control(plan: &Plan, script: &Path, verb: Verb, service: &Service<
         .env("KRAFT_BRIDGE_PROGRAM", service.program.to_string())
         .stdin(Stdio::null());
     command.envs(
+        service
+            .program
+            .release()
+            .map(|release| ("KRAFT_BRIDGE_RELEASE", release.to_string())),
+    );
+    command.envs(
         plan.existing_zookeeper_jaas()
             .map(|file| ("KRAFT_BRIDGE_ZOOKEEPER_JAAS", file)),
     );

@@ -29,7 +29,7 @@ pub(super) fn control(
         console.print(&Event::Instruction {
             action: verb.name(),
             node: id,
-            program: Some(service.program),
+            program: Some(service.program.to_string()),
             config: Some(service.config.clone()),
             text,
         })?;
@@ -42,6 +42,7 @@ fn software(plan: &Plan, program: Program) -> String {
         Program::KafkaOld => "its old Kafka release".to_owned(),
         Program::KafkaBridge => "Kafka 3.9".to_owned(),
         Program::KafkaNew => format!("Kafka {}", plan.manifest.release),
+        Program::KafkaRevert(release) => format!("Kafka {release}"),
         Program::KraftBridge if plan.zookeeper_jaas().exists() => {
             format!(
                 "`kraft-bridge serve --zookeeper-jaas {}`",

@@ -5,13 +5,13 @@ mod hook;
 mod local;
 mod manual;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Node, Plan, Program};
 use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
@@ -53,6 +53,8 @@ pub(super) struct Exchange<'a> {
     pub(super) node: &'a Node,
     /// The id that the response must repeat.
     pub(super) id: String,
+    /// The programs that the node must be able to run. Only Ansible can check that.
+    pub(super) programs: BTreeSet<Program>,
     pub(super) request: PathBuf,
     pub(super) response: PathBuf,
 }
@@ -117,6 +119,14 @@ impl ExecutorOptions {
         }
     }
 
+    /// Saves the options for [`ExecutorOptions::last_used`].
+    pub(super) fn save(&self, plan: &Plan) -> anyhow::Result<()> {
+        Ok(atomic_file::replace(
+            &saved_options(plan),
+            &serde_json::to_vec_pretty(self)?,
+        )?)
+    }
+
     /// Returns the options as they are written on a command line, each with a leading space.
     pub(crate) fn arguments(&self) -> String {
         let options = [
@@ -134,18 +144,13 @@ impl ExecutorOptions {
 }
 
 impl<'a> Executor<'a> {
-    /// Creates an executor whose commands have `timeout` to exit, and saves its options in the plan.
-    pub(super) fn new(
-        plan: &'a Plan,
-        options: &'a ExecutorOptions,
-        timeout: Duration,
-    ) -> anyhow::Result<Self> {
-        atomic_file::replace(&saved_options(plan), &serde_json::to_vec_pretty(options)?)?;
-        Ok(Executor {
+    /// Creates an executor whose commands have `timeout` to exit.
+    pub(super) fn new(plan: &'a Plan, options: &'a ExecutorOptions, timeout: Duration) -> Self {
+        Executor {
             plan,
             options,
             supervisor: Supervisor::new(&plan.state(), timeout),
-        })
+        }
     }
 
     /// Stops or starts nodes. The caller must observe whether that had any effect.
@@ -167,16 +172,11 @@ impl<'a> Executor<'a> {
     }
 
     /// Delivers each request to its node, and returns when all responses have been written.
-    pub(super) fn deliver(
-        &self,
-        task: Task,
-        exchanges: &[Exchange<'_>],
-        console: &mut Console,
-    ) -> anyhow::Result<()> {
+    pub(super) fn deliver(&self, exchanges: &[Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
         if let Some(inventory) = &self.options.ansible {
             return self
                 .supervisor
-                .run(vec![ansible::deliver(self.plan, inventory, task, exchanges)?]);
+                .run(vec![ansible::deliver(self.plan, inventory, exchanges)?]);
         }
         if let Some(script) = &self.options.node_hook {
             let jobs = exchanges

@@ -91,6 +91,12 @@ pub(super) const GROUPS: &[CommandGroup] = &[
         ]),
     ]},
     CommandGroup { title: "Revert to ZooKeeper", commands: &[
+        ("revert", &[
+            ("Check a revert while the cluster runs, and list its steps", "plan"),
+            ("Revert to the release that the cluster came from", "plan --apply"),
+            ("Revert to Kafka 3.9 with Ansible", "plan --to 3.9 --apply --ansible inventory.ini"),
+            ("Return to KRaft mode after a step has failed", "plan --undo"),
+        ]),
         ("export-metadata", &[("Save the metadata of a stopped controller", "--config controller.properties --output exports")]),
         ("revert-metadata", &[
             ("Show what is written to ZooKeeper", "--from exports --to 2.8 --old-config b1.properties b2.properties"),

@@ -27,7 +27,7 @@ use crate::{Source, journal};
 ///
 /// With a PLAN, the command lists the steps that revert what `apply` has done, and rehearses the rollback of an
 /// online migration. With --apply, it runs them, by default with the executor of the last run. This is possible
-/// from any step before the confirmation, and resumes if it is interrupted.
+/// from any step before the confirmation, and resumes if it is interrupted. After the confirmation, use `revert`.
 ///
 /// With a QUORUM, it returns the controller role of an online migration to the brokers. Without --apply, nothing is changed: the command reports whether rollback is possible, and what to do
 /// first if it is not. With --from, it also rehearses the rollback: the controllers' code rolls back an

@@ -185,6 +185,7 @@ pub(super) mod tests {
             method: Method::Online,
             release: Release::V3_9,
             source_release: "3.9".to_owned(),
+            is_source_release_exact: true,
             upgrades_brokers: false,
             keeps_controllers: false,
             has_dynamic_quorum: false,

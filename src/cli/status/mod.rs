@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 use anyhow::ensure;
 use clap::Args;
 use kraft_bridge_migration::health::Phase;
-use kraft_bridge_plan::sequencer::{Observation, Position, Scope, position};
-use kraft_bridge_plan::{Manifest, Plan};
+use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, position};
+use kraft_bridge_plan::{Manifest, Plan, Stage};
 use serde::Serialize;
 
 use self::cluster::ClusterStatus;
@@ -85,10 +85,12 @@ impl Status {
             Target::Quorum(args) => Subject {
                 observer: Observer::for_quorum(&args.quorum, args.config()?)?,
                 plan: None,
+                revert: None,
             },
             Target::Plan(plan) => Subject {
                 observer: Observer::new(&plan)?,
                 plan: Some(plan),
+                revert: None,
             },
         };
         match self.wait {
@@ -103,21 +105,27 @@ impl Status {
 struct Subject {
     observer: Observer,
     plan: Option<Plan>,
+    /// The state of the plan's revert when the observer was created.
+    revert: Option<RevertState>,
 }
 
 #[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
 impl Subject {
     /// Returns an observation, and the position in the plan's journal.
     fn observe(&mut self, scope: Scope) -> anyhow::Result<(Observation, Option<Position>)> {
-        let seen = self.observer.observe(scope);
         let Some(plan) = &self.plan else {
-            return Ok((seen, None));
+            return Ok((self.observer.observe(scope), None));
         };
         let position = position(&plan.manifest, &journal::read(plan)?)?;
-        Ok((
-            reconcile(seen, &plan.manifest, position.is_past_rollback),
-            Some(position),
-        ))
+        if position.revert != self.revert {
+            // A revert has its own files, and ends the phase `finalized`, which an observer takes for permanent.
+            self.revert = position.revert;
+            let stage = self.revert.map(|state| plan.manifest.revert_stage(state.release));
+            self.observer = Observer::for_stage(plan, stage.unwrap_or(Stage::Original))?;
+        }
+        let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
+        let seen = reconcile(self.observer.observe(scope), &plan.manifest, is_in_kraft);
+        Ok((seen, Some(position)))
     }
 
     fn manifest(&self) -> Option<&Manifest> {
@@ -179,7 +187,7 @@ impl Subject {
 }
 
 /// Removes what the plan, its journal or the ports show to be wrong.
-fn reconcile(mut seen: Observation, manifest: &Manifest, is_past_rollback: bool) -> Observation {
+fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> Observation {
     let expected = &manifest.cluster_id;
     if let Some(found) = seen.cluster_id.as_ref().filter(|found| *found != expected) {
         let problem = format!("found cluster {found}, but the plan is for cluster {expected}");
@@ -187,7 +195,7 @@ fn reconcile(mut seen: Observation, manifest: &Manifest, is_past_rollback: bool)
         (seen.phase, seen.health, seen.controllers, seen.migration) = (None, None, None, None);
     }
     // An offline migration leaves no mark in ZooKeeper.
-    if is_past_rollback && seen.controllers.is_none() && seen.phase == Some(Phase::Zookeeper) {
+    if is_in_kraft && seen.controllers.is_none() && seen.phase == Some(Phase::Zookeeper) {
         (seen.phase, seen.health) = (None, None);
     }
     if let Some(health) = &mut seen.health {

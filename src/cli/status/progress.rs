@@ -1,22 +1,25 @@
 //! The progress of `apply` according to the journal, and the command that continues it.
 
-use kraft_bridge_plan::sequencer::{Goal, Position};
+use kraft_bridge_plan::sequencer::{Goal, Position, RevertState};
 use serde::Serialize;
 
 use crate::output::{Diagnostic, Terminal};
 
-/// The progress of a plan's migration or rollback.
+/// The progress of a plan's migration, rollback or revert.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Progress {
+    #[serde(serialize_with = "goal_name")]
     goal: Goal,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    revert: Option<RevertState>,
     finished_steps: usize,
     total_steps: usize,
     /// `None` if the goal is reached.
     next_step: Option<String>,
     is_at_confirmation: bool,
     is_past_rollback: bool,
-    /// `None` if the migration is complete.
+    /// `None` if the migration or the revert is complete.
     next_command: Option<String>,
 }
 
@@ -24,7 +27,9 @@ impl Progress {
     /// `plan` is the plan directory, quoted for a shell, and `executor` has the options of its last `apply`.
     pub(super) fn new(position: Position, plan: &str, executor: &str) -> Progress {
         let next_command = match (position.goal, &position.next) {
-            (Goal::Migrate, None) => None,
+            (Goal::Migrate | Goal::Revert(_), None) => None,
+            (Goal::Revert(_), Some(_)) => Some(format!("kraft-bridge revert {plan} --apply")),
+            (Goal::UndoRevert, _) => Some(format!("kraft-bridge revert {plan} --undo")),
             (Goal::RollBack, Some(_)) => Some(format!("kraft-bridge rollback {plan} --apply")),
             (Goal::Migrate, Some(_)) | (Goal::RollBack, None) => {
                 Some(format!("kraft-bridge apply {plan}{executor}"))
@@ -32,6 +37,7 @@ impl Progress {
         };
         Progress {
             goal: position.goal,
+            revert: position.revert,
             finished_steps: position.finished,
             total_steps: position.total,
             next_step: position.next,
@@ -45,6 +51,8 @@ impl Progress {
         let goal = match self.goal {
             Goal::Migrate => "migration",
             Goal::RollBack => "rollback",
+            Goal::Revert(release) => &format!("revert to Kafka {release}"),
+            Goal::UndoRevert => "undo of the revert",
         };
         let (finished, total) = (self.finished_steps, self.total_steps);
         let headline = match &self.next_step {
@@ -67,6 +75,14 @@ impl Progress {
     }
 }
 
+/// Serializes a goal without its release, so that it is always a string.
+fn goal_name<S: serde::Serializer>(goal: &Goal, serializer: S) -> Result<S::Ok, S::Error> {
+    match goal {
+        Goal::Revert(_) => serializer.serialize_str("revert"),
+        goal => goal.serialize(serializer),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -82,6 +98,7 @@ mod tests {
                 is_at_confirmation: false,
                 is_past_rollback: false,
                 running: [].into(),
+                revert: None,
             };
             Progress::new(position, "p", " --hook h")
                 .next_command
@@ -95,6 +112,13 @@ mod tests {
         assert_eq!(
             command(Goal::RollBack, Some("step")),
             "kraft-bridge rollback p --apply"
+        );
+        let revert = Goal::Revert("2.8".parse().unwrap());
+        assert_eq!(command(revert, Some("step")), "kraft-bridge revert p --apply");
+        assert_eq!(command(revert, None), "");
+        assert_eq!(
+            command(Goal::UndoRevert, Some("step")),
+            "kraft-bridge revert p --undo"
         );
         assert_eq!(command(Goal::RollBack, None), "kraft-bridge apply p --hook h");
     }

@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
-use kraft_bridge_plan::sequencer::{Goal, position};
+use kraft_bridge_plan::sequencer::{Goal, position, require_no_revert};
 use kraft_bridge_plan::{Method, Plan, Stage};
 use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
@@ -149,7 +149,9 @@ impl Verify {
 
 /// Returns the inputs of a plan, with the data check once the brokers of an offline migration have started.
 fn plan_inputs(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOptions)> {
-    let position = position(&plan.manifest, &journal::read(plan)?)?;
+    let entries = journal::read(plan)?;
+    require_no_revert(&plan.manifest, &entries)?;
+    let position = position(&plan.manifest, &entries)?;
     let has_controllers = plan.manifest.controllers().any(|node| {
         position
             .running

@@ -34,6 +34,10 @@ pub(super) enum Violation {
     Unconfirmed,
     /// A replica that was not in sync became the leader during an offline migration.
     UncleanElection,
+    /// A revert wrote or started something that the final export or the checks do not cover.
+    StaleExport,
+    /// A revert took another export after it had written, or was undone after a broker had started.
+    Irreversible,
     /// A run reported a goal that the cluster has not reached.
     FalseSuccess,
     /// A run failed without a fault, or the runs did not reach a goal.
@@ -45,12 +49,14 @@ pub(super) enum Violation {
 pub(super) struct Context {
     pub(super) warnings: Vec<String>,
     pub(super) is_rollback: bool,
+    /// True in a revert or its undo, which announce an outage instead of avoiding it.
+    pub(super) is_revert: bool,
     /// The brokers that were not live. They can become live before a late stop takes effect.
     pub(super) down: Vec<NodeId>,
 }
 
 impl Cluster {
-    fn check(&mut self, holds: bool, violation: Violation) {
+    pub(super) fn check(&mut self, holds: bool, violation: Violation) {
         if !holds {
             self.violation.get_or_insert(violation);
         }
@@ -60,6 +66,8 @@ impl Cluster {
         match action {
             Action::Stop(nodes) => nodes.iter().for_each(|&node| self.stop(node, context)),
             Action::Start(launches) => launches.iter().for_each(|&launch| self.start(launch)),
+            Action::Run(Task::Revert(task), nodes) => self.run_revert(*task, nodes)?,
+            Action::Cluster(Operation::Revert(operation)) => self.operate_revert(*operation),
             Action::Run(task, nodes) => nodes.iter().for_each(|&node| self.run(*task, node)),
             Action::Cluster(operation) => self.operate(*operation)?,
         }
@@ -68,6 +76,9 @@ impl Cluster {
     }
 
     fn stop(&mut self, node: NodeId, context: &Context) {
+        if context.is_revert {
+            return self.stop_for_revert(node);
+        }
         if self.is_serving(node) {
             self.check_partitions(node, context);
         }
@@ -133,9 +144,11 @@ impl Cluster {
     fn start(&mut self, launch: Launch) {
         let Launch { node, stage, .. } = launch;
         self.check(!self.processes.contains_key(&node), Violation::DoubleStart);
+        self.check_start_in_revert(launch);
         let is_prepared = self.prepared.contains(&node);
         match (self.is_broker(node), mode(stage), self.manifest.method) {
             (false, ..) => self.check(is_prepared, Violation::UnpreparedStart),
+            (true, BrokerMode::Zookeeper, _) if self.revert.has_tree => {}
             (true, BrokerMode::Zookeeper, _) => {
                 self.check(!self.written.contains(&node), Violation::UnpreparedStart);
                 let is_in_kraft = matches!(self.phase, Phase::DualWrite | Phase::Finalized);
@@ -148,7 +161,7 @@ impl Cluster {
             (true, _, Method::Online) => {
                 let is_supported = match stage {
                     Stage::Migration => matches!(self.phase, Phase::Shadow | Phase::DualWrite),
-                    Stage::Kraft => self.phase == Phase::DualWrite,
+                    Stage::Kraft => self.phase == Phase::DualWrite || self.revert.is_confirmed,
                     _ => self.phase == Phase::Finalized,
                 };
                 self.check(is_supported, Violation::WrongPhase);
@@ -164,6 +177,7 @@ impl Cluster {
             return;
         }
         self.has_valid_capture &= mode(launch.stage) != BrokerMode::Zookeeper;
+        self.revert.boot(launch);
         let listens_at = self.now + self.rng.i64(100..2000);
         let registers_at = listens_at + self.rng.i64(0..3000);
         let process = Process {
@@ -179,7 +193,9 @@ impl Cluster {
     fn run(&mut self, task: Task, node: NodeId) {
         let is_stopped = !self.processes.contains_key(&node);
         match task {
-            Task::Check | Task::CheckKraft | Task::CheckPrepared | Task::CheckRestart => return,
+            Task::Check | Task::CheckKraft | Task::CheckPrepared | Task::CheckRestart | Task::Revert(_) => {
+                return;
+            }
             Task::Prepare | Task::Format => {
                 if task == Task::Format || self.has_valid_capture {
                     self.prepared.insert(node);
@@ -273,6 +289,8 @@ impl Cluster {
                     && self.phase == Phase::Zookeeper
                     && self.written.is_empty()
             }
+            Ending::Reverted { release } => self.is_reverted(*release),
+            Ending::RevertUndone => self.is_undone(),
             Ending::Paused | Ending::Failed { .. } => true,
         };
         self.check(is_true, Violation::FalseSuccess);

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::actions::Violation;
+use super::revert::RevertModel;
 use crate::sequencer::step::{Group, Setup};
 use crate::sequencer::{ControllerState, Launch, MigrationState, Observation, Scope};
 use crate::{Manifest, Method, Program, Stage};
@@ -72,13 +73,14 @@ pub(super) struct Cluster {
     pub(super) is_confirmed: bool,
     /// A node that exits when it is started with this stage.
     pub(super) broken: Option<(NodeId, Stage)>,
+    pub(super) revert: RevertModel,
     /// The first invariant that was violated.
     pub(super) violation: Option<Violation>,
 }
 
 pub(super) fn mode(stage: Stage) -> BrokerMode {
     match stage {
-        Stage::Original | Stage::Upgrade | Stage::Rollback => BrokerMode::Zookeeper,
+        Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => BrokerMode::Zookeeper,
         Stage::Migration => BrokerMode::Migration,
         Stage::Kraft | Stage::Final => BrokerMode::Kraft,
     }
@@ -119,6 +121,7 @@ impl Cluster {
             has_new_features: false,
             is_confirmed: false,
             broken: None,
+            revert: RevertModel::default(),
             violation: None,
         };
         cluster.advance(0);
@@ -149,8 +152,13 @@ impl Cluster {
     /// Returns the controllers that can vote.
     pub(super) fn voters(&self) -> Vec<NodeId> {
         let ids = self.manifest.controllers().map(|node| node.id);
-        let can_vote =
-            |id: &NodeId| self.is_listening(*id) && self.processes[id].launch.stage != Stage::Original;
+        let can_vote = |id: &NodeId| {
+            self.is_listening(*id)
+                && !matches!(
+                    self.processes[id].launch.stage,
+                    Stage::Original | Stage::Revert(_)
+                )
+        };
         ids.filter(can_vote).collect()
     }
 
@@ -199,7 +207,10 @@ impl Cluster {
             let voters = self.voters();
             self.leader = self.rng.choice(voters);
             self.parity_at = self.now + self.rng.i64(0..3000);
-            if self.manifest.method == Method::Online && self.phase == Phase::Zookeeper {
+            if self.manifest.method == Method::Online
+                && self.phase == Phase::Zookeeper
+                && !self.revert.has_tree
+            {
                 self.phase = Phase::Shadow;
             }
         }
@@ -262,7 +273,7 @@ impl Cluster {
         let broker = |session: &Session| LiveBroker {
             host: String::new(),
             mode: session.mode,
-            version: None,
+            version: self.revert.reported_version.map(str::to_owned),
         };
         let controller = |id: NodeId| {
             let process = self.processes.get(&id).filter(|_| self.is_listening(id));

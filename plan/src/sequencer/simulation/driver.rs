@@ -10,11 +10,12 @@ use super::actions::{Context, Violation};
 use super::cluster::{Cluster, Process};
 use crate::sequencer::situation::LATE_EFFECT_PERIOD;
 use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope, Sequencer,
+    Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, RevertTask, Scope,
+    Sequencer, Task,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
-const RUNS_MAX: usize = 40;
+pub(super) const RUNS_MAX: usize = 40;
 const EFFECTS_MAX: usize = 100_000;
 
 /// A fault of an action.
@@ -72,7 +73,7 @@ pub(super) struct Driver {
     /// Actions that take effect later, in order.
     delayed: VecDeque<(i64, Action, Context)>,
     context: Context,
-    has_injected_fault: bool,
+    pub(super) has_injected_fault: bool,
 }
 
 impl Driver {
@@ -126,6 +127,7 @@ impl Driver {
         self.has_injected_fault = false;
         self.context = Context {
             is_rollback: goal == Goal::RollBack,
+            is_revert: matches!(goal, Goal::Revert(_) | Goal::UndoRevert),
             ..Context::default()
         };
         let mut input = Some(Input::Begin);
@@ -172,6 +174,7 @@ impl Driver {
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
             Effect::Confirm(question) => {
                 self.cluster.is_confirmed |= self.answer && question.contains("cannot be rolled back");
+                self.cluster.revert.is_confirmed |= self.answer && question.contains("Stop all nodes");
                 return Some(Input::Answered(self.answer));
             }
             Effect::Sleep(duration) => {
@@ -187,8 +190,10 @@ impl Driver {
     pub(super) fn advance(&mut self, millis: i64) {
         self.cluster.advance(millis);
         while let Some((_, action, context)) = self.delayed.pop_front_if(|(at, ..)| *at <= self.cluster.now) {
-            // No run receives the result of a late action.
-            self.cluster.apply(&action, &context).unwrap_or(());
+            // No run receives the result of a late action, and an export has no other effect.
+            if !matches!(action, Action::Run(Task::Revert(RevertTask::ExportFinal), _)) {
+                self.cluster.apply(&action, &context).unwrap_or(());
+            }
         }
     }
 

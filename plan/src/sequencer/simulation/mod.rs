@@ -1,7 +1,7 @@
 //! Runs the sequencer against a model of a cluster, with a seeded RNG and a virtual clock.
 //!
 //! `cluster` is the model, `actions` applies actions to it and checks the invariants, and `driver` plays
-//! `apply` and its operator, and injects the faults.
+//! `apply` and its operator, and injects the faults. `revert` adds the model of a revert.
 
 mod actions;
 mod cluster;
@@ -10,6 +10,8 @@ mod faults;
 mod mismatches;
 mod mutants;
 mod procedures;
+mod revert;
+mod reverts;
 
 use self::cluster::Topic;
 use super::testing::manifest;

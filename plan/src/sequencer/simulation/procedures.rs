@@ -45,13 +45,17 @@ impl Driver {
         driver
     }
 
-    fn transcript(&self) -> String {
+    pub(super) fn transcript(&self) -> String {
         let line = |effect: &Effect| match effect {
             Effect::Execute(Action::Stop(nodes)) => Some(format!("stop {}", nodes.iter().join(" "))),
             Effect::Execute(Action::Start(launches)) => Some(format!(
                 "start {}",
                 launches.iter().map(|launch| launch.node).join(" ")
             )),
+            Effect::Execute(Action::Run(Task::Revert(task), _)) => Some(format!("{task:?}")),
+            Effect::Execute(Action::Cluster(Operation::Revert(operation))) => {
+                Some(format!("{operation:?}Metadata"))
+            }
             Effect::Execute(Action::Run(task, _)) => Some(format!("{task:?}")),
             Effect::Execute(Action::Cluster(operation)) => Some(format!("{operation:?}")),
             Effect::Confirm(_) => Some("confirm".to_owned()),
@@ -61,7 +65,7 @@ impl Driver {
     }
 }
 
-fn migrated(scenario: &Scenario) -> Driver {
+pub(super) fn migrated(scenario: &Scenario) -> Driver {
     let mut driver = Driver::new(scenario, 1);
     assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
     driver

@@ -11,6 +11,7 @@ kraft_bridge_units:
   kafka-bridge: kafka-bridge
   kafka-new: kafka-new
   kraft-bridge: kraft-bridge
+  kafka-revert: kafka-revert
 
 # The configuration file that each program reads.
 kraft_bridge_config_paths:
@@ -18,6 +19,10 @@ kraft_bridge_config_paths:
   kafka-bridge: /etc/kafka/kafka-bridge.properties
   kafka-new: /etc/kafka/kafka-new.properties
   kraft-bridge: /etc/kafka/controller.properties
+  kafka-revert: /etc/kafka/kafka-revert.properties
+
+# A shell command that succeeds only if the program kafka-revert is the Kafka release $KRAFT_BRIDGE_RELEASE.
+kraft_bridge_release_check_command: ls /opt/kafka-revert/libs/kafka-clients-"$KRAFT_BRIDGE_RELEASE".*jar
 
 # The file that `kraft-bridge serve` reads as --zookeeper-jaas, if the plan has one.
 kraft_bridge_zookeeper_jaas_path: /etc/kafka/zookeeper-jaas.conf

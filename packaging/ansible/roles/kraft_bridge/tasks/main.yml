@@ -11,6 +11,7 @@
     kraft_bridge_environment:
       KRAFT_BRIDGE_CONFIG: "{{ kraft_bridge_config_path }}"
       KRAFT_BRIDGE_PROGRAM: "{{ kraft_bridge_node.program }}"
+      KRAFT_BRIDGE_RELEASE: "{{ kraft_bridge_node.release | default('', true) }}"
       KRAFT_BRIDGE_HOST: "{{ kraft_bridge_node.host }}"
     kraft_bridge_jaas_environment: >-
       {{ {'KRAFT_BRIDGE_ZOOKEEPER_JAAS': kraft_bridge_zookeeper_jaas_path} if kraft_bridge_needs_jaas else {} }}

@@ -1,12 +1,12 @@
 ---
-# A migration begins with a node task while the old cluster is up, so a mistake that is found here costs no downtime.
+# A migration or a revert has a node task before the outage, so a mistake that is found here costs no downtime.
 - name: Check what stop and start require
   when: kraft_bridge_host_nodes | selectattr('programs', 'defined') | map(attribute='programs') | flatten is truthy
   vars:
     kraft_bridge_launches: >-
       {%- set launches = [] -%}
       {%- for node, program in kraft_bridge_host_nodes | subelements('programs', skip_missing=true) -%}
-      {%-   set _ = launches.append({'id': node.id, 'host': node.host, 'program': program}) -%}
+      {%-   set _ = launches.append({'id': node.id, 'host': node.host, 'program': program, 'release': node.release | default('', true)}) -%}
       {%- endfor -%}
       {{ launches }}
     kraft_bridge_paths: "{{ [kraft_bridge_config_path] + ([kraft_bridge_zookeeper_jaas_path] if kraft_bridge_needs_jaas else []) }}"
@@ -44,7 +44,7 @@
           Use kraft_bridge_node.id in kraft_bridge_units and kraft_bridge_config_paths.
         quiet: true
 
-    - name: Check the user, the directories and the units
+    - name: Check the user, the directories, the units and the release
       ansible.builtin.shell: |
         fail() { echo "$*" >&2; exit 1; }
         id "$OWNER" >/dev/null 2>&1 || fail "The user $OWNER does not exist. Create it, or set kraft_bridge_user."
@@ -63,7 +63,11 @@
             *) fail "The unit $UNIT does not read $path. Add the path to its ExecStart, or set kraft_bridge_config_paths." ;;
           esac
         done
+        [ -z "$KRAFT_BRIDGE_RELEASE" ] || sh -c "$RELEASE_CHECK" >/dev/null 2>&1 ||
+          fail "The program kafka-revert is not Kafka $KRAFT_BRIDGE_RELEASE. Install that release, or set kraft_bridge_release_check_command."
       environment:
+        KRAFT_BRIDGE_RELEASE: "{{ kraft_bridge_node.release }}"
+        RELEASE_CHECK: "{{ kraft_bridge_release_check_command }}"
         OWNER: "{{ kraft_bridge_user }}"
         UNIT: "{{ '' if kraft_bridge_start_command else kraft_bridge_unit }}"
         CHECK_PATHS: "{{ kraft_bridge_check_unit_paths | bool }}"

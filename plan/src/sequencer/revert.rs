@@ -1,0 +1,261 @@
+//! The revert of a migration that is past the point of no return, and the undo of that revert.
+//!
+//! ```text
+//! migration ─▶ checks ─▶ stopped ─▶ written ─▶ started in ZooKeeper mode ─▶ reverted
+//!     ▲                     └──────────┴─▶ undo ─┐
+//!     └──────────────────────────────────────────┘
+//! ```
+//!
+//! A revert sets the migration aside, and an undo restores it. Neither waits for a healthy cluster.
+
+use std::mem;
+
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_protocol::NodeId;
+
+use super::gates::named;
+use super::history::{Attempt, History};
+use super::journal::Order;
+use super::situation::Situation;
+use super::step::{Condition, Group, Setup, Step, included};
+use super::{Goal, Operation, Rejection, RevertOperation, RevertState, RevertTask, Task};
+use crate::Manifest;
+use crate::generate::Version;
+
+const CHECK_STOPPED: Step = run(RevertTask::CheckStopped, Group::All);
+const WRITE_ZOOKEEPER: Step = operate(RevertOperation::Apply);
+const WRITE_BROKERS: Step = run(RevertTask::Apply, Group::Brokers);
+const RESTORE_ZOOKEEPER: Step = operate(RevertOperation::Undo);
+
+/// A revert, and the migration that it has interrupted or followed.
+#[derive(Clone, Debug)]
+pub(super) struct Revert {
+    pub(super) state: RevertState,
+    /// True once an action may have changed the cluster.
+    has_acted: bool,
+    has_written_brokers: bool,
+    migration: Migration,
+}
+
+/// The parts of a [`History`] that a revert replaces.
+#[derive(Clone, Debug)]
+struct Migration {
+    steps: Vec<Step>,
+    next: usize,
+    resume_at: usize,
+    attempt: Attempt,
+}
+
+const fn run(task: RevertTask, group: Group) -> Step {
+    Step::Run(Task::Revert(task), group)
+}
+
+const fn operate(operation: RevertOperation) -> Step {
+    Step::Cluster(Operation::Revert(operation))
+}
+
+fn revert_steps(manifest: &Manifest, release: ZkRelease) -> Vec<Step> {
+    let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
+    let setup = Setup {
+        program: manifest.revert_program(release),
+        stage: manifest.revert_stage(release),
+    };
+    included([
+        (true, run(RevertTask::Export, Group::Voters)),
+        (true, operate(RevertOperation::Check)),
+        (true, run(RevertTask::Check, Group::Brokers)),
+        (true, Step::ConfirmOutage),
+        (true, Step::StopBrokers),
+        // Brokers need the controllers for a controlled shutdown.
+        (has_controllers, Step::StopControllers),
+        (true, run(RevertTask::ExportFinal, Group::All)),
+        (true, operate(RevertOperation::CheckFinal)),
+        (true, run(RevertTask::CheckFinal, Group::Brokers)),
+        (true, CHECK_STOPPED),
+        (true, WRITE_ZOOKEEPER),
+        (true, WRITE_BROKERS),
+        (true, CHECK_STOPPED),
+        (true, Step::StartBrokers(setup)),
+        (true, Step::Await(Condition::Leaders)),
+        (true, Step::Await(Condition::Replicas)),
+        (true, operate(RevertOperation::Verify)),
+        (has_controllers, run(RevertTask::SetAside, Group::Controllers)),
+    ])
+}
+
+impl Revert {
+    pub(super) fn undo_steps(&self, manifest: &Manifest) -> Vec<Step> {
+        let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
+        included([
+            (self.has_written_brokers, Step::StopBrokers),
+            (self.has_written_brokers, run(RevertTask::Undo, Group::Brokers)),
+            (self.state.has_written, RESTORE_ZOOKEEPER),
+            (has_controllers, Step::Resume(Group::Controllers)),
+            (true, Step::Resume(Group::Brokers)),
+        ])
+    }
+
+    /// Notes that an action of `step`, which is not a check, is about to run.
+    pub(super) fn execute(&mut self, step: Step) {
+        self.has_acted = true;
+        self.state.has_written |= step == WRITE_ZOOKEEPER;
+        self.has_written_brokers |= step == WRITE_BROKERS;
+        self.state.is_past_undo |= matches!(step, Step::StartBrokers(_));
+    }
+
+    pub(super) fn finish(&mut self, step: Step) {
+        if step == RESTORE_ZOOKEEPER {
+            (self.state.has_written, self.has_written_brokers) = (false, false);
+        }
+    }
+}
+
+impl History {
+    /// Sets the migration aside, unless an unfinished undo has left it there. Returns the steps of the revert.
+    pub(super) fn begin_revert(&mut self, manifest: &Manifest, release: ZkRelease) -> Vec<Step> {
+        let attempt = mem::take(&mut self.attempt);
+        self.attempt.is_past_rollback = true;
+        self.attempt.handled.extend(Group::All.ids(manifest));
+        // Unclean leader election is a blocker, so no order is needed.
+        self.attempt.order = Some(Order {
+            batches: vec![Group::Brokers.ids(manifest)],
+            leaderless: Vec::new(),
+        });
+        let revert = self.revert.get_or_insert(Revert {
+            state: RevertState {
+                release,
+                has_written: false,
+                is_past_undo: false,
+            },
+            has_acted: false,
+            has_written_brokers: false,
+            migration: Migration {
+                steps: mem::take(&mut self.steps),
+                next: self.next,
+                resume_at: self.resume_at,
+                attempt,
+            },
+        });
+        revert.state.release = release;
+        revert_steps(manifest, release)
+    }
+
+    /// Restores the migration if a revert has changed nothing, or is completely undone. Call it between runs.
+    pub(super) fn drop_void_revert(&mut self) {
+        let is_undone = self.goal == Goal::UndoRevert && self.step().is_none();
+        if let Some(Revert { migration, .. }) = self.revert.take_if(|revert| is_undone || !revert.has_acted) {
+            (self.goal, self.steps, self.attempt) = (Goal::Migrate, migration.steps, migration.attempt);
+            (self.next, self.resume_at) = (migration.next, migration.resume_at);
+        }
+    }
+
+    /// Returns the index of the step at which a revert resumes; `None` if the usual rule applies.
+    pub(super) fn revert_resume_point(&self) -> Option<usize> {
+        let state = self.revert.as_ref()?.state;
+        let mut steps = self.steps.iter();
+        match self.goal {
+            // The nodes may have run for days since.
+            Goal::Revert(_) if !state.has_written => Some(0),
+            // The writes are idempotent, and check the files that the operator may have edited since.
+            Goal::Revert(_) if !state.is_past_undo => steps.position(|step| *step == CHECK_STOPPED),
+            // A broker may have been stopped because it ran the wrong release.
+            Goal::Revert(_) if self.step()?.is_check() => {
+                steps.position(|step| matches!(step, Step::StartBrokers(_)))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns true if a request to finalize has an unknown outcome.
+    pub(super) fn is_finalize_in_doubt(&self) -> bool {
+        self.goal == Goal::Migrate && self.attempt.has_requested_finalize && !self.attempt.is_past_rollback
+    }
+
+    /// Returns why the migration can be neither continued nor rolled back; `None` if there is no revert.
+    pub(super) fn revert_rejection(&self) -> Option<Rejection> {
+        let release = self.revert.as_ref()?.state.release;
+        Some(match (self.goal, self.step()) {
+            (Goal::UndoRevert, _) => Rejection::UndoInProgress,
+            (_, Some(_)) => Rejection::RevertInProgress,
+            (_, None) => Rejection::Reverted(release),
+        })
+    }
+
+    /// Checks that a revert to `release` can begin or resume; `None` stands for an undo.
+    pub(super) fn check_revert(&self, release: Option<ZkRelease>) -> Result<(), Rejection> {
+        let Some(Revert { state, .. }) = &self.revert else {
+            if !self.attempt.is_past_rollback && !self.is_finalize_in_doubt() {
+                return Err(Rejection::BeforeRevert);
+            }
+            return release.map(drop).ok_or(Rejection::NothingToUndo);
+        };
+        match (self.goal, release) {
+            (_, None) if state.is_past_undo => Err(Rejection::PastUndo),
+            (Goal::UndoRevert, Some(_)) if state.has_written => Err(Rejection::UndoInProgress),
+            (Goal::Revert(_), Some(other)) if other != state.release => {
+                Err(Rejection::OtherRelease(state.release))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Situation<'_> {
+    /// Returns the problem if a process runs that must not run at this point of a revert or its undo.
+    pub(super) fn revert_mismatch(&self, state: RevertState) -> Option<String> {
+        if state.is_past_undo {
+            return self
+                .running_controllers()
+                .or_else(|| self.other_release(state.release));
+        }
+        let registered: Vec<NodeId> = self.registered_brokers().collect();
+        if state.has_written && !registered.is_empty() {
+            return Some(format!(
+                "ZooKeeper has a live broker that this plan has not started ({}); stop it immediately, then \
+                 run the command again",
+                named("broker", &registered)
+            ));
+        }
+        let history = self.history;
+        let is_stopped = history.goal != Goal::UndoRevert
+            && history.steps[..history.next].contains(&Step::StopBrokers)
+            && history.step() != Some(Step::StopControllers);
+        let running: Vec<NodeId> = self.observation.listening.iter().copied().collect();
+        let fix = if state.has_written {
+            "undo the revert, and then run it again"
+        } else {
+            "run the revert again"
+        };
+        (is_stopped && !running.is_empty()).then(|| {
+            format!(
+                "{} ran again after the shutdown, so the exported metadata may be out of date; disable \
+                 automatic restarts, {fix}",
+                named("node", &running)
+            )
+        })
+    }
+
+    fn running_controllers(&self) -> Option<String> {
+        let mut running = Group::Controllers.ids(self.manifest);
+        running.retain(|&node| self.is_listening(node));
+        (!running.is_empty()).then(|| {
+            format!(
+                "the metadata is in ZooKeeper again, but a controller is running ({}); stop it, and disable \
+                 its service",
+                named("node", &running)
+            )
+        })
+    }
+
+    fn other_release(&self, release: ZkRelease) -> Option<String> {
+        let line = Version::from(release).to_string();
+        let brokers = self.observation.health.iter().flat_map(|health| &health.brokers);
+        let mut versions = brokers.filter_map(|(id, broker)| Some((*id, broker.version.as_ref()?)));
+        let (id, version) = versions.find(|(id, version)| **version != line && self.is_listening(*id))?;
+        Some(format!(
+            "broker {id} runs Kafka {version}, but its data is prepared for Kafka {release}, so it may serve no \
+             committed offsets; stop it immediately, and make the executor start Kafka {release} as {}",
+            self.manifest.revert_program(release)
+        ))
+    }
+}

@@ -1,0 +1,341 @@
+//! The tasks and operations of a revert, and its dry run.
+//!
+//! ```text
+//! state/revert-check/   the exports for the checks before the outage, replaced by every run
+//! state/revert/         the final exports, the offsets, the stamps, and the backup of ZooKeeper
+//! ```
+//!
+//! A stamp describes the files that a node changes when it runs. It reveals a run that no `revert` observed.
+
+mod configs;
+mod stamps;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use itertools::Itertools;
+use kraft_bridge_migration::finding::{Notice, Severity};
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
+use kraft_bridge_plan::{Node, Plan, Stage};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_raft::storage::atomic_file::{self, sync_parent};
+use serde::Serialize;
+
+use super::console::{Console, Event};
+use super::executor::Executor;
+use super::{files, operations, tasks};
+use crate::accept::{accept, parse_accepted};
+use crate::data_check::check_reverted;
+use crate::output::{FindingsText, Terminal};
+use crate::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
+use crate::revert::{export_file, revert_metadata};
+use crate::task::revert::{RevertInput, accepted, exports};
+use crate::task::{Request, Response};
+
+/// One run of a plan's revert or its undo.
+pub(super) struct Revert<'a> {
+    plan: &'a Plan,
+    release: ZkRelease,
+    /// The stage of the file that each node was last started with in KRaft mode, if it is not the final one.
+    stages: BTreeMap<NodeId, Stage>,
+    /// The findings that this run has printed.
+    shown: BTreeSet<Notice>,
+}
+
+/// The result of the checks before the outage.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct RevertChecks {
+    metadata: TreeSummary,
+    /// The number of segments that are converted on all brokers.
+    converted_segments: usize,
+    /// The number of files that are set aside on all brokers.
+    files_set_aside: usize,
+    /// The program that the brokers start with.
+    program: String,
+    /// The files that they start with.
+    configs: Vec<PathBuf>,
+    findings: Vec<Notice>,
+}
+
+/// Returns the backup of ZooKeeper from before the revert.
+pub(super) fn backup(plan: &Plan) -> PathBuf {
+    exports(plan, true).join("zookeeper-backup.capture")
+}
+
+impl<'a> Revert<'a> {
+    pub(super) fn new(plan: &'a Plan, journal: &[Entry], release: ZkRelease) -> anyhow::Result<Revert<'a>> {
+        let position = position(&plan.manifest, journal)?;
+        let launches = position.running.into_values();
+        let unfinished = launches.filter(|launch| matches!(launch.stage, Stage::Migration | Stage::Kraft));
+        let revert = Revert {
+            plan,
+            release,
+            stages: unfinished.map(|launch| (launch.node, launch.stage)).collect(),
+            shown: BTreeSet::new(),
+        };
+        if position.revert.is_none_or(|state| !state.has_written) {
+            revert.write_configs()?;
+        }
+        Ok(revert)
+    }
+
+    /// Returns the stage of the files that the brokers start with in ZooKeeper mode.
+    pub(super) fn stage(&self) -> Stage {
+        self.plan.manifest.revert_stage(self.release)
+    }
+
+    /// Runs the checks that precede the outage, without stopping at the first blocker.
+    pub(super) fn check(
+        &self,
+        executor: &Executor<'_>,
+        console: &mut Console,
+    ) -> anyhow::Result<RevertChecks> {
+        let manifest = &self.plan.manifest;
+        self.send(
+            RevertTask::Export,
+            &manifest.controllers().collect_vec(),
+            executor,
+            console,
+        )?;
+        let metadata = self.revert_metadata(Mode::DryRun, false)?;
+        let responses = self.send(
+            RevertTask::Check,
+            &manifest.brokers().collect_vec(),
+            executor,
+            console,
+        )?;
+        let directories = responses.iter().flat_map(|(_, response)| &response.directories);
+        let mut findings = merge(&responses);
+        findings.extend(metadata.findings.into_iter().map(Notice::from));
+        Ok(RevertChecks {
+            metadata: metadata.summary,
+            converted_segments: directories
+                .clone()
+                .map(|changes| changes.converted_segments)
+                .sum(),
+            files_set_aside: directories.map(|changes| changes.files_set_aside).sum(),
+            program: manifest.revert_program(self.release).to_string(),
+            configs: self.configs(),
+            findings,
+        })
+    }
+
+    pub(super) fn run_task(
+        &mut self,
+        task: RevertTask,
+        nodes: &[&Node],
+        executor: &Executor<'_>,
+        console: &mut Console,
+    ) -> anyhow::Result<()> {
+        let responses = self.send(task, nodes, executor, console)?;
+        self.report(merge(&responses), console)
+    }
+
+    pub(super) fn operate(
+        &mut self,
+        operation: RevertOperation,
+        console: &mut Console,
+    ) -> anyhow::Result<()> {
+        let findings = match operation {
+            RevertOperation::Check => self.revert_metadata(Mode::DryRun, false)?.findings,
+            RevertOperation::CheckFinal => {
+                CommittedMetadata::load(&exports(self.plan, true))?.require_stopped()?;
+                self.revert_metadata(Mode::DryRun, true)?.findings
+            }
+            RevertOperation::Apply => {
+                self.keep_configs()?;
+                self.revert_metadata(Mode::Apply, true)?.findings
+            }
+            RevertOperation::Undo => self.revert_metadata(Mode::Undo, true)?.findings,
+            RevertOperation::Verify => {
+                let directory = exports(self.plan, true);
+                let metadata = CommittedMetadata::load(&directory)?;
+                let mut findings = check_reverted(&metadata, &operations::data_check(self.plan, directory))?;
+                accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+                findings
+            }
+        };
+        self.report(findings.into_iter().map(Notice::from).collect(), console)
+    }
+
+    /// Prints the findings that are new in this run. Fails if there are blockers.
+    fn report(&mut self, mut findings: Vec<Notice>, console: &mut Console) -> anyhow::Result<()> {
+        let problem = blockers(&findings);
+        findings.retain(|finding| self.shown.insert(finding.clone()));
+        if !findings.is_empty() {
+            console.print(&Event::Findings(findings))?;
+        }
+        problem.map_or(Ok(()), |problem| Err(anyhow::Error::msg(problem)))
+    }
+
+    fn revert_metadata(&self, mode: Mode, is_final: bool) -> anyhow::Result<MetadataOutput> {
+        let accepted: Result<_, String> = accepted(&self.plan.manifest).map(|text| text.parse()).collect();
+        revert_metadata(&MetadataRevert {
+            exports: exports(self.plan, is_final),
+            old_configs: self.configs(),
+            zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
+            release: self.release,
+            accepted: accepted.map_err(anyhow::Error::msg).context("plan.json")?,
+            backup: backup(self.plan),
+            mode,
+        })
+    }
+
+    /// Runs a task, stores its results, and returns the responses.
+    fn send<'n>(
+        &self,
+        task: RevertTask,
+        nodes: &[&'n Node],
+        executor: &Executor<'_>,
+        console: &mut Console,
+    ) -> anyhow::Result<Vec<(&'n Node, Response)>> {
+        let plan = self.plan;
+        let directory = exports(plan, !matches!(task, RevertTask::Export | RevertTask::Check));
+        // Later, checking the program would extend the outage, and could block an undo.
+        let program = (task == RevertTask::Check).then(|| plan.manifest.revert_program(self.release));
+        let request = |node: &Node| {
+            Ok((
+                self.request(task, node, &directory)?,
+                BTreeSet::from_iter(program),
+            ))
+        };
+        files::recreate(&files::tasks(plan))?;
+        let responses = tasks::exchange(plan, executor, nodes, &request, console)?;
+        match task {
+            RevertTask::Export => store_exports(&directory, &responses)?,
+            RevertTask::ExportFinal => {
+                store_exports(&directory, &responses)?;
+                stamps::store_exported(&directory, &responses)?;
+            }
+            RevertTask::CheckFinal => tasks::store_offsets(&directory, &responses)?,
+            RevertTask::CheckStopped => stamps::compare(&directory, &responses)?,
+            RevertTask::Apply => stamps::store_reverted(&directory, &responses)?,
+            RevertTask::Check | RevertTask::Undo | RevertTask::SetAside => {}
+        }
+        Ok(responses)
+    }
+
+    fn request(&self, task: RevertTask, node: &Node, exports: &Path) -> anyhow::Result<Request> {
+        let plan = self.plan;
+        let mut request = Request::new(plan, Task::Revert(task), node, None)?;
+        request.revert = Some(RevertInput {
+            release: self.release,
+            stage: self.stages.get(&node.id).copied().unwrap_or(Stage::Final),
+        });
+        if matches!(
+            task,
+            RevertTask::Check | RevertTask::CheckFinal | RevertTask::Apply
+        ) {
+            let exports = plan
+                .manifest
+                .controllers()
+                .map(|node| export_file(exports, node.id));
+            for path in exports.chain([plan.config(node, self.stage())]) {
+                request.add_file(plan, &path, &path)?;
+            }
+        }
+        Ok(request)
+    }
+}
+
+/// Replaces the content of `directory` with the controllers' exports.
+fn store_exports(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    files::recreate(directory)?;
+    sync_parent(directory)?;
+    for (node, response) in responses.iter().filter(|(node, _)| node.controller.is_some()) {
+        let export = response.export.as_ref();
+        let export = export.with_context(|| format!("controller {} returned no export", node.id))?;
+        atomic_file::write_new(&export_file(directory, node.id), export.as_bytes())?;
+    }
+    Ok(())
+}
+
+/// Returns each of the brokers' findings once. One about a file names the brokers, whose hosts use the same paths.
+fn merge(responses: &[(&Node, Response)]) -> Vec<Notice> {
+    let mut brokers = BTreeMap::<Notice, BTreeSet<NodeId>>::new();
+    for (node, response) in responses {
+        for finding in &response.findings {
+            brokers.entry(finding.clone()).or_default().insert(node.id);
+        }
+    }
+    let locate = |(mut finding, ids): (Notice, BTreeSet<NodeId>)| {
+        if finding.path.starts_with('/') {
+            let noun = if ids.len() == 1 { "broker" } else { "brokers" };
+            finding.problem = format!("{noun} {}: {}", short_list(ids), finding.problem);
+        }
+        finding
+    };
+    brokers.into_iter().map(locate).collect()
+}
+
+/// Returns the message for the blockers among `findings`; `None` if there are none.
+fn blockers(findings: &[Notice]) -> Option<String> {
+    let count = findings
+        .iter()
+        .filter(|finding| finding.severity == Severity::Blocker)
+        .count();
+    (count > 0).then(|| {
+        format!(
+            "the checks found {}; see the errors above",
+            counted(count, "blocker", "blockers")
+        )
+    })
+}
+
+impl RevertChecks {
+    /// Returns the reason why the revert cannot run; `None` if it can.
+    pub(crate) fn problem(&self) -> Option<String> {
+        blockers(&self.findings)
+    }
+}
+
+impl fmt::Display for RevertChecks {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let configs = short_list(self.configs.iter().map(|path| path.display()));
+        let brokers = format!(
+            "set {} aside, convert {}, and write meta.properties with version 0",
+            counted(self.files_set_aside, "file", "files"),
+            counted(self.converted_segments, "segment", "segments")
+        );
+        let start = [
+            ("brokers:", &brokers),
+            ("program:", &self.program),
+            ("files:", &configs),
+        ];
+        write!(
+            f,
+            "{}{}\n{}",
+            FindingsText::from_notices(&self.findings).offering_accept(),
+            self.metadata,
+            Terminal::stdout().fields(start)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_migration::finding::Code;
+
+    use super::*;
+    use crate::apply::tasks::tests::node;
+
+    #[test]
+    fn finding_of_several_brokers_is_reported_once() {
+        let response = || Response {
+            findings: vec![
+                Code::RevertCompression.at("/data/orders-0", "zstd").into(),
+                Code::RevertTransaction.at("transactional-id/a", "open").into(),
+            ],
+            ..Response::default()
+        };
+        let (first, second) = (node(1, true), node(2, true));
+        let merged = merge(&[(&first, response()), (&second, response())]);
+        let problems = merged.iter().map(|finding| finding.problem.as_str()).sorted();
+        assert_eq!(problems.collect_vec(), ["brokers 1, 2: zstd", "open"]);
+    }
+}

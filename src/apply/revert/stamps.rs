@@ -1,0 +1,102 @@
+//! Detects a node that has run during a revert, by comparing the stamps in the responses with earlier ones.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::ensure;
+use kraft_bridge_plan::Node;
+use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+
+use crate::task::Response;
+use crate::task::revert::Stamp;
+
+const EXPORTED: &str = "exported";
+const REVERTED: &str = "reverted";
+
+/// Stores the state of the metadata logs at the final export.
+pub(super) fn store_exported(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    for (node, response) in responses {
+        store(&file(directory, node, EXPORTED), &response.metadata_stamp)?;
+    }
+    Ok(())
+}
+
+/// Stores the state of the brokers' directories after their revert.
+pub(super) fn store_reverted(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    for (node, response) in responses {
+        store(&file(directory, node, REVERTED), &response.broker_stamp)?;
+    }
+    Ok(())
+}
+
+/// Fails if a node has run since its stamps were stored.
+pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    for (node, response) in responses {
+        let exported = load(&file(directory, node, EXPORTED))?.unwrap_or_default();
+        // `revert-broker` sets the files of a broker's metadata log aside, and may have been interrupted.
+        let is_aside = node.broker.is_some() && response.metadata_stamp.is_subset(&exported);
+        ensure!(
+            is_aside || exported == response.metadata_stamp,
+            "node {} on {} has run in KRaft mode since the final export, which may therefore be out of date; \
+             disable its automatic restart, undo the revert, and then run it again",
+            node.id,
+            node.host
+        );
+        let reverted = load(&file(directory, node, REVERTED))?;
+        ensure!(
+            reverted.is_none_or(|stamp| stamp == response.broker_stamp),
+            "broker {} on {} has run in ZooKeeper mode without this plan, so neither writing the metadata again \
+             nor an undo is safe; keep the controllers stopped, and start all brokers in ZooKeeper mode by hand",
+            node.id,
+            node.host
+        );
+    }
+    Ok(())
+}
+
+fn file(directory: &Path, node: &Node, kind: &str) -> PathBuf {
+    directory.join(format!("node-{}.{kind}", node.id))
+}
+
+fn store(path: &Path, stamp: &Stamp) -> Result<(), FileError> {
+    atomic_file::replace(path, itertools::join(stamp, "\n").as_bytes())
+}
+
+fn load(path: &Path) -> Result<Option<Stamp>, FileError> {
+    let text = if_exists(fs::read_to_string(path)).map_err(FileError::at(path, "read"))?;
+    Ok(text.map(|text| text.lines().map(str::to_owned).collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::apply::tasks::tests::node;
+
+    fn response(metadata: &[&str], broker: &str) -> Response {
+        Response {
+            metadata_stamp: metadata.iter().map(ToString::to_string).collect(),
+            broker_stamp: [broker.to_owned()].into(),
+            ..Response::default()
+        }
+    }
+
+    #[test]
+    fn only_a_broker_may_lose_its_metadata_log() {
+        for is_broker in [true, false] {
+            let (directory, node) = (tempfile::tempdir().unwrap(), node(1, is_broker));
+            store_exported(directory.path(), &[(&node, response(&["a", "b"], "x"))]).unwrap();
+            let passes = |stamp: &[&str]| compare(directory.path(), &[(&node, response(stamp, "y"))]).is_ok();
+            assert!(passes(&["a", "b"]) && !passes(&["a", "c"]));
+            assert_eq!(passes(&["a"]), is_broker);
+        }
+    }
+
+    #[test]
+    fn run_of_a_reverted_broker_is_detected() {
+        let (directory, node) = (tempfile::tempdir().unwrap(), node(1, true));
+        store_reverted(directory.path(), &[(&node, response(&[], "x"))]).unwrap();
+        let result = |stamp| compare(directory.path(), &[(&node, response(&[], stamp))]);
+        result("x").unwrap();
+        assert!(result("y").unwrap_err().to_string().contains("in ZooKeeper mode"));
+    }
+}

@@ -1,0 +1,94 @@
+//! `kraft-bridge revert`
+
+use clap::Args;
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position};
+
+use super::Outcome;
+use super::apply::{ExecutorArgs, Preview};
+use super::plan_args::PlanArgs;
+use crate::apply::{self, RevertChecks};
+use crate::journal;
+use crate::output::Output;
+
+/// Return to ZooKeeper after the point of no return.
+///
+/// Stops all nodes, writes the controllers' metadata to ZooKeeper, prepares the brokers' directories, and starts
+/// the brokers in ZooKeeper mode. The cluster need not be healthy or running, but every node's host must be
+/// reachable. Before the point of no return, use `rollback`.
+///
+/// Without --apply, the cluster is not changed and can keep running: the command reports what ZooKeeper mode or
+/// the release cannot represent, what would be written, and the steps. To fix a blocker in a broker's
+/// configuration, edit the file in the plan that it names.
+///
+/// The executor defaults to that of the last run. After a failure or a crash, run the command again to resume.
+///
+/// Exit status: 0 if the revert is possible, complete or undone; 1 if there are blockers, or if it is paused or a
+/// step failed; 2 if it could not start.
+#[derive(Debug, Args)]
+pub(crate) struct Revert {
+    #[command(flatten)]
+    plan: PlanArgs,
+    /// The Kafka release to start, from 1.1 to 3.9 and not older than the source [default: the source release, or
+    /// 1.1 for an older one].
+    #[arg(long, value_name = "RELEASE", conflicts_with = "undo")]
+    to: Option<ZkRelease>,
+    /// Run the steps. The command asks for confirmation before the outage.
+    #[arg(long)]
+    apply: bool,
+    /// Return to KRaft mode from a revert that has not started a broker yet.
+    #[arg(long, conflicts_with = "apply")]
+    undo: bool,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    yes: bool,
+    #[command(flatten)]
+    executor: ExecutorArgs,
+}
+
+impl Revert {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let plan = self.plan.load()?;
+        let entries = journal::read(&plan)?;
+        let undo = Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default());
+        match undo.err() {
+            Some(Rejection::NothingToUndo) if self.undo => return Preview::<String>::default().print(out),
+            _ if self.undo => return self.executor.resume(&plan, Goal::UndoRevert, self.yes, out),
+            // This precedes the choice of the release, whose errors would mislead.
+            Some(rejection @ Rejection::BeforeRevert) if !self.apply => {
+                return Preview::<String>::blocked(rejection.to_string()).print(out);
+            }
+            Some(rejection @ Rejection::BeforeRevert) => return Err(rejection.into()),
+            _ => {}
+        }
+        let position = position(&plan.manifest, &entries)?;
+        let recorded = match position.goal {
+            Goal::Revert(release) => Some(release),
+            _ => None,
+        };
+        let release = plan.manifest.revert_release(self.to.or(recorded))?;
+        if self.apply {
+            return self.executor.resume(&plan, Goal::Revert(release), self.yes, out);
+        }
+        let has_written = position.revert.is_some_and(|state| state.has_written);
+        preview(&plan, release, has_written, &self.executor, out)?.print(out)
+    }
+}
+
+/// Lists the steps, and runs the checks unless the revert is past them.
+fn preview(
+    plan: &Plan,
+    release: ZkRelease,
+    has_written: bool,
+    executor: &ExecutorArgs,
+    out: &mut Output,
+) -> anyhow::Result<Preview<RevertChecks>> {
+    let preview = Preview::new(plan, Goal::Revert(release))?.with_executor(executor);
+    if !preview.is_pending() || has_written {
+        return Ok(preview);
+    }
+    let checks = apply::check_revert(plan, release, &executor.or_last_used(plan, false)?, out)?;
+    let problem = checks.problem();
+    Ok(preview.checked(Some(checks), problem))
+}

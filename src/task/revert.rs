@@ -1,0 +1,173 @@
+//! The work of a revert on a node's host.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_plan::sequencer::RevertTask;
+use kraft_bridge_plan::{Manifest, Plan, Stage};
+use kraft_bridge_raft::storage::DirLock;
+use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
+use serde::{Deserialize, Serialize};
+
+use super::runner::Runner;
+use super::{BuildingBlock, directories};
+use crate::data_check::record_before_revert;
+use crate::offline::log_dir_paths;
+use crate::revert::MetadataExport;
+
+/// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// Files in each log directory that a broker rewrites whenever it runs, in either mode.
+const REWRITTEN_FILES: [&str; 2] = [".kafka_cleanshutdown", "replication-offset-checkpoint"];
+
+/// The parameters of a [`RevertTask`].
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct RevertInput {
+    pub(crate) release: ZkRelease,
+    /// The stage of the file that the node has in KRaft mode.
+    pub(crate) stage: Stage,
+}
+
+/// The name, size and modification time of each of the files that a node changes when it runs.
+pub(crate) type Stamp = BTreeSet<String>;
+
+/// The changes that `revert-broker` would make to a log directory.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct DirectoryChanges {
+    pub(crate) files_set_aside: usize,
+    pub(crate) converted_segments: usize,
+}
+
+/// The part of `revert-broker --json` that a plan reports.
+#[derive(Deserialize)]
+struct BrokerOutput {
+    directories: Vec<DirectoryChanges>,
+    findings: Vec<Notice>,
+}
+
+/// Returns the directory with the exports: the final ones, or those for the checks before the outage.
+pub(crate) fn exports(plan: &Plan, is_final: bool) -> PathBuf {
+    plan.state()
+        .join(if is_final { "revert" } else { "revert-check" })
+}
+
+/// Returns the accepted blockers that concern a revert. Those of the migration were accepted for other data.
+pub(crate) fn accepted(manifest: &Manifest) -> impl Iterator<Item = &String> {
+    manifest
+        .accepted
+        .iter()
+        .filter(|code| code.starts_with("revert-"))
+}
+
+impl Runner<'_> {
+    pub(super) fn revert(&mut self, task: RevertTask, input: RevertInput) -> anyhow::Result<()> {
+        let config = self.load(input.stage)?;
+        match task {
+            RevertTask::Export => self.export(&config)?,
+            RevertTask::Check => self.check_broker(input, false)?,
+            RevertTask::ExportFinal => {
+                self.stamp(&config, EXIT_TIMEOUT)?;
+                if self.node.controller.is_some() {
+                    self.export(&config)?;
+                }
+            }
+            RevertTask::CheckFinal => {
+                self.check_broker(input, true)?;
+                let file = record_before_revert(&self.config(input.stage), &self.plan.path.join("offsets"))?;
+                self.response.offsets = Some(read(&file)?);
+            }
+            RevertTask::CheckStopped => self.stamp(&config, Duration::ZERO)?,
+            RevertTask::Apply => {
+                self.execute(self.revert_broker(input, true)?.flag("--apply"))?;
+                self.stamp(&config, Duration::ZERO)?;
+            }
+            RevertTask::Undo => {
+                let command = BuildingBlock::new("revert-broker")?.flag("--undo");
+                self.execute(command.option("--config", self.config(input.stage)))?;
+            }
+            RevertTask::SetAside => self.clear_controller(&config)?,
+        }
+        Ok(())
+    }
+
+    fn export(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
+        let export = MetadataExport::read(config)?;
+        let (found, expected) = (&export.cluster_id, &self.plan.manifest.cluster_id);
+        ensure!(
+            found == expected,
+            "{} belongs to cluster {found}, but the plan is for cluster {expected}; check that the task runs on \
+             this node's host",
+            config.metadata_log_dir.display()
+        );
+        self.response.export = Some(read(&export.write_into(&self.plan.path.join("export"))?)?);
+        Ok(())
+    }
+
+    fn check_broker(&mut self, input: RevertInput, is_final: bool) -> anyhow::Result<()> {
+        directories::check_access(&self.load(input.stage)?)?;
+        let report = self.revert_broker(input, is_final)?.report()?;
+        let output: BrokerOutput =
+            serde_json::from_slice(&report).context("cannot decode the output of `revert-broker`")?;
+        (self.response.findings, self.response.directories) = (output.findings, output.directories);
+        Ok(())
+    }
+
+    fn revert_broker(&self, input: RevertInput, is_final: bool) -> anyhow::Result<BuildingBlock> {
+        let manifest = &self.plan.manifest;
+        let command = BuildingBlock::new("revert-broker")?
+            .option("--config", self.config(input.stage))
+            .option("--old-config", self.config(manifest.revert_stage(input.release)))
+            .option("--from", exports(self.plan, is_final))
+            .option("--to", input.release.to_string());
+        Ok(accepted(manifest).fold(command, |command, code| command.option("--accept", code)))
+    }
+
+    /// Waits until the node has exited, and adds the stamps that show a later run to the response.
+    fn stamp(&mut self, config: &KafkaConfig, timeout: Duration) -> anyhow::Result<()> {
+        let (paths, clock) = (log_dir_paths(config), Clock::start());
+        for path in &paths {
+            while DirLock::is_held(path)? {
+                ensure!(
+                    clock.elapsed() < timeout,
+                    "{} is locked by a running process; stop the node, and disable its automatic restart",
+                    path.display()
+                );
+                pause(Duration::from_millis(100));
+            }
+        }
+        let log = config.metadata_log_dir.join(METADATA_PARTITION);
+        let names = if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?;
+        self.response.metadata_stamp = stamp(names.iter().flatten().map(|name| log.join(name)).collect())?;
+        let rewritten = paths
+            .iter()
+            .flat_map(|path| REWRITTEN_FILES.map(|name| path.join(name)));
+        self.response.broker_stamp = stamp(rewritten.collect())?;
+        Ok(())
+    }
+}
+
+/// Returns the stamp of those `files` that exist.
+fn stamp(files: Vec<PathBuf>) -> Result<Stamp, FileError> {
+    let mut stamp = Stamp::new();
+    for path in files {
+        if let Some(file) = if_exists(fs::metadata(&path)).map_err(FileError::at(&path, "stat"))? {
+            let (size, seconds, nanos) = (file.size(), file.mtime(), file.mtime_nsec());
+            stamp.insert(format!("{} {size} {seconds}.{nanos:09}", path.display()));
+        }
+    }
+    Ok(stamp)
+}
+
+fn read(file: &Path) -> Result<String, FileError> {
+    fs::read_to_string(file).map_err(FileError::at(file, "read"))
+}

@@ -1,0 +1,137 @@
+//! `revert PLAN` and its node tasks, as far as they need no cluster.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::apply::{offline_plan, request, run, run_task};
+use crate::support::names;
+
+const OUTLINE: &str = "to Kafka 4.4, brokers 1 2 3, controllers 3000 3001 3002";
+
+/// Appends a run to the journal: its beginning, the steps that it finished, and one action.
+fn append(plan: &Path, goal: Value, finished: &[Value], action: Value) {
+    let manifest: Value = serde_json::from_slice(&fs::read(plan.join("plan.json")).unwrap()).unwrap();
+    let cluster = manifest["clusterId"].as_str().unwrap();
+    let outline = format!("offline migration of cluster {cluster} {OUTLINE}");
+    let mut entries = vec![json!({"time": 0, "event": "began", "goal": goal, "plan": outline})];
+    entries.extend(
+        finished
+            .iter()
+            .map(|step| json!({"time": 0, "event": "finished", "step": step})),
+    );
+    entries.push(json!({"time": 0, "event": "executing", "action": action}));
+    let path = plan.join("state/journal.jsonl");
+    fs::create_dir_all(plan.join("state")).unwrap();
+    let mut text = fs::read_to_string(&path).unwrap_or_default();
+    text.extend(entries.iter().map(|entry| format!("{entry}\n")));
+    fs::write(path, text).unwrap();
+}
+
+/// Records that a broker was started in KRaft mode.
+fn pass_point_of_no_return(plan: &Path) {
+    let checks = [json!({"cluster": "preflight"}), json!({"run": ["check", "all"]})];
+    let start = json!({"start": [{"node": 1, "program": "kafka-new", "stage": "final"}]});
+    append(plan, json!("migrate"), &checks, start);
+}
+
+/// Asserts the exit code and a part of the output, wherever its lines are wrapped.
+fn assert_run(plan: &Path, line: &str, expected_code: i32, expected: &str) {
+    let words: Vec<&str> = line.split(' ').collect();
+    let (code, text) = run(words[0], plan, &words[1..]);
+    let text = itertools::join(text.split_whitespace(), " ");
+    assert!(
+        code == expected_code && text.contains(expected),
+        "{line}: {code} {text}"
+    );
+}
+
+#[test]
+fn revert_and_rollback_name_each_other() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    assert_run(&plan, "revert", 1, "kraft-bridge rollback PLAN");
+    assert_run(&plan, "revert --apply --yes", 2, "kraft-bridge rollback PLAN");
+
+    pass_point_of_no_return(&plan);
+    assert_run(&plan, "rollback", 1, "kraft-bridge revert PLAN");
+    assert_run(&plan, "revert --undo", 0, "nothing to do");
+    assert_run(&plan, "revert --to 2.7", 2, "older than Kafka 2.8");
+}
+
+#[test]
+fn revert_in_progress_fixes_the_release_and_blocks_other_commands() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    pass_point_of_no_return(&plan);
+    let checks = [
+        json!({"run": [{"revert": "export"}, "voters"]}),
+        json!({"cluster": {"revert": "check"}}),
+        json!({"run": [{"revert": "check"}, "brokers"]}),
+        json!("confirm-outage"),
+    ];
+    append(
+        &plan,
+        json!({"revert": "2.8"}),
+        &checks,
+        json!({"stop": [1, 2, 3]}),
+    );
+
+    assert_run(&plan, "revert --to 3.9 --apply", 2, "revert is to Kafka 2.8");
+    for (command, code) in [
+        ("apply", 2),
+        ("finalize", 1),
+        ("rollback", 1),
+        ("verify", 2),
+        ("preflight", 2),
+    ] {
+        assert_run(&plan, command, code, "a revert is in progress");
+    }
+}
+
+#[test]
+fn dry_run_writes_the_files_of_a_newer_release_and_keeps_edits() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    pass_point_of_no_return(&plan);
+    let journal = fs::read(plan.join("state/journal.jsonl")).unwrap();
+    let line = "revert --to 3.9 --node-hook /bin/false";
+    let file = plan.join("nodes/2/revert-3.9.properties");
+
+    assert_run(&plan, line, 2, "run-task` failed");
+    let edited = fs::read_to_string(&file).unwrap() + "num.io.threads=3\n";
+    fs::write(&file, &edited).unwrap();
+    assert_run(&plan, line, 2, "run-task` failed");
+    assert_eq!(fs::read_to_string(&file).unwrap(), edited);
+
+    let file = fs::File::options().write(true).open(file).unwrap();
+    file.set_modified(std::time::UNIX_EPOCH).unwrap();
+    assert_run(&plan, line, 2, "original.properties was edited");
+    assert_eq!(fs::read(plan.join("state/journal.jsonl")).unwrap(), journal);
+    assert!(!plan.join("state/executor.json").exists());
+}
+
+#[test]
+fn controller_is_exported_stamped_and_set_aside() {
+    let dir = tempfile::tempdir().unwrap();
+    let (plan, log_dir) = (offline_plan(dir.path()), dir.path().join("controllers/3000"));
+    run_task(&request(&plan, "prepare"));
+    let task = |name: &str| {
+        let mut request = request(&plan, "");
+        request["task"] = json!({"revert": name});
+        request["revert"] = json!({"release": "2.8", "stage": "final"});
+        let response = run_task(&request);
+        assert_eq!(response["problem"], Value::Null);
+        response
+    };
+
+    let exported = task("export-final");
+    assert!(exported["export"].is_string() && exported["metadataStamp"][0].is_string());
+    assert_eq!(task("check-stopped")["metadataStamp"], exported["metadataStamp"]);
+    fs::write(log_dir.join("__cluster_metadata-0/quorum-state"), "{}").unwrap();
+    assert_ne!(task("check-stopped")["metadataStamp"], exported["metadataStamp"]);
+
+    task("set-aside");
+    assert_eq!(names(&log_dir), [".kraft-bridge-aside.attempt-1"]);
+}
