@@ -74,7 +74,6 @@ impl From<ZkRelease> for Version {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use crate::Method;
     use crate::sequencer::testing::manifest;
 
