@@ -38,9 +38,9 @@ impl RevertPlan<'_> {
         for (state, pending) in &remaining {
             self.change(state, pending, files)?;
         }
-        let identity = reverted_identity(self.revert.node.id, self.revert.cluster_id);
         for (state, _) in &remaining {
-            files.replace(&[(state.identity_path(), identity.clone().into())])?;
+            let identity = reverted_identity(self.revert, &state.kraft_identity().unwrap_or_default());
+            files.replace(&[(state.identity_path(), identity)])?;
         }
         Ok(())
     }

@@ -41,7 +41,8 @@ impl<'a> Changes<'a> {
         reads_segments: bool,
         findings: &mut Vec<Finding>,
     ) -> anyhow::Result<RevertJournal> {
-        let identity = reverted_identity(revert.node.id, revert.cluster_id);
+        let original = directory.meta_properties.as_deref().unwrap_or_default();
+        let identity = reverted_identity(revert, original);
         let mut changes = Changes {
             revert,
             directory,
@@ -49,8 +50,8 @@ impl<'a> Changes<'a> {
             journal: RevertJournal {
                 version: VERSION,
                 run: run.clone(),
-                meta_properties: directory.meta_properties.as_deref().unwrap_or_default().into(),
-                fingerprint: fingerprint(directory, identity.as_bytes(), replicas.kept.iter().copied()),
+                meta_properties: original.into(),
+                fingerprint: fingerprint(directory, &identity, replicas.kept.iter().copied()),
                 set_aside: BTreeMap::new(),
                 converted: BTreeMap::new(),
                 removed: BTreeMap::new(),

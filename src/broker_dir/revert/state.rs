@@ -4,15 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use kraft_bridge_migration::finding::{Code, Finding};
-use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists, sibling};
 use kraft_bridge_raft::storage::file_names::{ASIDE_PREFIX, META_PROPERTIES};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-use super::finding;
 use super::journal::{FILE_NAME, RevertJournal};
+use super::{BrokerRevert, finding};
 use crate::broker_dir::coordinator::CoordinatorTopic;
 use crate::broker_dir::replica_name::ReplicaKind;
 use crate::broker_dir::scan::{LogDir, ReplicaDir, read};
@@ -192,16 +191,21 @@ pub(super) fn check_stopped(directories: &[LogDir]) -> Vec<Finding> {
         .collect()
 }
 
-/// Returns the content of `meta.properties` in ZooKeeper mode. The comment makes it differ from every file that
-/// Kafka writes.
-pub(super) fn reverted_identity(node: NodeId, cluster_id: &str) -> String {
+/// Returns the content of `meta.properties` in ZooKeeper mode. The comment makes it differ from the `original`,
+/// even if an earlier revert wrote that.
+pub(super) fn reverted_identity(revert: &BrokerRevert<'_>, original: &[u8]) -> Vec<u8> {
     let identity = MetaProperties {
         version: 0,
-        node_id: Some(node),
-        cluster_id: Some(cluster_id.to_owned()),
+        node_id: Some(revert.node.id),
+        cluster_id: Some(revert.cluster_id.to_owned()),
         directory_id: None,
     };
-    format!("#Written by kraft-bridge revert-broker\n{}", identity.encode())
+    let digest = hex::encode(Sha256::digest(original));
+    format!(
+        "#Written by kraft-bridge revert-broker in place of SHA-256 {digest}\n{}",
+        identity.encode()
+    )
+    .into()
 }
 
 /// Returns a digest of the state that a broker changes when it starts or appends, and that a revert does not.
