@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
+use anyhow::Context;
 use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::batch::BatchError;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError};
 use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, parse_segment, parse_snapshot};
@@ -16,7 +18,7 @@ pub(super) fn check(
     revert: &BrokerRevert<'_>,
     directory: &LogDir,
     identities: &[MetaProperties],
-) -> Result<Option<Finding>, ReadError> {
+) -> anyhow::Result<Option<Finding>> {
     let path = directory.path.join(METADATA_PARTITION);
     let Some(log) = &directory.metadata_partition else {
         let is_zookeeper_mode = identities.iter().any(|identity| identity.version == 0);
@@ -30,7 +32,11 @@ pub(super) fn check(
     if revert.is_export_live {
         return Ok(None);
     }
-    let (end, exported) = (log_end(&path, &log.files)?, revert.end);
+    let end = log_end(&path, &log.files).context(
+        "cannot compare the export with the broker's metadata log; start and stop the broker in KRaft mode, \
+         which repairs the log",
+    )?;
+    let exported = revert.end;
     Ok((end > exported).then(|| {
         let problem = format!(
             "the broker's log ends at offset {} in epoch {}, but the export at offset {} in epoch {}",
@@ -53,8 +59,11 @@ fn log_end(directory: &Path, names: &[String]) -> Result<OffsetAndEpoch, ReadErr
             Ok(())
         });
         match read {
-            // Kafka truncates the active segment at its first invalid batch.
-            Err(ReadError::Batch { .. }) if age == 0 => {}
+            // The broker was killed, or is appending.
+            Err(ReadError::Batch {
+                error: BatchError::Truncated { .. },
+                ..
+            }) if age == 0 => {}
             read => read?,
         }
         if end.is_some() {
