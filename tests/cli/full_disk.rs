@@ -37,9 +37,9 @@ impl Disk {
     }
 }
 
-const NAMESPACES: [&str; 3] = ["--user", "--map-root-user", "--mount"];
+pub(crate) const NAMESPACES: [&str; 3] = ["--user", "--map-root-user", "--mount"];
 
-fn can_mount() -> bool {
+pub(crate) fn can_mount() -> bool {
     let result = Command::new("unshare")
         .args(NAMESPACES)
         .args(["mount", "-t", "tmpfs", "tmpfs", "/tmp"])

@@ -31,6 +31,7 @@ mod preflight;
 mod prepare_broker;
 mod private_files;
 mod record_offsets;
+mod revert_broker;
 mod revert_plan;
 mod serve;
 mod snapshot_source;

@@ -30,6 +30,8 @@ mod plan;
 mod replicas;
 mod space;
 mod state;
+#[cfg(test)]
+mod tests;
 mod undo;
 
 use std::path::Path;
