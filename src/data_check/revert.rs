@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::IgnoreList;
+use kraft_bridge_migration::revert::usable_isr;
 use kraft_bridge_migration::translate::project;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
@@ -55,13 +58,7 @@ pub(crate) fn check_reverted(
 ) -> anyhow::Result<Vec<Finding>> {
     let mut checker = options.prepare()?;
     checker.recordings.check_cluster(Some(&metadata.cluster_id))?;
-    let topics = metadata.image().topics.iter();
-    let source = LegacyCluster {
-        topics: topics
-            .map(|(name, topic)| (name.to_owned(), project::topic(topic)))
-            .collect(),
-        ..LegacyCluster::default()
-    };
+    let source = reverted_topics(metadata.image());
     let mut baseline = baseline(&source, std::mem::take(&mut checker.recordings.brokers));
     baseline.cluster_id = Some(metadata.cluster_id.clone());
     let result = checker.compare(&baseline, &IgnoreList::default(), |result| {
@@ -73,6 +70,25 @@ pub(crate) fn check_reverted(
     });
     let findings = result.context("cannot check the messages and offsets")?.findings;
     Ok(findings.into_iter().map(with_revert_advice).collect())
+}
+
+/// Returns the topics of `image` with the ISRs that the revert writes.
+fn reverted_topics(image: &MetadataImage) -> LegacyCluster {
+    let mut cluster = LegacyCluster::default();
+    for (name, topic) in image.topics.iter() {
+        cluster.topics.insert(name.to_owned(), project::topic(topic));
+    }
+    for record in image.records() {
+        if let MetadataRecord::Partition(record) = record
+            && let Some(name) = image.topics.name(record.topic_id)
+            && let Some(topic) = cluster.topics.get_mut(name)
+            && let Some(partition) = topic.partitions.get_mut(&record.partition_id)
+            && let Some(state) = &mut partition.state
+        {
+            state.isr = usable_isr(&record);
+        }
+    }
+    cluster
 }
 
 /// Returns the baseline without the replicas of topics that were deleted while their broker was down.

@@ -20,6 +20,7 @@ mod tests;
 mod tree;
 
 use kraft_bridge_metadata::image::MetadataImage;
+pub use partitions::usable_isr;
 pub use release::{ZkRelease, ZkReleaseError};
 pub use tree::{is_being_written, restore_tree};
 

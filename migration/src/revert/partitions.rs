@@ -43,7 +43,7 @@ impl Revert<'_> {
 /// With eligible leader replicas (KIP-966), a shutdown of all brokers empties every ISR. Each eligible replica has
 /// the committed messages, but only the last leader also has those acknowledged with `acks=1`. A last leader that
 /// is not eligible had an unclean shutdown, and is the last resort, as in KRaft.
-fn usable_isr(record: &PartitionRecord) -> NodeIds {
+pub fn usable_isr(record: &PartitionRecord) -> NodeIds {
     if !record.isr.is_empty() {
         return record.isr.clone();
     }
