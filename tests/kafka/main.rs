@@ -30,6 +30,7 @@ mod online;
 mod pages;
 mod plan;
 mod rehearse;
+mod revert;
 mod tables;
 mod verify;
 mod zookeeper;

@@ -187,7 +187,7 @@ public class Witness {
     private KafkaConsumer<byte[], byte[]> consumer(String group) {
         var settings = new Properties();
         settings.putAll(properties);
-        settings.put("isolation.level", "read_committed");
+        settings.putIfAbsent("isolation.level", "read_committed");
         settings.put("auto.offset.reset", "earliest");
         settings.put("enable.auto.commit", "false");
         settings.put("max.poll.records", "50");

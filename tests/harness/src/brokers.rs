@@ -230,7 +230,7 @@ fn disks(version: &str) -> &'static [&'static str] {
 }
 
 /// Returns the JAAS entry for SCRAM authentication.
-pub(crate) fn scram_jaas_entry(user: &str, password: &str, options: &str) -> String {
+pub fn scram_jaas_entry(user: &str, password: &str, options: &str) -> String {
     let module = "org.apache.kafka.common.security.scram.ScramLoginModule";
     format!("{module} required username=\"{user}\" password=\"{password}\"{options};")
 }

@@ -66,6 +66,8 @@ pub enum Tool {
     Storage,
     /// A test client built on Kafka's clients; see `java/Witness.java` for its commands.
     Witness,
+    /// Changes and descriptions for which Kafka's tools are too slow or too strict: `java/Workload.java`.
+    Workload,
     /// A ZooKeeper client: `java/Znodes.java`.
     Znodes,
     /// Kafka's authorizers: `java/Decisions.java`.
@@ -129,6 +131,7 @@ impl Tool {
             ),
             Tool::Storage => "kafka.tools.StorageTool",
             Tool::Witness => "Witness",
+            Tool::Workload => "Workload",
             Tool::Znodes => "Znodes",
             Tool::Decisions => "Decisions",
             Tool::CachedMetadata => "CachedMetadata",
@@ -332,6 +335,7 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
         "Decisions.java",
         "ShortNames.java",
         "Witness.java",
+        "Workload.java",
         "Znodes.java",
     ]
     .map(source);

@@ -9,17 +9,17 @@ use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, timed};
 use crate::{PROGRAM, fresh_dir};
 
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
-pub(super) const APPLY: &str = "apply plan --hook ./hook --timeout 4m";
+pub(crate) const APPLY: &str = "apply plan --hook ./hook --timeout 4m";
 
 /// A cluster and the ids of its future controllers.
-pub(super) struct Migration {
-    pub(super) cluster: HookedCluster,
-    controllers: Vec<i32>,
+pub(crate) struct Migration {
+    pub(crate) cluster: HookedCluster,
+    pub(crate) controllers: Vec<i32>,
 }
 
 impl Migration {
     /// Starts the old cluster in the directory `name`.
-    pub(super) fn start(name: &str, options: HookedOptions, controllers: &[i32]) -> Migration {
+    pub(crate) fn start(name: &str, options: HookedOptions, controllers: &[i32]) -> Migration {
         Migration {
             cluster: HookedCluster::start(&fresh_dir(name), Path::new(PROGRAM), options).unwrap(),
             controllers: controllers.to_vec(),
@@ -28,7 +28,7 @@ impl Migration {
 
     /// Runs kraft-bridge with an empty stdin and returns its stdout and stderr. It must exit with `status`, and
     /// print no secret.
-    pub(super) fn run(&self, arguments: &str, status: i32) -> String {
+    pub(crate) fn run(&self, arguments: &str, status: i32) -> String {
         let mut command = self.cluster.command(arguments);
         let (output, elapsed) = timed(|| command.stdin(Stdio::null()).output().unwrap());
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
@@ -41,37 +41,37 @@ impl Migration {
     }
 
     /// Writes the plan, with additional `options`.
-    pub(super) fn plan(&self, method: &str, options: &str) {
+    pub(crate) fn plan(&self, method: &str, options: &str) {
         let arguments = self.cluster.plan_arguments(method, &self.controllers).unwrap();
         self.run(&format!("{arguments} {options}"), 0);
     }
 
     /// Rehearses the plan, which must not stop or start a node.
-    pub(super) fn rehearse(&self) {
+    pub(crate) fn rehearse(&self) {
         let before = self.history();
         self.run(&self.cluster.rehearse_arguments().unwrap(), 0);
         assert_eq!(self.history(), before);
     }
 
     /// Runs the migration to its end.
-    pub(super) fn apply(&self) -> String {
+    pub(crate) fn apply(&self) -> String {
         self.run(&format!("{APPLY} --yes"), 0)
     }
 
     /// Returns each start and stop of a node so far.
-    pub(super) fn history(&self) -> Vec<String> {
+    pub(crate) fn history(&self) -> Vec<String> {
         self.cluster.hook.history().unwrap()
     }
 
     /// Returns the programs and files that a node was started with, such as `kafka-new server.properties`.
-    pub(super) fn starts_of(&self, id: i32) -> Vec<String> {
+    pub(crate) fn starts_of(&self, id: i32) -> Vec<String> {
         let prefix = format!("start {id} ");
         let start = |line: &String| line.strip_prefix(&prefix).map(str::to_owned);
         self.history().iter().filter_map(start).collect()
     }
 
     /// Asserts that each of the nodes runs `program`, or is stopped if that is `None`.
-    pub(super) fn assert_running(&self, nodes: &[i32], program: Option<&str>) {
+    pub(crate) fn assert_running(&self, nodes: &[i32], program: Option<&str>) {
         for &id in nodes {
             let running = self.cluster.hook.program(id).unwrap();
             assert_eq!(running.as_deref(), program, "node {id}");
@@ -80,7 +80,7 @@ impl Migration {
 
     /// Asserts that every node runs the newest Apache Kafka, and that the cluster is otherwise unchanged. Returns
     /// the features and the quorum as Kafka's tools describe them.
-    pub(super) fn assert_complete(&self) -> String {
+    pub(crate) fn assert_complete(&self) -> String {
         self.assert_running(&self.cluster.broker_ids(), Some("kafka-new"));
         self.assert_running(&self.controllers, Some("kafka-new"));
         self.run("status plan --wait in-sync --timeout 1m", 0);
@@ -103,7 +103,7 @@ impl Migration {
 }
 
 /// Asserts that the producer is still served, and that no acknowledged record was lost.
-pub(super) fn assert_no_loss(mut load: Load) {
+pub(crate) fn assert_no_loss(mut load: Load) {
     load.wait_for_acknowledgement().unwrap();
     let result = load.finish().unwrap();
     let (records, pause) = (result.acknowledged.len(), result.longest_pause);

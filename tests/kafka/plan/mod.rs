@@ -3,7 +3,7 @@
 //!
 //! `./test soak plan` covers the online method, rollback, other releases and the other executors.
 
-mod migration;
+pub(crate) mod migration;
 mod soak;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;

@@ -62,12 +62,12 @@ impl Clients {
         Ok(clients)
     }
 
-    /// Creates topics, ACLs, a quota, records and a consumer group's offsets.
+    /// Creates topics, ACLs, a quota, records and a consumer group's offsets on brokers of a Kafka version.
     ///
     /// # Errors
     ///
     /// Fails if a tool fails.
-    pub fn populate(&mut self) -> anyhow::Result<()> {
+    pub fn populate(&mut self, version: &str) -> anyhow::Result<()> {
         let replicas = self.brokers[0].replicas;
         let witness = |command: &str| self.witness("admin", command);
         let acl = |rule: &str| self.admin(Tool::Acls, &format!("--add {rule}"));
@@ -79,14 +79,14 @@ impl Clients {
             acl("--allow-principal User:alice --producer --consumer --topic events --group *"),
             acl("--allow-principal User:* --operation Write --topic audit"),
             acl("--deny-principal User:mallory --operation Write --topic audit"),
-            self.admin(
-                Tool::Configs,
-                "--alter --user alice --add-config producer_byte_rate=10485760",
-            ),
             self.await_isr(),
             witness("produce orders 100 200 100"),
             witness("consume billing orders 600"),
         ];
+        if has_quota_api(version) {
+            let quota = "--alter --user alice --add-config producer_byte_rate=10485760";
+            calls.push(self.admin(Tool::Configs, quota));
+        }
         calls.extend(READ_DATA.map(witness));
         let mut outputs = Tools::new(WITNESS)?.run(&calls)?;
         self.data = outputs.split_off(calls.len() - READ_DATA.len());
@@ -179,12 +179,21 @@ impl Clients {
         Call::new(Tool::Witness, &format!("{} {command}", self.file(user).display()))
     }
 
+    /// Returns the call of a `Workload.java` command as a user.
+    pub fn workload(&self, user: &str, command: &str) -> Call {
+        Call::new(
+            Tool::Workload,
+            &format!("{} {command}", self.file(user).display()),
+        )
+    }
+
     /// Returns the path of a user's properties file.
     pub fn file(&self, user: &str) -> PathBuf {
         self.dir.join(format!("client-{user}.properties"))
     }
 
-    fn await_isr(&self) -> Call {
+    /// Returns the call that waits until all brokers are live and all replicas are in sync.
+    pub fn await_isr(&self) -> Call {
         self.witness("admin", &format!("await {} 120 isr", self.brokers.len()))
     }
 
@@ -196,7 +205,8 @@ impl Clients {
         self.brokers.iter().map(address).collect::<Vec<_>>().join(",")
     }
 
-    fn settings(&self, user: &str) -> Properties {
+    /// Returns the client settings of a user whose password is `USER-password`.
+    pub fn settings(&self, user: &str) -> Properties {
         let jaas = scram_jaas_entry(user, &format!("{user}-password"), "");
         let settings = Properties::new()
             .with("bootstrap.servers", self.bootstrap_servers(user))
@@ -214,4 +224,9 @@ impl Clients {
             .with("ssl.truststore.location", truststore.display())
             .with("ssl.truststore.password", STORE_PASSWORD)
     }
+}
+
+/// Returns true if brokers of a Kafka version describe and alter quotas, which Kafka 2.6 added (KIP-546).
+pub fn has_quota_api(version: &str) -> bool {
+    version >= "2.6"
 }

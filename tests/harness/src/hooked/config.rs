@@ -35,7 +35,7 @@ pub struct BrokerConfig {
     pub replicas: usize,
     /// `min.insync.replicas`.
     pub min_isr: usize,
-    /// Additional settings, which must not repeat a key.
+    /// Additional settings. They replace the template's one-line settings, and may use its placeholders.
     pub additional: Properties,
 }
 
@@ -56,7 +56,12 @@ impl BrokerConfig {
             ("@MIN_ISR@", self.min_isr.to_string()),
         ];
         let fill = |text: String, (name, value): &(&str, String)| text.replace(name, value);
-        values.iter().fold(TEMPLATE.to_owned(), fill) + &self.additional.text()
+        let is_kept = |line: &&str| {
+            let setting = line.split_once('=');
+            setting.is_none_or(|(key, _)| self.additional.get(key).is_none())
+        };
+        let kept: String = TEMPLATE.split_inclusive('\n').filter(is_kept).collect();
+        values.iter().fold(kept + &self.additional.text(), fill)
     }
 
     /// Returns the same settings as an environment file for the Apache or Confluent image.

@@ -123,6 +123,24 @@ impl Hook {
         Ok(())
     }
 
+    /// Kills a node and waits until it has exited.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the script fails.
+    pub fn kill(&self, id: i32) -> anyhow::Result<()> {
+        run(&mut self.command("kill", id)).map(drop)
+    }
+
+    /// Returns the output of a node since its last start.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the node has never been started.
+    pub fn output(&self, id: i32) -> anyhow::Result<String> {
+        Ok(fs::read_to_string(self.dir.join(format!("run/{id}.out")))?)
+    }
+
     /// Returns the program that a node runs, or `None` if it is stopped.
     ///
     /// # Errors
@@ -151,7 +169,7 @@ impl Hook {
     pub fn wait_until_started(&self, id: i32) -> anyhow::Result<()> {
         let deadline = now() + START_TIMEOUT;
         loop {
-            let output = fs::read_to_string(self.dir.join(format!("run/{id}.out"))).unwrap_or_default();
+            let output = self.output(id).unwrap_or_default();
             if output.contains(kafka::STARTED) {
                 return Ok(());
             }

@@ -15,7 +15,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-pub use clients::Clients;
+pub use clients::{Clients, has_quota_api};
 pub use config::BrokerConfig;
 pub use hook::Hook;
 
@@ -23,6 +23,7 @@ use crate::install::{Product, libs};
 use crate::process::free_port;
 use crate::properties::Properties;
 use crate::versions::KAFKA_NEWEST;
+use crate::znodes::Znodes;
 use crate::zookeeper::{Zookeeper, ZookeeperOptions};
 
 const HOST: &str = "127.0.0.1";
@@ -42,7 +43,9 @@ pub struct HookedOptions {
     pub has_environment_files: bool,
     /// Whether the brokers authenticate to ZooKeeper and protect their znodes with ACLs.
     pub has_zookeeper_sasl: bool,
-    /// Additional settings of every broker.
+    /// The version of a standalone ZooKeeper, or `None` for the one that is bundled with Kafka.
+    pub zookeeper_version: Option<&'static str>,
+    /// Additional settings of every broker; see [`BrokerConfig::additional`].
     pub additional: Properties,
 }
 
@@ -55,6 +58,7 @@ impl HookedOptions {
             min_isr: brokers.min(2),
             has_environment_files: false,
             has_zookeeper_sasl: false,
+            zookeeper_version: None,
             additional: Properties::new(),
         }
     }
@@ -73,7 +77,10 @@ pub struct HookedCluster {
     pub clients: Clients,
     /// The only ZooKeeper server. The chroot is `/kafka`.
     pub zookeeper: Zookeeper,
-    options: HookedOptions,
+    /// A client of that server, without the chroot, with the brokers' credentials.
+    pub znodes: Znodes,
+    /// The options that the cluster was started with.
+    pub options: HookedOptions,
     kraft_bridge: PathBuf,
 }
 
@@ -96,7 +103,10 @@ impl HookedCluster {
             zk_options.config.push(provider.to_owned());
             additional = additional.with("zookeeper.set.acl", true);
         }
-        let zookeeper = Zookeeper::start(Product::Kafka, options.version, dir, &zk_options)?;
+        let zookeeper = match options.zookeeper_version {
+            Some(version) => Zookeeper::start(Product::Zookeeper, version, dir, &zk_options)?,
+            None => Zookeeper::start(Product::Kafka, options.version, dir, &zk_options)?,
+        };
         let mut brokers = Vec::new();
         for id in (1..).take(options.brokers) {
             brokers.push(BrokerConfig {
@@ -112,17 +122,20 @@ impl HookedCluster {
                 additional: additional.clone(),
             });
         }
+        let sasl = format!("-Dzookeeper.sasl.client={}", options.has_zookeeper_sasl);
+        let client_arguments = [&jvm_arguments[..], &[sasl]].concat();
         let mut cluster = HookedCluster {
             dir: dir.to_owned(),
             hook: Hook::install(dir, options.version, kraft_bridge, &jvm_arguments)?,
             clients: Clients::create(dir, &brokers)?,
             kraft_bridge: kraft_bridge.to_owned(),
+            znodes: Znodes::new(&zookeeper.address).with_jvm_arguments(&client_arguments),
             brokers,
             zookeeper,
             options,
         };
         cluster.start_brokers()?;
-        cluster.clients.populate()?;
+        cluster.clients.populate(cluster.options.version)?;
         Ok(cluster)
     }
 

@@ -80,7 +80,7 @@ impl Cluster {
         for (_, name) in CONTROLLERS {
             cluster.install_controller(name);
         }
-        cluster.clients.populate().unwrap();
+        cluster.clients.populate(version).unwrap();
         cluster
     }
 

@@ -1,0 +1,113 @@
+//! The steps that all cases share.
+
+use std::fs;
+
+use kraft_bridge_harness::brokers::{DYNAMIC_PASSWORD, TOKEN_KEY};
+use kraft_bridge_harness::legacy::ENCODER_SECRET;
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
+use kraft_bridge_harness::{HookedOptions, Properties};
+
+use super::checks::{self, DISKS, Description};
+use super::workload;
+use crate::plan::migration::Migration;
+
+/// The dry run. The gates expire early, so that a stuck revert fails the test.
+pub(super) const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
+
+/// Returns the options of a cluster that stays writable without one broker.
+pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
+    let additional = Properties::new()
+        .with(
+            "log.dirs",
+            DISKS.map(|disk| format!("@LOG_DIR@/{disk}")).join(","),
+        )
+        .with("password.encoder.secret", ENCODER_SECRET)
+        .with("delegation.token.master.key", TOKEN_KEY)
+        .with("transaction.max.timeout.ms", 3_600_000);
+    HookedOptions {
+        min_isr: 1,
+        additional,
+        ..HookedOptions::new(version, brokers)
+    }
+}
+
+/// A cluster that was migrated, and has then run the workload.
+pub(super) struct Scenario {
+    pub(super) migration: Migration,
+    /// The cluster at the end of the workload.
+    before: Description,
+}
+
+impl Scenario {
+    /// Starts a cluster in the directory `name`, migrates it with `method`, and runs the workload.
+    pub(super) fn start(name: &str, options: HookedOptions, method: &str, controllers: &[i32]) -> Scenario {
+        let migration = Migration::start(name, options, controllers);
+        println!(
+            "The plan and the nodes' output are in {}",
+            migration.cluster.dir.display()
+        );
+        migration.plan(method, "");
+        migration.apply();
+        workload::run(&migration.cluster);
+        let before = checks::describe(&migration.cluster, KAFKA_NEWEST);
+        checks::assert_has_workload(&before);
+        Scenario { migration, before }
+    }
+
+    /// Runs `revert` with more arguments, and returns its output. It must exit with `status`.
+    pub(super) fn run(&self, arguments: &str, status: i32) -> String {
+        let output = self.migration.run(&format!("{REVERT} {arguments}"), status);
+        for secret in [DYNAMIC_PASSWORD, ENCODER_SECRET, TOKEN_KEY] {
+            assert!(!output.contains(secret), "the output contains {secret}");
+        }
+        output
+    }
+
+    /// Runs the dry run, which must name the consumer-protocol group and must not stop or start a node.
+    pub(super) fn dry_run(&self) {
+        let history = self.migration.history();
+        let output = self.run("", 0);
+        assert!(output.contains("modern"), "{output}");
+        assert_eq!(self.migration.history(), history);
+    }
+
+    /// Asserts that all replicas are in sync, and that the cluster has the content from the end of the workload.
+    pub(super) fn assert_unchanged(&self, version: &str) {
+        let cluster = &self.migration.cluster;
+        cluster.clients.wait_until_in_sync().unwrap();
+        checks::assert_same(&self.before, &checks::describe(cluster, version));
+    }
+
+    /// Reverts the cluster to its original release, checks it, and migrates it again.
+    pub(super) fn revert_and_migrate_again(&self) {
+        let (migration, cluster) = (&self.migration, &self.migration.cluster);
+        self.run("--apply --yes", 0);
+        let brokers = cluster.broker_ids();
+        migration.assert_running(&brokers, Some("kafka-old"));
+        let mut controllers = migration.controllers.clone();
+        controllers.retain(|id| !brokers.contains(id));
+        migration.assert_running(&controllers, None);
+
+        self.assert_unchanged(cluster.options.version);
+        checks::assert_logs_are_intact(cluster);
+        checks::assert_security(cluster);
+        checks::assert_work_continues(cluster);
+        if cluster.options.has_zookeeper_sasl {
+            checks::assert_znode_acls(cluster);
+        }
+        self.migrate_again();
+    }
+
+    fn migrate_again(&self) {
+        let (migration, cluster) = (&self.migration, &self.migration.cluster);
+        let mut reverted = checks::describe(cluster, cluster.options.version);
+        // Brokers before 2.6 cannot describe quotas, so this shows that they were in ZooKeeper.
+        reverted.insert("quotas", self.before["quotas"].clone());
+        fs::rename(cluster.dir.join("plan"), cluster.dir.join("first-plan")).unwrap();
+        migration.plan("offline", "");
+        migration.apply();
+        migration.assert_running(&cluster.broker_ids(), Some("kafka-new"));
+        checks::assert_same(&reverted, &checks::describe(cluster, KAFKA_NEWEST));
+        checks::assert_security(cluster);
+    }
+}
