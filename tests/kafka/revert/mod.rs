@@ -19,6 +19,5 @@ fn secured_2_8_is_reverted_with_converted_records() {
         ..options("2.8.2", 2)
     };
     let scenario = Scenario::start("revert-2.8", options, "offline", &[3000]);
-    scenario.dry_run();
     scenario.revert_and_migrate_again();
 }

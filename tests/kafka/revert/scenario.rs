@@ -12,7 +12,7 @@ use super::workload;
 use crate::plan::migration::Migration;
 
 /// The dry run. The gates expire early, so that a stuck revert fails the test.
-pub(super) const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
+const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
 
 /// Returns the options of a cluster that stays writable without one broker.
 pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
@@ -34,8 +34,6 @@ pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
 /// A cluster that was migrated, and has then run the workload.
 pub(super) struct Scenario {
     pub(super) migration: Migration,
-    /// The cluster at the end of the workload.
-    before: Description,
 }
 
 impl Scenario {
@@ -49,9 +47,7 @@ impl Scenario {
         migration.plan(method, "");
         migration.apply();
         workload::run(&migration.cluster);
-        let before = checks::describe(&migration.cluster, KAFKA_NEWEST);
-        checks::assert_has_workload(&before);
-        Scenario { migration, before }
+        Scenario { migration }
     }
 
     /// Runs `revert` with more arguments, and returns its output. It must exit with `status`.
@@ -64,23 +60,28 @@ impl Scenario {
     }
 
     /// Runs the dry run, which must name the consumer-protocol group and must not stop or start a node.
-    pub(super) fn dry_run(&self) {
+    fn dry_run(&self) {
         let history = self.migration.history();
         let output = self.run("", 0);
         assert!(output.contains("modern"), "{output}");
         assert_eq!(self.migration.history(), history);
     }
 
-    /// Asserts that all replicas are in sync, and that the cluster has the content from the end of the workload.
-    pub(super) fn assert_unchanged(&self, version: &str) {
+    /// Asserts that all replicas are in sync, and that the cluster has the content `before`.
+    pub(super) fn assert_unchanged(&self, before: &Description, version: &str) {
         let cluster = &self.migration.cluster;
         cluster.clients.wait_until_in_sync().unwrap();
-        checks::assert_same(&self.before, &checks::describe(cluster, version));
+        checks::assert_same(before, &checks::describe(cluster, version));
     }
 
-    /// Reverts the cluster to its original release, checks it, and migrates it again.
+    /// Kills a broker, reverts the cluster to its original release, checks it, and migrates it again.
     pub(super) fn revert_and_migrate_again(&self) {
         let (migration, cluster) = (&self.migration, &self.migration.cluster);
+        workload::run_without_broker(cluster);
+        let before = checks::describe(cluster, KAFKA_NEWEST);
+        checks::assert_has_workload(&before);
+
+        self.dry_run();
         self.run("--apply --yes", 0);
         let brokers = cluster.broker_ids();
         migration.assert_running(&brokers, Some("kafka-old"));
@@ -88,21 +89,21 @@ impl Scenario {
         controllers.retain(|id| !brokers.contains(id));
         migration.assert_running(&controllers, None);
 
-        self.assert_unchanged(cluster.options.version);
+        self.assert_unchanged(&before, cluster.options.version);
         checks::assert_logs_are_intact(cluster);
         checks::assert_security(cluster);
         checks::assert_work_continues(cluster);
         if cluster.options.has_zookeeper_sasl {
             checks::assert_znode_acls(cluster);
         }
-        self.migrate_again();
+        self.migrate_again(&before);
     }
 
-    fn migrate_again(&self) {
+    fn migrate_again(&self, before: &Description) {
         let (migration, cluster) = (&self.migration, &self.migration.cluster);
         let mut reverted = checks::describe(cluster, cluster.options.version);
         // Brokers before 2.6 cannot describe quotas, so this shows that they were in ZooKeeper.
-        reverted.insert("quotas", self.before["quotas"].clone());
+        reverted.insert("quotas", before["quotas"].clone());
         fs::rename(cluster.dir.join("plan"), cluster.dir.join("first-plan")).unwrap();
         migration.plan("offline", "");
         migration.apply();

@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{HookedOptions, cluster_lock};
 
+use super::checks;
 use super::scenario::{Scenario, options};
 use crate::PROGRAM;
 
@@ -24,7 +25,6 @@ fn combined_nodes_are_reverted_to_3_9_and_an_emptied_chroot() {
     let _guard = cluster_lock();
     let scenario = Scenario::start("revert-3.9", options(KAFKA_3_9, 3), "offline", &[1, 2, 3]);
     scenario.migration.cluster.znodes.delete("/kafka").unwrap();
-    scenario.dry_run();
     scenario.revert_and_migrate_again();
 }
 
@@ -37,7 +37,7 @@ fn interrupted_revert_to_1_1_is_undone_and_repeated() {
     let authorizer = "kafka.security.auth.SimpleAclAuthorizer";
     options.additional = options.additional.with("authorizer.class.name", authorizer);
     let scenario = Scenario::start("revert-1.1", options, "offline", &[3000]);
-    scenario.dry_run();
+    let before = checks::describe(&scenario.migration.cluster, KAFKA_NEWEST);
 
     let hook = scenario.migration.cluster.dir.join("failing-node-hook");
     fs::write(&hook, FAILING_NODE_HOOK.replace("@PROGRAM@", PROGRAM)).unwrap();
@@ -50,7 +50,7 @@ fn interrupted_revert_to_1_1_is_undone_and_repeated() {
     scenario
         .migration
         .assert_running(&[1, 2, 3000], Some("kafka-new"));
-    scenario.assert_unchanged(KAFKA_NEWEST);
+    scenario.assert_unchanged(&before, KAFKA_NEWEST);
 
     scenario.revert_and_migrate_again();
 }
@@ -64,6 +64,5 @@ fn finalized_online_migration_is_reverted() {
         ..options(KAFKA_3_9, 2)
     };
     let scenario = Scenario::start("revert-online", options, "online", &[3000]);
-    scenario.dry_run();
     scenario.revert_and_migrate_again();
 }

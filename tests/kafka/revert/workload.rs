@@ -8,23 +8,24 @@ use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{Call, HookedCluster, Tool, Tools, keystore};
 
 /// The broker that is killed, and that stays down until the revert.
-pub(super) const KILLED: i32 = 2;
+const KILLED: i32 = 2;
 
-/// Changes topics, records, groups and security metadata, then kills a broker and changes more.
+/// Changes topics, records, groups and security metadata.
 pub(super) fn run(cluster: &HookedCluster) {
-    let tools = Tools::new(KAFKA_NEWEST).unwrap();
     let clients = &cluster.clients;
     let modern = clients.settings("admin").with("group.protocol", "consumer");
     modern.write(&clients.file("modern")).unwrap();
 
     let mut calls = [data(cluster), security(cluster), replace_keystore(cluster)].concat();
     calls.push(clients.workload("alice-internal", "token"));
-    let token = tools.run(&calls).unwrap().pop().unwrap();
+    let token = Tools::new(KAFKA_NEWEST)
+        .unwrap()
+        .run(&calls)
+        .unwrap()
+        .pop()
+        .unwrap();
     write_token_client(cluster, &token);
     trust_only_new_keystore(cluster);
-
-    cluster.hook.kill(KILLED).unwrap();
-    tools.run(&without_broker(cluster)).unwrap();
 }
 
 fn data(cluster: &HookedCluster) -> Vec<Call> {
@@ -111,11 +112,12 @@ fn write_internal_client(cluster: &HookedCluster, name: &str, user: &str, passwo
     settings.write(&cluster.clients.file(name)).unwrap();
 }
 
-/// Returns the changes that the killed broker misses.
-fn without_broker(cluster: &HookedCluster) -> Vec<Call> {
+/// Kills a broker, and makes changes that it misses. Leaves a transaction open.
+pub(super) fn run_without_broker(cluster: &HookedCluster) {
+    cluster.hook.kill(KILLED).unwrap();
     let witness = |command| cluster.clients.witness("admin", command);
     let workload = |command: &str| cluster.clients.workload("admin", command);
-    vec![
+    let calls = [
         workload(&format!("await-brokers {}", cluster.brokers.len() - 1)),
         workload("delete deleted recreated"),
         witness("assign recreated 2,1"),
@@ -127,5 +129,6 @@ fn without_broker(cluster: &HookedCluster) -> Vec<Call> {
         workload("abandon payments transactional"),
         // The open transaction hides these records from `read_committed` consumers.
         witness("produce payments 3 100 3"),
-    ]
+    ];
+    Tools::new(KAFKA_NEWEST).unwrap().run(&calls).unwrap();
 }
