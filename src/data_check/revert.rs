@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::finding::{Code, Finding};
@@ -13,10 +13,8 @@ use kraft_bridge_migration::parity::IgnoreList;
 use kraft_bridge_migration::revert::usable_isr;
 use kraft_bridge_migration::translate::project;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::{Baseline, BrokerOffsets, DataCheckOptions};
-use crate::broker_dir::LogDir;
 use crate::revert::CommittedMetadata;
 
 /// Time for the brokers to elect leaders and load the committed offsets.
@@ -25,25 +23,14 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
 const ISR_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Records the offsets of the stopped KRaft broker with the configuration file `config` in `output_dir`, and
-/// returns the path of the file.
+/// returns the path of the file. Call it before the directories are reverted.
 ///
 /// # Errors
 ///
-/// Fails if the broker is running, or if a log directory is unreadable or already reverted.
+/// Fails if the broker is running, or if a log directory is unreadable.
 pub(crate) fn record_before_revert(config: &Path, output_dir: &Path) -> anyhow::Result<PathBuf> {
-    BrokerOffsets::record(config, require_kraft_mode)?.write_into(output_dir)
-}
-
-/// Rejects a reverted directory, because offsets that were recorded there could not reveal a loss.
-fn require_kraft_mode(directory: &LogDir) -> anyhow::Result<()> {
-    let identity = directory.meta_properties.as_deref().map(MetaProperties::decode);
-    ensure!(
-        !matches!(identity, Some(Ok(identity)) if identity.version == 0),
-        "{} is already in ZooKeeper mode, so its offsets at the shutdown can no longer be recorded; run \
-         `kraft-bridge revert-broker --undo` first",
-        directory.path.display()
-    );
-    Ok(())
+    // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
+    BrokerOffsets::record(config, |_| Ok(()))?.write_into(output_dir)
 }
 
 /// Checks the running ZooKeeper-mode brokers against the files of [`record_before_revert`]. Both a loss and
@@ -135,4 +122,23 @@ fn with_revert_advice(finding: Finding) -> Finding {
     };
     let impact = finding.impact;
     finding.with_advice(impact, fix)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn broker_with_version_0_from_an_online_migration_is_recorded() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = dir.path().join("server.properties");
+        fs::write(&config, format!("log.dirs={}", dir.path().display())).unwrap();
+        fs::write(dir.path().join("meta.properties"), "version=0\nbroker.id=7").unwrap();
+
+        let file = record_before_revert(&config, dir.path()).unwrap();
+
+        assert!(file.ends_with("broker-7.offsets.json"));
+    }
 }
