@@ -12,7 +12,7 @@ use super::workload;
 use crate::plan::migration::Migration;
 
 /// The dry run. The gates expire early, so that a stuck revert fails the test.
-const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
+pub(super) const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
 
 /// Returns the options of a cluster that stays writable without one broker.
 pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {

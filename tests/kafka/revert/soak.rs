@@ -4,11 +4,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{HookedOptions, cluster_lock};
+use kraft_bridge_harness::{HookedOptions, Tools, cluster_lock};
 
 use super::checks;
-use super::scenario::{Scenario, options};
+use super::scenario::{REVERT, Scenario, options};
 use crate::PROGRAM;
+use crate::plan::migration::Migration;
 
 /// Runs node tasks, and fails after the one that has reverted the directories of broker 1.
 const FAILING_NODE_HOOK: &str = r#"#!/bin/sh
@@ -65,4 +66,33 @@ fn finalized_online_migration_is_reverted() {
     };
     let scenario = Scenario::start("revert-online", options, "online", &[3000]);
     scenario.revert_and_migrate_again();
+}
+
+/// Kafka 2.8 cannot load the offset commits of Kafka 4, and then serves no offsets without returning an error.
+#[test]
+#[ignore = "soak test"]
+fn coordinator_that_serves_no_offsets_fails_the_revert() {
+    let _guard = cluster_lock();
+    let migration = Migration::start("revert-unconverted", HookedOptions::new("2.8.2", 1), &[3000]);
+    let cluster = &migration.cluster;
+    migration.plan("offline", "");
+    migration.apply();
+    let commit = cluster.clients.witness("admin", "resume billing orders");
+    Tools::new(KAFKA_NEWEST).unwrap().run(&[commit]).unwrap();
+
+    // The old broker's launcher restores the segments from before the conversion.
+    let (launcher, mut restore) = (cluster.dir.join("programs/kafka-old"), String::new());
+    for partition in 0..5 {
+        let name = format!("__consumer_offsets-{partition}/{:020}.log", 0);
+        let segment = cluster.brokers[0].log_dir.join(name);
+        let copy = cluster.dir.join(format!("unconverted-{partition}"));
+        fs::copy(&segment, &copy).unwrap();
+        restore += &format!("cp '{}' '{}'\n", copy.display(), segment.display());
+    }
+    let script = fs::read_to_string(&launcher).unwrap();
+    fs::write(&launcher, script.replacen("exec ", &(restore + "exec "), 1)).unwrap();
+
+    let output = migration.run(&format!("{REVERT} --apply --yes"), 1);
+    assert!(output.contains("group-offsets-missing"), "{output}");
+    assert!(cluster.hook.output(1).unwrap().contains("Error loading offsets"));
 }
