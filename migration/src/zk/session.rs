@@ -214,7 +214,6 @@ impl Session {
                 if self.has_multi_read.is_none() {
                     self.has_multi_read = self.probe_multi_read().await;
                 }
-                // A server without multi-reads has closed the connection by now, so retry.
                 if self.has_multi_read.is_some()
                     && await_response(&self.client, self.client.sync("/")).await.is_ok()
                 {
@@ -321,9 +320,16 @@ impl Session {
     async fn probe_multi_read(&self) -> Option<bool> {
         let mut reader = self.client.new_multi_reader();
         reader.add_get_data("/").ok()?;
+        let mut states = self.client.state_watcher();
         match await_response(&self.client, reader.commit()).await {
             Ok(_) => Some(true),
-            Err(Error::Unimplemented) => Some(false),
+            Err(Error::Unimplemented) => {
+                // The server closes the connection now, but may respond to another request first.
+                if timeout(CLOSE_TIMEOUT, states.changed()).await.is_err() {
+                    tracing::debug!("The ZooKeeper server kept the connection open after an unknown request");
+                }
+                Some(false)
+            }
             Err(_) => None,
         }
     }

@@ -3,7 +3,7 @@
 use kraft_bridge_harness::versions::{KAFKA_3_9, ZOOKEEPER_NEWEST};
 use kraft_bridge_harness::{Product, ZookeeperOptions};
 use kraft_bridge_migration::capture::{Capture, DataDir};
-use kraft_bridge_migration::zk::ConnectOptions;
+use kraft_bridge_migration::zk::{ConnectOptions, LiveEnsemble};
 
 use super::common::{
     RecordingSink, Writer, assert_in_order, assert_same, capture, capture_while, options, start, start_newest,
@@ -86,6 +86,16 @@ fn assert_same_as_files(product: Product, version: &str, chroot: &str) {
 #[test]
 fn zookeeper_3_4_capture_matches_files() {
     assert_same_as_files(Product::Zookeeper, "3.4.14", "/");
+}
+
+/// ZooKeeper 3.4 closes the connection at some time after it has rejected a multi-read.
+#[test]
+fn first_request_of_a_session_succeeds_on_zookeeper_3_4() {
+    let server = start(Product::Zookeeper, "3.4.14", &ZookeeperOptions::default());
+    let ensemble = LiveEnsemble::new(options(&server.zookeeper.address));
+    for _ in 0..50 {
+        assert!(ensemble.has_chroot().unwrap());
+    }
 }
 
 #[test]
