@@ -12,6 +12,7 @@ mod combined_voters;
 mod crash;
 mod crash_capture;
 mod dump;
+mod export_metadata;
 mod feature_levels;
 mod finalize;
 mod finding_codes;

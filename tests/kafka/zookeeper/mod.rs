@@ -11,6 +11,7 @@ mod follow;
 mod limits;
 mod losses;
 mod lost_responses;
+mod revert;
 mod sasl;
 mod tls;
 mod unwatched;
