@@ -124,12 +124,11 @@ pub async fn restore_tree(
             ZnodeOp::create(path, data.to_vec())
         }]
     };
-    let removal = saved.removal();
-    let parents_first = removal.iter().flatten().rev().map(ZnodeOp::path);
-    let txns: Vec<ZkTransaction> = parents_first
-        .filter(|path| is_replaced(path))
-        .map(restore)
-        .collect();
+    // A parent's path is a prefix of its children's, so it comes first.
+    let paths = saved
+        .paths()
+        .filter(|path| saved.stat(path).is_some() && is_replaced(path));
+    let txns: Vec<ZkTransaction> = paths.map(restore).collect();
     session.apply(&txns, None).await?;
     // One transaction ends the claim, because the backup may have one too.
     let parents = TOP_LEVEL.into_iter().rev();
