@@ -19,7 +19,6 @@ mod fetch;
 mod groups;
 mod live;
 mod partitions;
-mod record;
 mod recording;
 mod revert;
 #[cfg(test)]
@@ -40,8 +39,8 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
-pub(crate) use recording::{BrokerOffsets, GroupOffsets, ReplicaOffsets, offsets_file};
-pub(crate) use revert::{check_reverted, record_before_revert};
+pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets, offsets_file};
+pub(crate) use revert::check_reverted;
 
 use crate::admin::BrokerClient;
 use crate::clock;

@@ -1,7 +1,6 @@
 //! The data check after a revert: compares ZooKeeper-mode brokers with their shutdown in KRaft mode.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -15,39 +14,28 @@ use kraft_bridge_migration::translate::project;
 use kraft_bridge_protocol::NodeId;
 
 use super::{Baseline, BrokerOffsets, DataCheckOptions};
-use crate::revert::CommittedMetadata;
 
 /// Time for the brokers to elect leaders and load the committed offsets.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(120);
 /// Time for followers to join the ISR before they are reported in a warning.
 const ISR_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Records the offsets of the stopped KRaft broker with the configuration file `config` in `output_dir`, and
-/// returns the path of the file. Call it before the directories are reverted.
-///
-/// # Errors
-///
-/// Fails if the broker is running, or if a log directory is unreadable.
-pub(crate) fn record_before_revert(config: &Path, output_dir: &Path) -> anyhow::Result<PathBuf> {
-    // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
-    BrokerOffsets::record(config, |_| Ok(()))?.write_into(output_dir)
-}
-
-/// Checks the running ZooKeeper-mode brokers against the files of [`record_before_revert`]. Both a loss and
+/// Checks the running ZooKeeper-mode brokers against the offsets recorded before the revert. Both a loss and
 /// anything that could not be checked are blockers. Waits for leaders and for coordinators that are loading.
 ///
 /// # Errors
 ///
 /// Fails if a file is invalid, no broker responds, or the brokers or the files belong to another cluster.
 pub(crate) fn check_reverted(
-    metadata: &CommittedMetadata,
+    cluster_id: &str,
+    image: &MetadataImage,
     options: &DataCheckOptions,
 ) -> anyhow::Result<Vec<Finding>> {
     let mut checker = options.prepare()?;
-    checker.recordings.check_cluster(Some(&metadata.cluster_id))?;
-    let source = reverted_topics(metadata.image());
+    checker.recordings.check_cluster(Some(cluster_id))?;
+    let source = reverted_topics(image);
     let mut baseline = baseline(&source, std::mem::take(&mut checker.recordings.brokers));
-    baseline.cluster_id = Some(metadata.cluster_id.clone());
+    baseline.cluster_id = Some(cluster_id.to_owned());
     let result = checker.compare(&baseline, &IgnoreList::default(), |result| {
         if result.verdict_may_improve {
             LOAD_TIMEOUT
@@ -122,23 +110,4 @@ fn with_revert_advice(finding: Finding) -> Finding {
     };
     let impact = finding.impact;
     finding.with_advice(impact, fix)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-
-    use super::*;
-
-    #[test]
-    fn broker_with_version_0_from_an_online_migration_is_recorded() {
-        let dir = tempfile::tempdir().unwrap();
-        let config = dir.path().join("server.properties");
-        fs::write(&config, format!("log.dirs={}", dir.path().display())).unwrap();
-        fs::write(dir.path().join("meta.properties"), "version=0\nbroker.id=7").unwrap();
-
-        let file = record_before_revert(&config, dir.path()).unwrap();
-
-        assert!(file.ends_with("broker-7.offsets.json"));
-    }
 }

@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::runner::Runner;
 use super::{BuildingBlock, directories};
-use crate::data_check::record_before_revert;
+use crate::data_check::BrokerOffsets;
 use crate::offline::log_dir_paths;
 use crate::revert::MetadataExport;
 
@@ -83,7 +83,9 @@ impl Runner<'_> {
             }
             RevertTask::CheckFinal => {
                 self.check_broker(input, true)?;
-                let file = record_before_revert(&self.config(input.stage), &self.plan.path.join("offsets"))?;
+                // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
+                let offsets = BrokerOffsets::record(&self.config(input.stage), |_| Ok(()))?;
+                let file = offsets.write_into(&self.plan.path.join("offsets"))?;
                 self.response.offsets = Some(read(&file)?);
             }
             RevertTask::CheckStopped => self.stamp(&config, Duration::ZERO)?,

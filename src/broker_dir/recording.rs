@@ -10,9 +10,10 @@ use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
-use super::recording::{BrokerOffsets, FORMAT_VERSION};
-use crate::broker_dir::{LogDir, replica_offsets};
+use super::LogDir;
+use super::offsets::replica_offsets;
 use crate::clock;
+use crate::data_check::{BrokerOffsets, FORMAT_VERSION};
 
 impl BrokerOffsets {
     /// Reads the log directories of the broker with the configuration file `config`.
