@@ -33,10 +33,9 @@ fn write(dir: &TempDir, path: &str, content: impl AsRef<[u8]>) {
 /// batch.
 fn broker() -> TempDir {
     let dir = tempfile::tempdir().unwrap();
-    let commit = batch(
-        0,
-        &[(b"\0\x01\0\x01g\0\x06orders\0\0\0\0", b"\0\x03\0\0\0\0\0\0\0\x15")],
-    );
+    // Version 3 with offset 21, then the leader epoch, the metadata and the commit time.
+    let value = [&b"\0\x03\0\0\0\0\0\0\0\x15"[..], &[0; 4 + 2 + 8]].concat();
+    let commit = batch(0, &[(b"\0\x01\0\x01g\0\x06orders\0\0\0\0", &value)]);
     write(&dir, "server.properties", "log.dirs=data");
     write(
         &dir,

@@ -1,5 +1,6 @@
 //! Tests of [`Inspection`] and [`unsupported_compression`].
 
+use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_protocol::ProducerId;
 
 use super::*;
@@ -12,6 +13,19 @@ fn codes(topic: CoordinatorTopic, batches: &[Vec<u8>], release: &str) -> Vec<&'s
 /// Returns the value of a member of a consumer or streams group, up to its host.
 fn member() -> Vec<u8> {
     b"\0\0\0\0\x04app\x06/host".to_vec()
+}
+
+#[test]
+fn only_share_groups_block_the_revert() {
+    let findings = replica(KAFKA_OFFSETS).inspect(Offsets, "2.2").unwrap();
+    let severities: Vec<_> = findings.iter().map(|it| (it.code, it.severity)).collect();
+    for expected in [
+        (Code::RevertStaticMembers, Severity::Warning),
+        (Code::RevertGroupProtocol, Severity::Warning),
+        (Code::RevertShareGroup, Severity::Blocker),
+    ] {
+        assert!(severities.contains(&expected), "{severities:?}");
+    }
 }
 
 #[test]
