@@ -25,7 +25,9 @@ pub(crate) struct CommittedMetadata {
     pub(crate) time: Timestamp,
     /// True if any controller was running during its export.
     pub(crate) is_live: bool,
-    pub(super) replay: Replay,
+    /// The time of the last record; `None` if the log has only a snapshot.
+    pub(super) last_record_time: Option<Timestamp>,
+    replay: Replay,
 }
 
 impl CommittedMetadata {
@@ -35,7 +37,8 @@ impl CommittedMetadata {
     ///
     /// Fails if an export is invalid, if they belong to different clusters, or if they are not from a majority.
     pub(crate) fn load(directory: &Path) -> anyhow::Result<CommittedMetadata> {
-        let names = list_names(directory).map_err(FileError::at(directory, "list"))?;
+        let names = list_names(directory).map_err(FileError::at(directory, "list"));
+        let names = names.context("--from must be the directory that `export-metadata` wrote to")?;
         let names = names.iter().filter(|name| name.ends_with(SUFFIX)).sorted();
         let load = |path: PathBuf| Ok((MetadataExport::load(&path)?, path));
         let exports: anyhow::Result<Vec<_>> = names.map(|name| load(directory.join(name))).collect();
@@ -47,6 +50,7 @@ impl CommittedMetadata {
             controller: export.controller,
             end: export.end(),
             time: export.time,
+            last_record_time: export.last_record_time,
             is_live: exports.iter().any(|export| export.is_live),
             replay: export.replay().with_context(|| invalid(&path))?,
             path,

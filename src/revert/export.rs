@@ -45,6 +45,8 @@ pub(crate) struct MetadataExport {
     end_epoch: i32,
     /// The time of the export.
     pub(crate) time: Timestamp,
+    /// The time of the last record; `None` if the log has only a snapshot.
+    pub(super) last_record_time: Option<Timestamp>,
     /// True if the controller was running, so that its log may have grown since.
     pub(crate) is_live: bool,
     /// The records of a snapshot, each after its length as a big-endian `u32`; in gzip, then in base64.
@@ -82,6 +84,7 @@ impl MetadataExport {
             end_offset: end.offset.0,
             end_epoch: end.epoch.0,
             time,
+            last_record_time: None,
             is_live: false,
             records: STANDARD.encode(records.finish()?),
         })
@@ -100,7 +103,10 @@ impl MetadataExport {
         );
         let path = &config.metadata_log_dir;
         let was_running = DirLock::is_held(path)?;
-        let directory = LogDir::open(path).context("run this command on the controller's host")?;
+        let directory = LogDir::open(path).context(
+            "cannot read the metadata log; run this command on the controller's host, and after `revert-broker \
+             --undo` if this node is reverted",
+        )?;
         let identity = directory.identity.as_ref();
         let identity = identity.filter(|identity| identity.node_id == Some(config.node_id));
         let cluster_id = identity.and_then(|identity| identity.cluster_id.as_deref());
@@ -111,7 +117,7 @@ impl MetadataExport {
                 config.node_id
             )
         })?;
-        let (log, mut voters) = replay(path, &directory)?;
+        let (log, mut voters, last_record_time) = replay(path, &directory)?;
         if voters.is_empty() {
             voters.extend(config.quorum.voters.keys());
         }
@@ -124,6 +130,7 @@ impl MetadataExport {
         )?;
         Ok(MetadataExport {
             voters,
+            last_record_time,
             is_live: was_running || DirLock::is_held(path)?,
             ..export
         })
@@ -196,27 +203,27 @@ fn split_record(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     rest.split_at_checked(usize::try_from(u32::from_be_bytes(*length)).ok()?)
 }
 
-/// Replays a log, and returns the voters that it lists.
-fn replay(path: &Path, directory: &LogDir) -> Result<(ReplayedLog, Vec<NodeId>), KraftReadError> {
-    let (mut log, mut voters) = (
-        ReplayedLog::new(path.display().to_string()),
-        ListedVoters::default(),
-    );
-    let mut last_segment = OffsetAndEpoch::default();
+/// Replays a log. Also returns the voters that it lists, and the time of its last record.
+fn replay(
+    path: &Path,
+    directory: &LogDir,
+) -> Result<(ReplayedLog, Vec<NodeId>, Option<Timestamp>), KraftReadError> {
+    let mut log = ReplayedLog::new(path.display().to_string());
+    let (mut voters, mut time) = (ListedVoters::default(), None);
     let read = directory.for_each(|location, entry| {
         voters.replay(&entry);
-        log.push(location, entry)?;
-        last_segment = log.end;
-        Ok(())
+        time = Some(location.batch.header.timestamp);
+        log.push(location, entry)
     });
     log.end = match read {
         // A controller acknowledges only complete batches, and truncates the rest when it starts.
         Err(KraftReadError::Read(error)) if is_torn_write(&error, directory) => {
-            last_segment.max(directory.snapshot_id())
+            log.end.max(directory.snapshot_id())
         }
         end => end?,
     };
-    Ok((log, voters.ids()))
+    let time = time.filter(|_| log.end > directory.snapshot_id());
+    Ok((log, voters.ids(), time))
 }
 
 fn is_torn_write(error: &ReadError, directory: &LogDir) -> bool {

@@ -20,6 +20,7 @@ use kraft_bridge_network::random_bytes;
 use kraft_bridge_raft::storage::atomic_file;
 
 use super::CommittedMetadata;
+use super::last_election::LastElection;
 use super::output::{MetadataOutput, TreeSummary};
 use crate::accept::{Acceptance, accept};
 use crate::admin::runtime;
@@ -77,6 +78,7 @@ pub(crate) fn revert_metadata(options: &MetadataRevert) -> anyhow::Result<Metada
     let chroot = Chroot::read(
         brokers.first().context("no old configuration file was given")?,
         options,
+        &metadata,
     )?;
     let (wanted, mut findings) = revert.restrict()?;
     match options.mode {
@@ -87,6 +89,7 @@ pub(crate) fn revert_metadata(options: &MetadataRevert) -> anyhow::Result<Metada
     let has_written = options.backup.exists() || is_being_written(chroot.inventory.cluster());
     if options.mode != Mode::Undo || has_written {
         findings.extend(revert.check_chroot(&chroot.inventory));
+        findings.extend(chroot.later_election.clone());
         findings.extend(chroot.missing_identity());
     }
     accept(&mut findings, &options.accepted);
@@ -100,9 +103,12 @@ pub(crate) fn revert_metadata(options: &MetadataRevert) -> anyhow::Result<Metada
     let mut output = MetadataOutput::new(options.mode, summary, findings);
     match options.mode {
         Mode::Apply if output.is_clear() => {
+            metadata.remove_receipt()?;
             output.verified = Some(chroot.replace(&revert, &wanted, &metadata, &options.backup)?);
+            metadata.write_receipt(options.release)?;
         }
         Mode::Undo if output.is_clear() && has_written => {
+            metadata.remove_receipt()?;
             chroot.restore(&metadata.cluster_id, &options.backup)?;
             output.is_restored = true;
         }
@@ -118,10 +124,15 @@ struct Chroot {
     sets_acls: bool,
     /// Empty if the chroot does not exist.
     inventory: ZnodeInventory,
+    later_election: Option<Finding>,
 }
 
 impl Chroot {
-    fn read(broker: &ZkBrokerConfig, options: &MetadataRevert) -> anyhow::Result<Chroot> {
+    fn read(
+        broker: &ZkBrokerConfig,
+        options: &MetadataRevert,
+        metadata: &CommittedMetadata,
+    ) -> anyhow::Result<Chroot> {
         let source = Source {
             zookeeper_jaas: options.zookeeper_jaas.clone(),
             ..Source::new(broker.path.to_string_lossy())
@@ -129,16 +140,16 @@ impl Chroot {
         let SourceLocation::Live { cluster, .. } = source.locate()?.0 else {
             anyhow::bail!("{} is not a broker's configuration file", broker.path.display());
         };
-        let (mut ensemble, mut inventory) =
-            (LiveEnsemble::new((*cluster).clone()), ZnodeInventory::default());
+        let (mut ensemble, mut znodes) = (LiveEnsemble::new((*cluster).clone()), LastElection::default());
         if ensemble.has_chroot()? {
-            Progress::new(&mut inventory).read_all(&mut ensemble)?;
+            Progress::new(&mut znodes).read_all(&mut ensemble)?;
         }
         Ok(Chroot {
             source,
             connection: *cluster,
             sets_acls: broker.properties.flag(SET_ACL)?,
-            inventory,
+            later_election: znodes.check(metadata.last_record_time),
+            inventory: znodes.inventory,
         })
     }
 

@@ -127,7 +127,8 @@ impl MetadataOutput {
                 ))
                 .line(
                     "next",
-                    "run `kraft-bridge revert-broker --apply` on every broker, then start them",
+                    "copy zookeeper.written from the --from directory to every broker's, run `kraft-bridge \
+                     revert-broker --apply` there, and then start the brokers",
                 )
             }
             (_, None) => {

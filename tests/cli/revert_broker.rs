@@ -92,6 +92,16 @@ impl Host {
             0,
         );
         self.run("export-metadata --config kraft.properties --output exports", 0);
+        self.write_receipt("2.7");
+    }
+
+    /// Writes the file that `revert-metadata --apply` would.
+    fn write_receipt(&self, release: &str) {
+        let export = fs::read(self.0.path().join("exports/controller-1.metadata.json")).unwrap();
+        let export: Value = serde_json::from_slice(&export).unwrap();
+        let (offset, epoch) = (&export["endOffset"], &export["endEpoch"]);
+        let text = format!("cluster my-cluster at offset {offset} in epoch {epoch} for Kafka {release}");
+        self.write("exports/zookeeper.written", text);
     }
 
     fn write(&self, file: &str, content: impl AsRef<[u8]>) {
@@ -184,6 +194,22 @@ fn blocker_changes_nothing() {
         host.write("zk.properties", format!("{lines}\nzookeeper.connect=zk:2181\n"));
         assert!(host.apply(1).contains("[revert-config-differs]"));
     }
+    assert!(host.data() == original);
+}
+
+#[test]
+fn apply_requires_the_export_and_release_that_zookeeper_was_written_with() {
+    let host = Host::new();
+    let original = host.data();
+    host.write_receipt("3.9");
+    assert!(host.apply(2).contains("for Kafka 3.9"));
+    host.write(
+        "exports/zookeeper.written",
+        "cluster my-cluster at offset 1 in epoch 0 for Kafka 2.7",
+    );
+    assert!(host.apply(2).contains("at offset 1 in"));
+    fs::remove_file(host.0.path().join("exports/zookeeper.written")).unwrap();
+    assert!(host.apply(2).contains("is missing"));
     assert!(host.data() == original);
 }
 

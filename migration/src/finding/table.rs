@@ -1270,10 +1270,10 @@ codes! {
         fix: "if the cluster is already reverted, nothing is left to do. Otherwise stop the broker, and wait \
             until its ZooKeeper session has expired";
     RevertZookeeperAhead = "revert-zookeeper-ahead", Blocker(ByCode),
-        summary: "ZooKeeper has a higher leader epoch than the metadata log",
-        impact: "brokers have run in ZooKeeper mode since the export, and the revert would discard their changes",
-        fix: "if the cluster is already reverted, start the brokers. Otherwise export the metadata again from \
-            the cluster's current controllers";
+        summary: "the tree in ZooKeeper is newer than the export",
+        impact: "replacing it would discard changes: brokers have run in ZooKeeper mode, or the export is outdated",
+        fix: "if brokers have run in ZooKeeper mode since the revert, keep the tree and start them. Otherwise export \
+            the metadata again from the cluster's current controllers";
     RevertUnreadable = "revert-unreadable", Blocker(Never("the znode could be neither saved nor replaced")),
         summary: "a znode in the chroot cannot be read",
         impact: "outdated metadata would remain in the new tree",
@@ -1286,7 +1286,8 @@ codes! {
             cannot revert a broker that was added later: reassign its replicas, or revert without the plan";
     RevertOldConfig = "revert-old-config", Blocker(Never("the file must be fixed first")),
         summary: "an old configuration file does not fit the cluster as it is now",
-        impact: "the brokers would not use the reverted metadata, or could not read their logs";
+        impact: "the brokers would not use the reverted metadata, or could not read their logs",
+        fix: "correct or remove the key that the finding names";
     RevertAclsNotEnforced = "revert-acls-not-enforced", Blocker(ByCode),
         summary: "the cluster has ACLs, but an old configuration file has no authorizer",
         impact: "every client would be allowed everything",
@@ -1348,7 +1349,7 @@ codes! {
         summary: "the broker's copy of the metadata log is ahead of the export",
         impact: "the export may lack committed records, such as a new topic or a change of leader",
         fix: "run `kraft-bridge export-metadata` again on every controller. If the broker is still ahead, start \
-            the controllers until they elect a leader, stop them, and export again";
+            the controllers until they elect a leader, stop them, and export again. Then repeat `revert-metadata`";
     RevertEpochAhead = "revert-epoch-ahead", Blocker(ByCode),
         summary: "a replica has a later leader epoch than the export",
         impact: "a replica that lacks the latest messages could become the leader, and followers may stop \
@@ -1387,7 +1388,7 @@ codes! {
         fix: "leave the directories as they are. To run the cluster in KRaft mode, migrate it again";
     RevertOtherRun = "revert-other-run", Blocker(Never("the directories would mix two reverts")),
         summary: "an earlier --apply had another release, export or set of log directories",
-        impact: "it can be neither finished nor undone with these arguments",
+        impact: "it cannot be finished with these arguments",
         fix: "repeat the earlier arguments, with every disk mounted. To change them, run --undo first";
     RevertDiskSpace = "revert-disk-space", Blocker(ByCode),
         summary: "a file system has too little free space for the converted segments",

@@ -32,7 +32,7 @@ use crate::accept::{accept, parse_accepted};
 use crate::data_check::check_reverted;
 use crate::output::{FindingsText, Terminal};
 use crate::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
-use crate::revert::{export_file, revert_metadata};
+use crate::revert::{export_file, receipt_file, revert_metadata};
 use crate::task::revert::{RevertInput, accepted, exports};
 use crate::task::{Request, Response};
 
@@ -155,7 +155,8 @@ impl<'a> Revert<'a> {
             RevertOperation::Verify => {
                 let directory = exports(self.plan, true);
                 let metadata = CommittedMetadata::load(&directory)?;
-                let mut findings = check_reverted(&metadata, &operations::data_check(self.plan, directory))?;
+                let options = operations::data_check(self.plan, directory);
+                let mut findings = check_reverted(&metadata.cluster_id, metadata.image(), &options)?;
                 accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
                 findings
             }
@@ -238,6 +239,10 @@ impl<'a> Revert<'a> {
             for path in exports.chain([plan.config(node, self.stage())]) {
                 request.add_file(plan, &path, &path)?;
             }
+        }
+        if task == RevertTask::Apply {
+            let receipt = receipt_file(exports);
+            request.add_file(plan, &receipt, &receipt)?;
         }
         Ok(request)
     }

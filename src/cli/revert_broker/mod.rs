@@ -39,7 +39,8 @@ pub(crate) struct RevertBroker {
     /// The server.properties that the broker will be started with in ZooKeeper mode.
     #[arg(long, value_name = "FILE", required_unless_present = "undo")]
     old_config: Option<PathBuf>,
-    /// Directory with the files that `export-metadata` wrote on the controllers.
+    /// Directory with the files that `export-metadata` wrote on the controllers. For --apply, it must also have the
+    /// file zookeeper.written from `revert-metadata --apply`.
     #[arg(long, value_name = "DIR", required_unless_present = "undo")]
     from: Option<PathBuf>,
     /// Kafka release that the broker will run in ZooKeeper mode, from 1.1 to 3.9.
@@ -134,11 +135,13 @@ impl RevertBroker {
         let plan = RevertPlan::new(&revert, directories, check_old_config(config, &old)?)?;
         let applied = self.apply && !plan.is_blocked();
         if applied {
+            metadata.require_receipt(release)?;
             plan.apply(&mut Disk).context(
                 "the revert of the broker is incomplete; run the command again to finish, or use --undo",
             )?;
         }
-        let backups = (applied || plan.is_complete()).then(|| Backups::read(directories));
+        let backups =
+            (applied || plan.is_complete() && !plan.is_blocked()).then(|| Backups::read(directories));
         Ok(RevertOutput {
             node_id: config.node_id,
             cluster_id: metadata.cluster_id.clone(),

@@ -48,10 +48,7 @@ impl RevertOutput {
             0 if self.backups.is_some() => Diagnostic::ok(
                 "the broker is ready for ZooKeeper mode; --undo restores its directories until it starts",
             )
-            .line(
-                "next",
-                "start it once `revert-metadata --apply` has succeeded and every broker is reverted",
-            ),
+            .line("next", "start it once every broker is reverted"),
             0 if is_interrupted => {
                 Diagnostic::warning("an earlier run was interrupted, and the broker cannot start").line(
                     "next",

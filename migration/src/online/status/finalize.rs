@@ -37,7 +37,7 @@ pub(super) fn assess(response: &OnlineMigrationResponse) -> Assessment {
     let advice = match (response.phase, &response.confirmation_token) {
         (MigrationPhase::Migration, Some(token)) if blockers.is_empty() => Assessment {
             warnings: vec![format!(
-                "finalizing cannot be undone: the metadata log, now at offset {}, becomes the only source \
+                "finalizing rules out rollback: the metadata log, now at offset {}, becomes the only source \
                  of truth, ZooKeeper is no longer written, and {} must stay in KRaft mode",
                 response.committed_offset,
                 name_brokers(&response.kraft_brokers)
