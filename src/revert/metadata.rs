@@ -188,7 +188,7 @@ impl Chroot {
         // The backup of an earlier run is kept if the tree is that run's work.
         let is_repeated = backup.exists()
             && (is_being_written(self.inventory.cluster())
-                || self.compare(wanted, metadata)?.summary.verdict == Verdict::Equal);
+                || self.compare(revert, wanted, metadata)?.summary.verdict == Verdict::Equal);
         if !is_repeated {
             self.back_up(backup)?;
         }
@@ -198,7 +198,7 @@ impl Chroot {
                 .write_tree(session, &self.inventory, wanted.image(), inputs)
                 .await
         })?;
-        let check = self.compare(wanted, metadata)?;
+        let check = self.compare(revert, wanted, metadata)?;
         ensure!(
             check.summary.verdict == Verdict::Equal,
             "{}: the new tree does not match the metadata log: {}; brokers cannot use it. Stop any client that \
@@ -218,7 +218,12 @@ impl Chroot {
     }
 
     /// Compares the live tree with the metadata as `verify` does during dual write, when no lag is expected.
-    fn compare(&self, wanted: &Replay, metadata: &CommittedMetadata) -> anyhow::Result<ParityCheck> {
+    fn compare(
+        &self,
+        revert: &Revert<'_>,
+        wanted: &Replay,
+        metadata: &CommittedMetadata,
+    ) -> anyhow::Result<ParityCheck> {
         let kraft = KraftInput {
             replay: wanted,
             target: &metadata.path.to_string_lossy(),
@@ -230,7 +235,14 @@ impl Chroot {
             relation: Some(Relation::DualWrite),
             ..default_compare_options()?
         };
-        Ok(parity::check(self.source.read()?.observed(), kraft, &options))
+        let mut tree = self.source.read()?;
+        if !revert.release.has_topic_ids() {
+            // The ids were omitted on purpose.
+            for (name, topic) in &mut tree.cluster.topics {
+                topic.id = topic.id.or(wanted.image().topics.get(name).map(|topic| topic.id));
+            }
+        }
+        Ok(parity::check(tree.observed(), kraft, &options))
     }
 
     fn restore(&self, cluster_id: &str, backup: &Path) -> anyhow::Result<()> {

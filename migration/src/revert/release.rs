@@ -42,6 +42,11 @@ impl ZkRelease {
         self.line() < (major, minor)
     }
 
+    /// Returns true if topics have ids (KIP-516). A later migration takes an id in ZooKeeper as proof of that.
+    pub fn has_topic_ids(self) -> bool {
+        !self.is_before(2, 8)
+    }
+
     /// Returns true if a user can request a delegation token for another user (KIP-373).
     pub(super) fn has_token_requesters(self) -> bool {
         !self.is_before(3, 3)

@@ -59,6 +59,7 @@ impl Revert<'_> {
             password_encoder: self.password_encoder().cloned(),
             entropy,
             omits_token_requesters: !self.release.has_token_requesters(),
+            omits_topic_ids: !self.release.has_topic_ids(),
             seen,
             ..PlanOptions::default()
         };

@@ -74,7 +74,7 @@ impl<'a> Changes<'a> {
         }
         for replica in &replicas.kept {
             let count = changes.journal.set_aside.len();
-            if release.is_before(2, 8) && replica.metadata.is_some() {
+            if !release.has_topic_ids() && replica.metadata.is_some() {
                 changes.set_aside(format!("{}/{PARTITION_METADATA}", replica.directory));
             }
             let topic = CoordinatorTopic::from_name(&replica.name.topic);

@@ -73,6 +73,8 @@ pub struct PlanOptions {
     pub brokers_may_be_ahead: bool,
     /// True to write tokens for brokers before Kafka 3.3.
     pub omits_token_requesters: bool,
+    /// True to create topics for brokers before Kafka 2.8.
+    pub omits_topic_ids: bool,
     /// The current time, used to expire notifications.
     pub now: Timestamp,
     /// The znodes read back after ZooKeeper rejected a transaction of the previous plan.

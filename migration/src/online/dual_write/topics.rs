@@ -67,7 +67,9 @@ impl Planner<'_> {
     fn create(&mut self, name: &str, kraft: &image::Topic) -> Vec<ZkTransaction> {
         let path = topic_path(name);
         let partitions = format!("{path}/partitions");
-        let mut topic = self.write(path, encode_topic(&project::topic(kraft)), false);
+        let mut projected = project::topic(kraft);
+        projected.id.take_if(|_| self.options.omits_topic_ids);
+        let mut topic = self.write(path, encode_topic(&projected), false);
         let configs = self.wanted.topic_configs(name).cloned().unwrap_or_default();
         let known = self.observed.topic_configs.contains_key(name);
         if !(mutant!(SkipsEmptyConfigs) && configs.is_empty()) {

@@ -340,3 +340,14 @@ fn config(resource: ConfigResource, name: &str, setting: &str) -> MetadataRecord
     let (key, value) = setting.split_once('=').unwrap();
     ConfigRecord::new(resource, name, key, Some(value.to_owned())).into()
 }
+
+#[test]
+fn topic_ids_are_written_from_2_8_on() {
+    let image = migrated(&Znodes::parse(CLUSTER), Release::NEWEST);
+    let brokers = brokers(&[1, 2], "");
+    for (release, has_id) in [("2.7", false), ("2.8", true)] {
+        let zookeeper = reverted(&revert(&image, release, &brokers), ZooKeeper::default());
+        let topic = data(&zookeeper, "/brokers/topics/orders");
+        assert_eq!(topic.contains("topic_id"), has_id, "{topic}");
+    }
+}

@@ -71,6 +71,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         }
         let options = PlanOptions {
             omits_token_requesters: false,
+            omits_topic_ids: false,
             controller_epoch: claimed.claim.controller_epoch,
             password_encoder: host.config().password_encoder.clone(),
             entropy: host.entropy()?,
