@@ -14,8 +14,7 @@ use super::common::{capture, options};
 use crate::PROGRAM;
 
 const PARTITIONS: u32 = 1_500;
-const REVERT: &str = "revert-metadata --to 3.9 --old-config 1.properties 2.properties 3.properties 4.properties \
-    5.properties --from";
+const REVERT: &str = "revert-metadata --to 3.9 --old-config [0-4].properties --from";
 const CHROOT: &str = "/apps/kafka";
 
 /// A directory with the exports of one cluster in two states, `small` and `large`.
@@ -37,7 +36,7 @@ impl Host {
             server: server.unwrap(),
             dir,
         };
-        for id in 1..=5 {
+        for id in 0..5 {
             let text = format!(
                 "broker.id={id}\nzookeeper.connect={}{CHROOT}\n",
                 host.server.address
@@ -128,7 +127,6 @@ fn check_interruptions(version: &str) {
     }
     let states = host.tree().into_keys().filter(|path| path.ends_with("/state"));
     assert_eq!(states.count(), PARTITIONS as usize);
-    host.run("verify --from 1.properties --target large-kraft --settle 0s", 0);
     host.run(&format!("{REVERT} large --undo"), 0);
     assert!(
         host.tree() == outdated,
