@@ -82,6 +82,7 @@ pub fn wanted<'a>(replay: &'a Replay, cluster: &'a LegacyCluster) -> KraftInput<
 /// Returns options that compare only `kinds`.
 pub fn compare_options(kinds: impl IntoIterator<Item = Kind>) -> CompareOptions {
     CompareOptions {
+        relation: None,
         kinds: kinds.into_iter().collect(),
         ignore: IgnoreList::default(),
         decisions: DecisionOptions::default(),
