@@ -153,7 +153,7 @@ b kraft_bridge_stop_command='env >/tmp/stop-{{ kraft_bridge_node.id }}'"#;
         assert_eq!(
             environment(1),
             "KRAFT_BRIDGE_CONFIG=/etc/kafka/server.properties\nKRAFT_BRIDGE_HOST=a\n\
-             KRAFT_BRIDGE_PROGRAM=kafka-old\n"
+             KRAFT_BRIDGE_PROGRAM=kafka-old\nKRAFT_BRIDGE_RELEASE=\n"
         );
         assert!(environment(2).contains("KRAFT_BRIDGE_ZOOKEEPER_JAAS=/etc/kafka/zookeeper-jaas.conf\n"));
     }
