@@ -8,7 +8,7 @@
 //!
 //! Headers have a tagged section only in flexible versions, and never in the response to
 //! [`ApiVersionsRequest`]. The client id is always a non-compact string. Each file defines one API or a group
-//! of related APIs. [`APIS`] lists all of them except the four that only the data check sends to brokers.
+//! of related APIs. [`APIS`] lists all of them except those that only the checks send to brokers.
 //!
 //! Source: Kafka protocol guide; KIP-482 (flexible versions), KIP-511 (ApiVersions), KIP-595 and KIP-853 (the
 //! quorum).
@@ -52,6 +52,7 @@ mod sasl;
 mod stop_replica;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod update_features;
 mod update_metadata;
 mod user_scram;
@@ -94,6 +95,7 @@ pub use raft_voters::*;
 pub use registration::*;
 pub use sasl::*;
 pub use stop_replica::*;
+pub use transactions::*;
 pub use update_features::*;
 pub use update_metadata::*;
 pub use user_scram::*;
