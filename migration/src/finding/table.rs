@@ -1216,7 +1216,7 @@ codes! {
         summary: "the brokers denied a request of the data check",
         impact: "not checked",
         fix: "grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a \
-            super user";
+            super user. Open transactions also require Read on their topics and Describe on all transactional ids";
     RequestFailed = "request-failed", Blocker(VERIFY_ONLY),
         summary: "a request of the data check failed",
         impact: "not checked",
@@ -1253,6 +1253,42 @@ codes! {
         summary: "retention has deleted old records",
         impact: "the log start offset has advanced",
         fix: "no action is needed if the brokers' log.retention.* settings are the intended ones";
+
+    "Transactions":
+
+    TransactionInProgress = "transaction-in-progress", Blocker(ByCode),
+        summary: "a transaction can end while one of its partitions has no leader",
+        impact: "Kafka 4.3 and 4.4 then skip its marker in that partition, so committed records can be hidden \
+            and aborted records served",
+        fix: "stop the transactional producers until the migration is complete, and let their transactions end \
+            or time out. If the brokers are already stopped, roll back first",
+        note: "the records take the outcome of the producer's next transaction (KAFKA-20734). Kafka 4.2 is not \
+            affected. An offline migration is not blocked if the brokers can start in an order that gives \
+            the partitions a leader before the coordinator. An online migration is blocked only by \
+            partitions with one replica";
+    TransactionalProducerIdle = "transactional-producer-idle", Warning,
+        summary: "a transactional producer has no transaction in progress, but may still be running",
+        impact: "Kafka 4.3 and 4.4 can skip the marker of a transaction that it has open when a broker stops",
+        fix: "keep the producer stopped until all brokers have restarted";
+    HangingTransaction = "hanging-transaction", Blocker(Never("consumers are blocked until it is aborted")),
+        summary: "a partition has an open transaction that no coordinator will end",
+        impact: "read_committed consumers cannot read past it, and in `__consumer_offsets` it blocks its group. \
+            Its records take the outcome of the producer's next transaction",
+        fix: "stop the producer. While the brokers run Kafka 3.0 or later, run `kafka-transactions.sh abort \
+            --topic TOPIC --partition N --start-offset OFFSET`. If the transaction was committed, send its \
+            records again",
+        note: "this is a warning before the point of no return";
+    TransactionsNotChecked = "transactions-not-checked", Blocker(ByCode),
+        summary: "the state of the transactions could not be read",
+        impact: "transactions may be hanging, or may lose their markers when the brokers stop or start",
+        fix: "fix the cause, and run the command again. Otherwise keep the transactional producers stopped, and \
+            run `kafka-transactions.sh find-hanging` before they start";
+    TransactionOutcomeNotChecked = "transaction-outcome-not-checked", Warning,
+        summary: "a transaction was in progress when the brokers stopped",
+        impact: "if its coordinator started before the partition had a leader, its records may have the outcome \
+            of the producer's next transaction",
+        fix: "search the brokers' logs for \"Couldn't find leader endpoint\". No action is needed if it does not \
+            occur";
 
     "Revert: metadata":
 
@@ -1318,8 +1354,8 @@ codes! {
         impact: "the first replica to start becomes the leader even if it is not in sync, and the others \
             truncate their messages",
         fix: "set unclean.leader.election.enable=false until the revert is complete",
-        note: "if the cluster cannot be changed any more, start each partition's last leader before its other \
-            replicas";
+        note: "if the cluster cannot be changed any more, accept this blocker. `revert` then starts each \
+            partition's last leader before its other replicas; without a plan, do so yourself";
     RevertConfigIgnored = "revert-config-ignored", Warning,
         summary: "the old release does not know a config or a quota",
         impact: "it is written, but has no effect";
@@ -1375,8 +1411,14 @@ codes! {
         summary: "a replica that can become the leader is missing",
         impact: "if it is elected while empty, the other replicas truncate all their messages",
         fix: "check that log.dirs lists every directory, that each disk is mounted, and that the replica was not \
-            moved or renamed. Accept this blocker only if it is lost, and then start this broker only after \
-            the partition has another leader";
+            moved or renamed. Accept this blocker only if it is lost. `revert` then starts this broker after \
+            the partition has another leader; without a plan, do so yourself";
+    RevertNoStartOrder = "revert-no-start-order", Blocker(ByCode),
+        summary: "no order of the brokers' starts keeps an incomplete replica from becoming the leader",
+        impact: "the other replicas would truncate their messages",
+        fix: "while the brokers are stopped, replace the incomplete replica's directory with a copy of a complete \
+            one, and then accept this blocker. Or let the replicas catch up in KRaft mode, with \
+            unclean.leader.election.enable=false";
     RevertReplicaSetAside = "revert-replica-set-aside", Warning,
         summary: "the metadata does not assign a replica directory to this broker",
         impact: "--apply sets its files aside. A broker in ZooKeeper mode would keep them, and could serve them \
@@ -1426,6 +1468,24 @@ codes! {
         impact: "the transaction could hang or be aborted, or its producer could be fenced",
         fix: "let the transaction complete in KRaft mode, or end it with `kafka-transactions.sh \
             forceTerminateTransaction`";
+    RevertTransactionInProgress = "revert-transaction-in-progress", Blocker(ByCode),
+        summary: "a transaction can end while the brokers stop, or start again in KRaft mode",
+        impact: "Kafka 4.3 and 4.4 skip its marker in a partition without a leader, so committed records can be \
+            hidden and aborted records served",
+        fix: "stop the transactional producers, and let their transactions time out, or end them with \
+            `kafka-transactions.sh forceTerminateTransaction`. If the brokers are already stopped, complete \
+            the revert instead of undoing it";
+    RevertHangingTransaction = "revert-hanging-transaction", Blocker(ByCode),
+        summary: "a partition has an open transaction that no coordinator will end",
+        impact: "read_committed consumers cannot read past it, and its records take the outcome of the \
+            producer's next transaction",
+        fix: "stop the producer, and undo the revert if it has stopped the brokers. Run `kafka-transactions.sh \
+            abort --topic TOPIC --partition N --start-offset OFFSET`. If the transaction was committed, send \
+            its records again";
+    RevertTransactionalProducer = "revert-transactional-producer", Warning,
+        summary: "the producer may use transaction version 2, which ZooKeeper mode lacks",
+        impact: "if it keeps running, its transactions fail, or are acknowledged without being committed",
+        fix: "stop the producer before the revert, and start it again afterwards";
     RevertUnknownRecords = "revert-unknown-records", Blocker(ByCode),
         summary: "`__consumer_offsets` contains a type of record that kraft-bridge does not know",
         impact: "the old brokers do not load these records, so the state in them is lost",
