@@ -848,6 +848,34 @@ codes! {
         note: "the comparison includes dynamic configs, listener prefixes and synonyms such as \
             `log.retention.hours`. A controller's file is compared for the settings that controllers decide in \
             KRaft mode. `--accept setting-changed@KEY` accepts one key in all files";
+    RestartChangesSetting = "restart-changes-setting", Blocker(ByCode),
+        summary: "a node runs with another value than the one that it would restart with",
+        impact: "the restart would undo the running value",
+        fix: "set the running value in this file and in the node's other files. Accept this blocker if the \
+            change is intended",
+        note: "the running values come from DescribeConfigs, and from the command line and the file of the \
+            node's process. They are compared in every dry run and before every stop. \
+            `--accept restart-changes-setting@KEY` accepts one key";
+    SettingsNotChecked = "settings-not-checked", Blocker(ByCode),
+        summary: "the value that a node runs with is unknown",
+        impact: "a restart could shorten the retention or weaken the security without notice",
+        fix: "start the node if it is down, grant the plan's client DescribeConfigs on the cluster, and run the \
+            node tasks as root or as Kafka's user. Otherwise, compare this file with the node's by hand, and \
+            accept this blocker",
+        note: "it is a warning for keys that concern neither retention nor security, and in `plan`, which does \
+            not run on the nodes' hosts";
+    RunningValueUsed = "running-value-used", Warning,
+        summary: "a node runs with other values than its file has",
+        impact: "the plan's files now have the running values",
+        fix: "remove any --override from the command that starts the node with those files";
+    FileNotInEffect = "file-not-in-effect", Warning,
+        summary: "a file has another value than the running node",
+        impact: "the next file of the node does not have this value either",
+        fix: "set the intended value in the node's files in the plan";
+    RegistrationDiffers = "registration-differs", Blocker(ByCode),
+        summary: "a broker has registered other listeners or another rack than its file has",
+        impact: "the broker runs with settings from elsewhere, such as --override, and would restart without them",
+        fix: "add those settings to the file that is passed as --broker-config, and run `kraft-bridge plan` again";
     DefaultChanged = "default-changed", Warning,
         summary: "settings that no file sets have another default in the new release",
         impact: "the new defaults apply",
