@@ -1,8 +1,10 @@
 //! The format of `expect.json`, and the check of a command's output against it. An unknown key is an error.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use kraft_bridge_migration::finding::Severity;
 use regex::Regex;
 use serde::Deserialize;
@@ -15,6 +17,9 @@ pub(crate) struct Case {
     /// Znodes that only the ZooKeeper user `kafka` can read.
     #[serde(default)]
     pub(crate) login: Vec<String>,
+    /// Znodes of `znodes.json` that are ephemeral, like the registration of a running broker.
+    #[serde(default)]
+    pub(crate) ephemeral: Vec<String>,
     steps: Vec<Map<String, Value>>,
 }
 
@@ -22,12 +27,17 @@ pub(crate) struct Case {
 #[derive(Debug, Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
 pub(crate) enum Step {
-    /// Runs the command in the key `run` with `--json`. The step's other keys are the [`Expectation`].
+    /// Runs the command in the key `run` with `--json` and the variables in `env`. The step's other keys are the
+    /// [`Expectation`].
     #[serde(skip)]
     Run {
         command: String,
+        env: BTreeMap<String, String>,
         expected: Box<Expectation>,
     },
+    /// Starts a ZooKeeper-mode broker of `release`, by default 3.9. `kafka` has its file and further arguments. The
+    /// case's `*.java` files are compiled against that release into `classes`, which is on the broker's class path.
+    Kafka { kafka: String, release: Option<String> },
     /// Starts a controller with the configuration file `serve` and registers a broker with it.
     Serve { serve: String, broker: i32 },
     /// Writes znodes.
@@ -52,6 +62,12 @@ pub(crate) struct Expectation {
     no_finding: Option<FindingPattern>,
     record: Option<RecordPattern>,
     no_record: Option<RecordPattern>,
+    /// For each path, a regex that matches a line of the file.
+    #[serde(default)]
+    file: BTreeMap<String, String>,
+    /// For each path, a regex that matches no line of the file. The file must exist.
+    #[serde(default)]
+    no_file: BTreeMap<String, String>,
     /// Alternatives, of which at least one must hold.
     any: Option<Vec<Expectation>>,
 }
@@ -62,6 +78,7 @@ struct FindingPattern {
     /// The minimum severity.
     severity: Severity,
     /// A regex for the path and the problem.
+    #[serde(default)]
     about: String,
     /// A regex for the problem and the action.
     #[serde(default)]
@@ -80,6 +97,8 @@ struct RecordPattern {
 /// The actual result of a command.
 #[derive(Debug)]
 pub(crate) struct Actual {
+    /// The working directory.
+    pub(crate) dir: PathBuf,
     pub(crate) exit: i32,
     /// Stdout, followed by stderr.
     pub(crate) text: String,
@@ -94,6 +113,7 @@ impl Case {
         let parse = |mut keys: Map<String, Value>| match keys.remove("run") {
             Some(command) => Ok(Step::Run {
                 command: serde_json::from_value(command)?,
+                env: serde_json::from_value(keys.remove("env").unwrap_or_else(|| Map::new().into()))?,
                 expected: serde_json::from_value(keys.into())?,
             }),
             None => serde_json::from_value(keys.into()),
@@ -114,6 +134,15 @@ impl Expectation {
         if self.exit.is_some() || self.any.is_none() {
             let allowed = self.exit.as_deref().unwrap_or(&[0, 1]);
             ensure!(allowed.contains(&actual.exit), "exit code is not in {allowed:?}");
+        }
+        for (files, is_required) in [(&self.file, true), (&self.no_file, false)] {
+            for (path, regex) in files {
+                let text = fs::read_to_string(actual.dir.join(path))
+                    .with_context(|| format!("cannot read {path}"))?;
+                let is_present = text.lines().any(|line| is_match(regex, line));
+                let problem = if is_required { "missing" } else { "unexpected" };
+                ensure!(is_present == is_required, "{problem} in {path}: {regex}\n{text}");
+            }
         }
         presence(&self.says, &self.says_not, |regex| is_match(regex, &actual.text))?;
         presence(&self.finding, &self.no_finding, |pattern| {

@@ -1,5 +1,6 @@
 //! Runs the cases in `fixtures/cases` through the command line, against a real ZooKeeper.
 
+mod broker;
 mod expect;
 mod runner;
 mod zookeeper;

@@ -7,7 +7,8 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::rpc::connection::Connection;
-use kraft_bridge_harness::{Process, free_port, wait_for};
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+use kraft_bridge_harness::{Process, Product, free_port, libs, wait_for};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BrokerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
 };
@@ -16,6 +17,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use super::broker;
 use super::expect::{Actual, Case, Step};
 use super::zookeeper::Chroot;
 
@@ -24,32 +26,46 @@ const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Runs the case in the directory `name`, and panics at the first step that fails.
 pub(crate) fn run(name: &str) {
-    let source = Path::new(CASES_DIR).join(name);
-    let case: Case = read_json(&source.join("expect.json")).unwrap();
-    let steps = case.steps().unwrap();
     let fixture = Fixture {
         dir: tempfile::tempdir().unwrap(),
         chroot: Chroot::create(name),
         port: free_port().unwrap(),
+        second_port: free_port().unwrap(),
     };
-    let znodes: BTreeMap<String, Value> = read_json(&source.join("znodes.json")).unwrap_or_default();
+    let dir = fixture.dir.path();
+    fixture.create_files(&Path::new(CASES_DIR).join(name));
+    let case: Case = read_json(&dir.join("expect.json")).unwrap();
+    let znodes: BTreeMap<String, Value> = read_json(&dir.join("znodes.json")).unwrap_or_default();
     fixture.chroot.set(&znodes);
+    case.ephemeral
+        .iter()
+        .for_each(|path| fixture.chroot.make_ephemeral(path));
     case.login.iter().for_each(|path| fixture.chroot.protect(path));
-    fixture.create_files(&source);
 
-    let mut controllers = Vec::new();
-    for step in steps {
+    let (mut brokers, mut controllers) = (Vec::new(), Vec::new());
+    for step in case.steps().unwrap() {
         match step {
-            Step::Run { command, expected } => {
-                let actual = fixture.execute(&command);
+            Step::Run {
+                command,
+                env,
+                expected,
+            } => {
+                let actual = fixture.execute(&command, &env);
                 if let Err(error) = expected.check(&actual) {
                     panic!("`{command}`: {error}\nexit code {}\n{}", actual.exit, actual.text);
                 }
             }
+            Step::Kafka { kafka, release } => {
+                brokers.push(broker::start(
+                    dir,
+                    release.as_deref().unwrap_or(KAFKA_3_9),
+                    &kafka,
+                ));
+            }
             Step::Serve { serve, broker } => {
                 let mut command = fixture.program();
                 command.args(["serve", "--config", &serve]);
-                let log = fixture.dir.path().join("serve.log");
+                let log = dir.join("serve.log");
                 controllers.push(Process::start("serve", command, &log).unwrap());
                 let cluster_id = znodes["/cluster/id"]["id"].as_str().unwrap();
                 register_broker(fixture.port, NodeId(broker), cluster_id);
@@ -74,6 +90,7 @@ struct Fixture {
     dir: TempDir,
     chroot: Chroot,
     port: u16,
+    second_port: u16,
 }
 
 impl Fixture {
@@ -84,23 +101,30 @@ impl Fixture {
             fs::write(target, content).unwrap();
         };
         for file in files_below(source) {
-            let content = match file.extension() {
-                Some(extension) if extension == "properties" => {
-                    self.substitute(&fs::read_to_string(&file).unwrap()).into_bytes()
-                }
-                _ => fs::read(&file).unwrap(),
+            let content = match String::from_utf8(fs::read(&file).unwrap()) {
+                Ok(text) => self.substitute(&text).into_bytes(),
+                Err(binary) => binary.into_bytes(),
             };
             write(file.strip_prefix(source).unwrap(), &content);
         }
-        let listed: BTreeMap<PathBuf, String> = read_json(&source.join("files.json")).unwrap_or_default();
+        let listed: BTreeMap<PathBuf, String> =
+            read_json(&self.dir.path().join("files.json")).unwrap_or_default();
         for (path, content) in listed {
             write(&path, content.as_bytes());
         }
     }
 
     fn substitute(&self, text: &str) -> String {
-        text.replace("@ZK@", &self.chroot.connect)
+        let text = text
+            .replace("@ZK@", &self.chroot.connect)
             .replace("@PORT@", &self.port.to_string())
+            .replace("@PORT2@", &self.second_port.to_string())
+            .replace("@DIR@", self.dir.path().to_str().unwrap());
+        if !text.contains("@KAFKA@") {
+            return text;
+        }
+        let libs = libs(Product::Kafka, KAFKA_NEWEST).unwrap();
+        text.replace("@KAFKA@", libs.parent().unwrap().to_str().unwrap())
     }
 
     fn program(&self) -> Command {
@@ -109,14 +133,20 @@ impl Fixture {
         command
     }
 
-    fn execute(&self, command: &str) -> Actual {
-        let command = self.substitute(command);
+    fn execute(&self, command: &str, env: &BTreeMap<String, String>) -> Actual {
         let arguments: Vec<&str> = command.split_whitespace().collect();
-        let output = self.program().args(&arguments).arg("--json").output().unwrap();
+        let output = self
+            .program()
+            .args(&arguments)
+            .arg("--json")
+            .envs(env)
+            .output()
+            .unwrap();
         // A command that fails prints no JSON.
         let json: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         let written = arguments.iter().skip_while(|word| **word != "--output").nth(1);
         Actual {
+            dir: self.dir.path().to_owned(),
             exit: output.status.code().unwrap(),
             text: String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
             findings: json["findings"].as_array().cloned().unwrap_or_default(),

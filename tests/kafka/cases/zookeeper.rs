@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::zookeeper::ALLOW_DIGEST_MD5;
@@ -10,6 +11,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use zookeeper_client::{Acl, Acls, AuthId, Client, CreateMode, Permission};
+
+/// Long enough for ephemeral znodes to survive on a loaded host.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(30);
 
 const JAAS: &str = r#"Server {
     org.apache.zookeeper.server.auth.DigestLoginModule required
@@ -69,7 +73,13 @@ impl Chroot {
         let server = Server::shared();
         let address = &server.zookeeper.address;
         let runtime = Runtime::new().unwrap();
-        let client = runtime.block_on(Client::connect(address)).unwrap();
+        let client = runtime
+            .block_on(
+                Client::connector()
+                    .with_session_timeout(SESSION_TIMEOUT)
+                    .connect(address),
+            )
+            .unwrap();
         let path = format!("/{name}");
         let open = CreateMode::Persistent.with_acls(Acls::anyone_all());
         runtime.block_on(client.mkdir(&path, &open)).unwrap();
@@ -95,6 +105,16 @@ impl Chroot {
             let written = self.client.set_data(path, data.as_bytes(), None);
             self.runtime.block_on(written).unwrap();
         }
+    }
+
+    /// Replaces a persistent znode with an ephemeral one, which exists until the case ends.
+    pub(crate) fn make_ephemeral(&self, path: &str) {
+        let open = CreateMode::Ephemeral.with_acls(Acls::anyone_all());
+        self.runtime.block_on(async {
+            let (data, _) = self.client.get_data(path).await.unwrap();
+            self.client.delete(path, None).await.unwrap();
+            self.client.create(path, &data, &open).await.unwrap();
+        });
     }
 
     /// Restricts a znode to the SASL user `kafka`.
