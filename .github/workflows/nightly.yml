@@ -28,6 +28,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - uses: taiki-e/install-action@just
       - run: just setup
+      - run: tests/harness/packages soak --sudo
       - run: just soak
 
   fuzz:

@@ -31,6 +31,7 @@ mod pages;
 mod plan;
 mod rehearse;
 mod revert;
+mod setup;
 mod tables;
 mod verify;
 mod zookeeper;
