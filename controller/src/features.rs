@@ -154,6 +154,18 @@ fn check(draft: &Draft<'_>, quorum: &QuorumMembers, update: &FeatureUpdate) -> R
         SAFE_DOWNGRADE | UNSAFE_DOWNGRADE if requested > current => {
             return Err("Can't downgrade to a newer version.".to_owned());
         }
+        // `check_metadata_version` has Kafka's message for that feature.
+        UPGRADE
+            if requested > current
+                && feature != METADATA_VERSION
+                && migration::is_in_progress(draft.image) =>
+        {
+            return Err(
+                "Features cannot be upgraded while a ZK migration is in progress, because brokers could not \
+                 return to ZooKeeper mode. Finalize the migration first."
+                    .to_owned(),
+            );
+        }
         _ => {}
     }
     Ok(())

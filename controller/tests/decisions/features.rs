@@ -72,6 +72,24 @@ fn feature_updates_are_atomic() {
 }
 
 #[test]
+fn features_cannot_be_upgraded_until_the_migration_is_finalized() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.copy([]).unwrap();
+    fixture.fence(1);
+    fixture.join_as(registration(1, 2));
+    let upgrade = [("share.version", 1, UPGRADE)];
+
+    assert_eq!(fixture.upgrade(&upgrade, false), ErrorCode::InvalidUpdateVersion);
+    assert_eq!(
+        fixture.upgrade(&[("share.version", 0, SAFE)], false),
+        ErrorCode::None
+    );
+
+    fixture.finalize().unwrap();
+    assert_eq!(fixture.upgrade(&upgrade, false), ErrorCode::None);
+}
+
+#[test]
 fn elr_needs_a_metadata_version_and_sets_a_default_min_isr() {
     let settings = ControllerSettings {
         inherited: [("min.insync.replicas".to_owned(), "2".to_owned())].into(),
