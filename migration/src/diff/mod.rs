@@ -130,14 +130,16 @@ impl Diff<'_> {
 pub fn relation(observed: &LegacyCluster, wanted: &MetadataImage) -> Relation {
     match wanted.features.migration_state {
         Some(ZkMigrationState::Migration) if was_dual_written(observed) => Relation::DualWrite,
-        _ if is_shadow(wanted) => Relation::Shadow,
+        _ if is_shadow(observed, wanted) => Relation::Shadow,
         _ => Relation::Copied,
     }
 }
 
 /// Returns whether the log contains a copy while ZooKeeper is still the source of truth.
-pub(crate) fn is_shadow(wanted: &MetadataImage) -> bool {
-    let has_copy = wanted.topics.iter().len() > 0;
+pub(crate) fn is_shadow(observed: &LegacyCluster, wanted: &MetadataImage) -> bool {
+    // Unlike a wrong chroot, a cluster without topics has an id, which is compared.
+    let needs_no_topics = observed.topics.is_empty() && observed.cluster_id.is_some();
+    let has_copy = needs_no_topics || wanted.topics.iter().len() > 0;
     wanted.features.migration_state == Some(ZkMigrationState::PreMigration) && has_copy
 }
 

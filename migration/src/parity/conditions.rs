@@ -52,7 +52,7 @@ pub(super) fn not_compared(
     // A znode that could not be decoded could not be compared either.
     let findings = blockers(observed)
         .cloned()
-        .chain(unfinished_log(wanted))
+        .chain(unfinished_log(observed, wanted))
         .chain(pending.iter().map(not_settled))
         .chain(nothing_compared(observed, wanted, kinds));
     findings.map(Notice::from).sorted().collect()
@@ -84,7 +84,7 @@ fn blockers<'a>(observed: &ZookeeperInput<'a>) -> impl Iterator<Item = &'a Findi
 }
 
 /// Reports a log that ends in an open transaction or before the migration, so its state is not final.
-fn unfinished_log(wanted: &KraftInput<'_>) -> impl Iterator<Item = Finding> {
+fn unfinished_log(observed: &ZookeeperInput<'_>, wanted: &KraftInput<'_>) -> impl Iterator<Item = Finding> {
     let open = wanted.replay.open_transaction().map(|open| {
         let problem = format!(
             "the log ends inside metadata transaction {:?}, which began at offset {}; none of its records \
@@ -95,7 +95,8 @@ fn unfinished_log(wanted: &KraftInput<'_>) -> impl Iterator<Item = Finding> {
     });
     let image = wanted.replay.image();
     let awaits_copy = image.features.migration_state == Some(ZkMigrationState::PreMigration);
-    let is_kept_in_sync = wanted.is_live && is_shadow(image) && !image.features.is_rolling_back();
+    let is_kept_in_sync =
+        wanted.is_live && is_shadow(observed.cluster, image) && !image.features.is_rolling_back();
     let not_started = (awaits_copy && !is_kept_in_sync).then(|| {
         let problem = "the log is in the pre-migration state: ZooKeeper is still the source of truth, and \
                        any copy in the log may be stale";

@@ -28,6 +28,19 @@ fn synced_copy_is_equal_and_reported_as_not_authoritative() {
     );
 }
 
+#[test]
+fn copy_without_topics_equals_only_its_own_cluster() {
+    let cluster = |id: &str| Znodes::parse(&format!(r#"/cluster/id {{"version":"1","id":"{id}"}}"#));
+    for (zookeeper, verdict) in [
+        (cluster("own"), Verdict::Equal),
+        (cluster("other"), Verdict::Different),
+        (Znodes::default(), Verdict::Inconclusive),
+    ] {
+        let pair = ClusterPair::new(&zookeeper, &cluster("own"), KraftOrigin::Shadow);
+        assert_eq!(pair.compare().verdict, verdict);
+    }
+}
+
 /// Kafka 4 would start from such a stale copy.
 #[test]
 fn copy_that_is_not_kept_in_sync_is_inconclusive() {

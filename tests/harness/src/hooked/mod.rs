@@ -43,6 +43,8 @@ pub struct HookedOptions {
     pub has_environment_files: bool,
     /// Whether the brokers authenticate to ZooKeeper and protect their znodes with ACLs.
     pub has_zookeeper_sasl: bool,
+    /// Whether topics, groups and ACLs are created.
+    pub is_populated: bool,
     /// The version of a standalone ZooKeeper, or `None` for the one that is bundled with Kafka.
     pub zookeeper_version: Option<&'static str>,
     /// Additional settings of every broker; see [`BrokerConfig::additional`].
@@ -58,6 +60,7 @@ impl HookedOptions {
             min_isr: brokers.min(2),
             has_environment_files: false,
             has_zookeeper_sasl: false,
+            is_populated: true,
             zookeeper_version: None,
             additional: Properties::new(),
         }
@@ -135,7 +138,9 @@ impl HookedCluster {
             options,
         };
         cluster.start_brokers()?;
-        cluster.clients.populate(cluster.options.version)?;
+        if cluster.options.is_populated {
+            cluster.clients.populate(cluster.options.version)?;
+        }
         Ok(cluster)
     }
 

@@ -104,3 +104,22 @@ fn assert_one_node_at_a_time(history: &[String]) {
         }
     }
 }
+
+#[test]
+#[ignore = "soak test"]
+fn cluster_without_topics_rolls_back_and_migrates() {
+    let _guard = cluster_lock();
+    let options = HookedOptions {
+        is_populated: false,
+        ..HookedOptions::new(KAFKA_3_9, 1)
+    };
+    let migration = Migration::start("plan-no-topics", options, &[3000]);
+    migration.plan("online", "");
+    migration.run(APPLY, 1);
+    migration.run("rollback plan --apply", 0);
+
+    migration.apply();
+
+    migration.assert_running(&[1, 3000], Some("kafka-new"));
+    migration.run("verify plan", 0);
+}
