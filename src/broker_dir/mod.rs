@@ -52,7 +52,7 @@ mod undo;
 
 pub(crate) use apply::{Disk, apply};
 pub(crate) use expected::ExpectedState;
-pub(crate) use journal::FILE_NAME as JOURNAL;
+pub(crate) use journal::{FILE_NAME as JOURNAL, aside_name};
 use kraft_bridge_protocol::NodeId;
 pub(crate) use offsets::epoch_end_offset;
 pub(crate) use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};

@@ -15,7 +15,7 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::{DirLock, private};
 use rustix::fs::Access;
 
-use crate::broker_dir::{BrokerNode, LogDir, log_dirs, ran_in_kraft_mode};
+use crate::broker_dir::{BrokerNode, LogDir, aside_name, log_dirs, ran_in_kraft_mode};
 use crate::offline::log_dir_paths;
 
 /// Fails unless a controller's directories are absent or empty.
@@ -57,15 +57,7 @@ pub(super) fn check_access(config: &KafkaConfig) -> anyhow::Result<bool> {
 /// They are kept because only the operator can know that no broker has depended on them.
 pub(super) fn set_aside_controller(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<Vec<PathBuf>> {
     let mut moved = Vec::new();
-    for path in log_dir_paths(config) {
-        let Some(identity) = identity(config, &path)? else {
-            continue;
-        };
-        ensure!(
-            identity.cluster_id.as_deref() == Some(cluster_id),
-            "{} belongs to another cluster; check log.dirs",
-            path.display()
-        );
+    for (path, _) in identities(config, cluster_id)? {
         let _lock = lock(&path)?;
         let mut names = (1_u32..).map(|attempt| path.join(format!("{ASIDE_PREFIX}attempt-{attempt}")));
         let aside = names.find(|name| !name.exists()).context("too many attempts")?;
@@ -96,7 +88,8 @@ pub(super) fn has_run_in_kraft_mode(config: &KafkaConfig) -> anyhow::Result<bool
 }
 
 /// Removes the metadata log that `migrate` wrote for a combined node. Fails if the node has run with it.
-pub(super) fn remove_unused_metadata_log(config: &KafkaConfig) -> anyhow::Result<()> {
+pub(super) fn remove_unused_metadata_log(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<()> {
+    identities(config, cluster_id)?;
     let path = &config.metadata_log_dir;
     let _lock = lock(path)?;
     let mut directory = LogDir {
@@ -109,7 +102,9 @@ pub(super) fn remove_unused_metadata_log(config: &KafkaConfig) -> anyhow::Result
         "{}: the node has run in KRaft mode, so this log is the cluster's metadata; continue with the migration",
         path.join(METADATA_PARTITION).display()
     );
-    remove_metadata_log(path)?;
+    let log = path.join(METADATA_PARTITION);
+    if_exists(fs::remove_dir_all(&log)).map_err(FileError::at(&log, "remove"))?;
+    sync_directory(path)?;
     let bootstraps = log_dir_paths(config)
         .into_iter()
         .map(|path| path.join(BOOTSTRAP_CHECKPOINT));
@@ -119,13 +114,10 @@ pub(super) fn remove_unused_metadata_log(config: &KafkaConfig) -> anyhow::Result
 
 /// Makes a stopped broker's directories valid for ZooKeeper mode after an online migration. Its metadata log is
 /// only a replica, and Kafka 3.6 and 3.7.0 would not follow another quorum while they have it.
-pub(super) fn restore_zookeeper_mode(config: &KafkaConfig) -> anyhow::Result<()> {
-    for path in log_dir_paths(config) {
-        let Some(identity) = identity(config, &path)? else {
-            continue;
-        };
+pub(super) fn restore_zookeeper_mode(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<()> {
+    for (path, identity) in identities(config, cluster_id)? {
         let _lock = lock(&path)?;
-        remove_metadata_log(&path)?;
+        set_aside_metadata_log(&path)?;
         if identity.version != 0 {
             let restored = MetaProperties {
                 version: 0,
@@ -137,26 +129,44 @@ pub(super) fn restore_zookeeper_mode(config: &KafkaConfig) -> anyhow::Result<()>
     Ok(())
 }
 
-fn remove_metadata_log(log_dir: &Path) -> Result<(), FileError> {
+/// Moves the files of the metadata log into `log_dir` itself, where Kafka allows no unknown subdirectory.
+fn set_aside_metadata_log(log_dir: &Path) -> Result<(), FileError> {
     let log = log_dir.join(METADATA_PARTITION);
-    if_exists(fs::remove_dir_all(&log)).map_err(FileError::at(&log, "remove"))?;
+    let names = if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?;
+    for name in names.into_iter().flatten() {
+        let file = format!("rollback/{METADATA_PARTITION}/{name}");
+        let aside = aside_name(&file, |name| log_dir.join(name).exists());
+        atomic_file::rename(&log.join(name), &log_dir.join(aside))?;
+    }
+    if_exists(fs::remove_dir(&log)).map_err(FileError::at(&log, "remove"))?;
     sync_directory(log_dir)
 }
 
-/// Reads a directory's `meta.properties`; `None` if it has none. Fails if it belongs to another node.
-fn identity(config: &KafkaConfig, log_dir: &Path) -> anyhow::Result<Option<MetaProperties>> {
-    let file = log_dir.join(META_PROPERTIES);
-    let Some(content) = if_exists(fs::read(&file)).map_err(FileError::at(&file, "read"))? else {
-        return Ok(None);
-    };
-    let identity = MetaProperties::decode(&content).with_context(|| file.display().to_string())?;
-    ensure!(
-        identity.node_id == Some(config.node_id),
-        "{} does not belong to node {}; check log.dirs, and that the task runs on that node's host",
-        file.display(),
-        config.node_id
-    );
-    Ok(Some(identity))
+/// Returns the directories that have a `meta.properties`, with its content. Fails if any of them belongs to
+/// another node or cluster.
+fn identities(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<Vec<(PathBuf, MetaProperties)>> {
+    let mut identities = Vec::new();
+    for path in log_dir_paths(config) {
+        let file = path.join(META_PROPERTIES);
+        let Some(content) = if_exists(fs::read(&file)).map_err(FileError::at(&file, "read"))? else {
+            continue;
+        };
+        let identity = MetaProperties::decode(&content).with_context(|| file.display().to_string())?;
+        // Brokers before Kafka 2.4 do not store the cluster id.
+        let is_in_cluster = identity
+            .cluster_id
+            .as_ref()
+            .map_or(config.roles.broker, |id| id == cluster_id);
+        ensure!(
+            is_in_cluster && identity.node_id == Some(config.node_id),
+            "{} does not belong to node {} of cluster {cluster_id}; check log.dirs, and that the task runs on that \
+             node's host",
+            file.display(),
+            config.node_id
+        );
+        identities.push((path, identity));
+    }
+    Ok(identities)
 }
 
 fn lock(log_dir: &Path) -> anyhow::Result<DirLock> {
@@ -206,17 +216,29 @@ mod tests {
         for (node, cluster) in [(8, "c"), (7, "other")] {
             let (directory, config) = formatted(node);
             assert!(set_aside_controller(&config, cluster).is_err());
+            assert!(restore_zookeeper_mode(&config, cluster).is_err());
+            assert!(remove_unused_metadata_log(&config, cluster).is_err());
             assert!(directory.path().join(METADATA_PARTITION).is_dir());
         }
-        let (directory, config) = formatted(8);
-        assert!(restore_zookeeper_mode(&config).is_err());
-        assert!(directory.path().join(METADATA_PARTITION).is_dir());
+    }
+
+    #[test]
+    fn no_directory_changes_if_a_later_one_is_foreign() {
+        let ((own, mut config), foreign) = (formatted(7), tempfile::tempdir().unwrap());
+        let identity = MetaProperties::new(NodeId(7), "other", Uuid::ZERO);
+        fs::write(foreign.path().join(META_PROPERTIES), identity.encode()).unwrap();
+        config.log_dirs.push(foreign.path().to_owned());
+        assert!(restore_zookeeper_mode(&config, "c").is_err());
+        assert!(own.path().join(METADATA_PARTITION).is_dir());
     }
 
     #[test]
     fn broker_directory_is_restored_to_version_0() {
         let (directory, config) = formatted(7);
-        restore_zookeeper_mode(&config).unwrap();
+        fs::write(directory.path().join(METADATA_PARTITION).join("0.log"), "").unwrap();
+        restore_zookeeper_mode(&config, "c").unwrap();
+        let aside = ".kraft-bridge-aside.rollback.__cluster_metadata-0.0.log";
+        assert!(directory.path().join(aside).is_file());
         let identity = fs::read_to_string(directory.path().join(META_PROPERTIES)).unwrap();
         assert!(
             identity.starts_with("version=0\ncluster.id=c\nbroker.id=7\n"),

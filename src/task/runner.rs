@@ -167,7 +167,9 @@ impl<'a> Runner<'a> {
     fn undo(&mut self) -> anyhow::Result<()> {
         let config = self.load(self.first_kraft_stage())?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
-            (Method::Online, true) => directories::restore_zookeeper_mode(&config)?,
+            (Method::Online, true) => {
+                directories::restore_zookeeper_mode(&config, &self.plan.manifest.cluster_id)?
+            }
             (Method::Offline, true)
                 if log_dir_paths(&config)
                     .iter()
@@ -187,7 +189,7 @@ impl<'a> Runner<'a> {
     /// Removes what an earlier `Prepare` or `Format` of this node wrote.
     pub(super) fn clear_controller(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
         if self.node.broker.is_some() {
-            return directories::remove_unused_metadata_log(config);
+            return directories::remove_unused_metadata_log(config, &self.plan.manifest.cluster_id);
         }
         for path in directories::set_aside_controller(config, &self.plan.manifest.cluster_id)? {
             self.response.log += &format!("moved the controller's files to {}\n", path.display());
