@@ -37,11 +37,11 @@ pub(crate) fn check(plan: &Plan, observer: &mut Observer) -> anyhow::Result<()> 
     if checked.is_none_or(|checked| checked == digest) {
         return Ok(());
     }
-    let listening = observer.observe(Scope::Nodes).listening;
+    let seen = observer.observe(Scope::Nodes);
     let launches = position(&plan.manifest, &journal::read(plan)?)?
         .running
         .into_values();
-    for launch in launches.filter(|launch| listening.contains(&launch.node)) {
+    for launch in launches.filter(|launch| seen.is_running(launch.node)) {
         let (file, copy) = (config(plan, &launch)?, copy(plan, launch.node));
         let started_with = if_exists(fs::read(&copy)).map_err(FileError::at(&copy, "read"))?;
         let current = fs::read(&file).map_err(FileError::at(&file, "read"))?;

@@ -187,6 +187,11 @@ impl<'a> Driver<'a> {
                     Effect::Record(entry) => self.journal.append(entry)?,
                     Effect::Report(progress) => self.report(progress)?,
                     Effect::Observe(scope) => input = Some(Input::Observed(self.observer.observe(scope))),
+                    Effect::FindProcesses(nodes) => {
+                        let found =
+                            tasks::find_processes(self.plan, &self.executor, &nodes, &mut self.console);
+                        input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
+                    }
                     Effect::Execute(action) => {
                         let result = self.execute(action).map_err(|error| plain_text(&error));
                         input = Some(Input::Executed(result));

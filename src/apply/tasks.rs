@@ -8,6 +8,7 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_plan::sequencer::{Task, programs};
 use kraft_bridge_plan::{Node, Plan, Program};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 
 use super::console::Console;
@@ -78,6 +79,33 @@ pub(super) fn exchange<'a>(
     Ok(responses)
 }
 
+/// Returns those of the nodes whose processes run.
+///
+/// # Errors
+///
+/// Fails if the task cannot run on one of their hosts.
+pub(super) fn find_processes(
+    plan: &Plan,
+    executor: &Executor<'_>,
+    ids: &[NodeId],
+    console: &mut Console,
+) -> anyhow::Result<Vec<NodeId>> {
+    files::recreate(&files::tasks(plan))?;
+    let nodes = ids.iter().filter_map(|&id| plan.manifest.node(id)).collect_vec();
+    let request = |node: &Node| {
+        Ok((
+            Request::new(plan, Task::FindProcess, node, None)?,
+            BTreeSet::new(),
+        ))
+    };
+    let responses = exchange(plan, executor, &nodes, &request, console)
+        .context("cannot check whether a node that does not respond is running")?;
+    let running = responses
+        .iter()
+        .filter(|(_, response)| response.is_running != Some(false));
+    Ok(running.map(|(node, _)| node.id).collect())
+}
+
 /// Returns the capture that a task reads, after taking it if it must be current.
 fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
     Ok(match task {
@@ -88,7 +116,7 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
             operations::capture(plan, &live)?;
             Some(live)
         }
-        Task::Format | Task::Undo | Task::Revert(_) => None,
+        Task::Format | Task::Undo | Task::FindProcess | Task::Revert(_) => None,
     })
 }
 
@@ -188,7 +216,6 @@ pub(super) fn store_offsets(directory: &Path, responses: &[(&Node, Response)]) -
 #[cfg(test)]
 pub(super) mod tests {
     use kraft_bridge_plan::Form;
-    use kraft_bridge_protocol::NodeId;
 
     use super::*;
 

@@ -262,9 +262,12 @@ impl Planned {
                         port.node, port.endpoint
                     );
                     seen.problems.push(problem);
+                    seen.unreachable.insert(port.node);
                 }
             }
         }
+        // A combined node has two ports.
+        seen.unreachable.retain(|node| !seen.listening.contains(node));
         is_broker_listening
     }
 

@@ -9,6 +9,7 @@
 
 mod command;
 mod directories;
+mod process;
 pub(crate) mod revert;
 mod runner;
 
@@ -62,6 +63,8 @@ pub(crate) struct Response {
     pub(crate) log: String,
     /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
     pub(crate) is_owned_by_root: Option<bool>,
+    /// [`Task::FindProcess`]: whether the node's process runs.
+    pub(crate) is_running: Option<bool>,
     /// [`Task::Prepare`] on a controller: the digest of the records that were written.
     pub(crate) digest: Option<String>,
     /// [`Task::Prepare`] on a broker, and its last check in a revert: the content of its offsets file.

@@ -10,8 +10,10 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
+use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
+use super::process::{self, Lookup};
 use super::revert::RevertInput;
 use super::{BuildingBlock, Response, directories};
 use crate::accept::{accept, count_blockers, parse_accepted};
@@ -66,6 +68,7 @@ impl<'a> Runner<'a> {
             Task::Format => self.format(),
             Task::CheckKraft => self.execute(self.prepare_broker(Stage::Kraft)?.flag("--online")),
             Task::Undo => self.undo(),
+            Task::FindProcess => self.find_process(),
             Task::Revert(task) => self.revert(task, revert.context("the request has no release")?),
         }
     }
@@ -184,6 +187,23 @@ impl<'a> Runner<'a> {
             Some(_) => self.clear_controller(&config),
             None => Ok(()),
         }
+    }
+
+    fn find_process(&mut self) -> anyhow::Result<()> {
+        let config = self.load(Stage::Final)?;
+        let (is_running, text) = match process::find(&config) {
+            Lookup::Running(process) => (true, format!("the node runs as process {}", process.pid)),
+            Lookup::NotRunning => (false, "the node has no process".to_owned()),
+            // A node locks its directories before it recovers or serves them.
+            Lookup::Unknown(reason) => {
+                let paths = log_dir_paths(&config);
+                let locks: Result<Vec<bool>, _> = paths.iter().map(|path| DirLock::is_held(path)).collect();
+                (locks?.contains(&true), reason)
+            }
+        };
+        self.response.is_running = Some(is_running);
+        self.response.log += &format!("{text}\n");
+        Ok(())
     }
 
     /// Removes what an earlier `Prepare` or `Format` of this node wrote.

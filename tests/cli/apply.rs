@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_raft::storage::DirLock;
 use serde_json::{Value, json};
 
 use crate::plan::{CAPTURE, plan};
@@ -126,6 +127,19 @@ fn controller_tasks_can_be_repeated_and_undone() {
     }
     let aside = [".kraft-bridge-aside.attempt-1", ".kraft-bridge-aside.attempt-2"];
     assert_eq!(names(&log_dir), aside);
+}
+
+#[test]
+fn node_is_running_while_its_directory_is_locked() {
+    let dir = tempfile::tempdir().unwrap();
+    let request = request(&offline_plan(dir.path()), "find-process");
+    assert_eq!(run_task(&request)["isRunning"], false);
+
+    let log_dir = dir.path().join("controllers/3000");
+    fs::create_dir_all(&log_dir).unwrap();
+    let _lock = DirLock::try_acquire(&log_dir).unwrap();
+
+    assert_eq!(run_task(&request)["isRunning"], true);
 }
 
 #[test]

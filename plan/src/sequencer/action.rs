@@ -50,6 +50,8 @@ pub enum Task {
     /// Any stopped node, in a rollback: revert `Prepare` or `Format`, and set aside what a controller wrote.
     /// After an online migration, make a broker's directories valid for ZooKeeper mode and for another attempt.
     Undo,
+    /// Any node: report whether its process runs. Changes nothing.
+    FindProcess,
     /// A task of a revert.
     Revert(RevertTask),
 }

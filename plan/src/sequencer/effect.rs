@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Entry, Observation, Scope};
@@ -36,6 +37,8 @@ pub enum Input {
     Begin,
     /// The result of [`Effect::Observe`].
     Observed(Observation),
+    /// The result of [`Effect::FindProcesses`]: the nodes whose processes run.
+    Found(Result<Vec<NodeId>, String>),
     /// The result of [`Effect::Execute`].
     Executed(Result<(), String>),
     /// The result of [`Effect::Confirm`].
@@ -53,6 +56,8 @@ pub enum Effect {
     Report(Progress),
     /// Read the state of the cluster.
     Observe(Scope),
+    /// Look for the processes of these nodes on their hosts.
+    FindProcesses(Vec<NodeId>),
     /// Execute an action.
     Execute(Action),
     /// Show this question to the operator.

@@ -20,12 +20,17 @@ pub(super) struct Wait {
     pub(super) reason: String,
     /// The observation that can show it to be open.
     pub(super) scope: Scope,
+    /// The nodes whose processes have to be looked up.
+    pub(super) lookups: Vec<NodeId>,
 }
 
 impl Wait {
     pub(super) fn new(reason: String) -> Wait {
-        let scope = Scope::Nodes;
-        Wait { reason, scope }
+        Wait {
+            reason,
+            scope: Scope::Nodes,
+            lookups: Vec::new(),
+        }
     }
 
     pub(super) fn for_partitions(self) -> Wait {
@@ -89,6 +94,7 @@ impl<'a> Situation<'a> {
         self.observation.controllers.as_ref()?.get(&node)
     }
 
+    /// Returns true if the port is open. False means that the node is down only after [`Self::are_ports_known`].
     pub(super) fn is_listening(&self, node: NodeId) -> bool {
         self.observation.listening.contains(&node)
     }

@@ -4,8 +4,8 @@ use std::mem;
 use std::time::Duration;
 
 use kraft_bridge_migration::health::Phase;
-use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::span;
+use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::gates::Wait;
 use super::history::History;
@@ -23,6 +23,8 @@ const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest interval between reports of one wait, whose reason changes with every partition that catches up.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The time that a wait lasts before processes are looked up, so that a slow connection costs no node task.
+const LOOKUP_DELAY: Duration = Duration::from_secs(2);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
 
 /// The effect whose result is the next input.
@@ -30,6 +32,7 @@ const INTERVAL_MAX: Duration = Duration::from_secs(10);
 enum Pending {
     Begin,
     Observe(Scope),
+    FindProcesses(Vec<NodeId>),
     Execute(Action),
     Confirm,
     Sleep(Scope),
@@ -121,6 +124,8 @@ impl Sequencer {
                 self.observe(Scope::Nodes);
             }
             (Pending::Observe(scope), Input::Observed(observation)) => self.advance(&observation, scope),
+            (Pending::FindProcesses(nodes), Input::Found(Ok(running))) => self.handle_lookup(nodes, &running),
+            (Pending::FindProcesses(_), Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
             (Pending::Confirm, Input::Answered(true)) => self.finish_and_observe(),
@@ -250,6 +255,15 @@ impl Sequencer {
         self.observe(Scope::Nodes);
     }
 
+    fn handle_lookup(&mut self, nodes: Vec<NodeId>, running: &[NodeId]) {
+        for node in nodes {
+            self.done
+                .running_at
+                .insert(node, running.contains(&node).then_some(self.now));
+        }
+        self.observe(Scope::Nodes);
+    }
+
     fn handle_failure(&mut self, problem: String) {
         self.record(Event::Failed {
             problem: problem.clone(),
@@ -296,7 +310,15 @@ impl Sequencer {
         self.sleep(wait, interval);
     }
 
-    fn sleep(&mut self, Wait { reason, scope }: Wait, interval_min: Duration) {
+    fn sleep(
+        &mut self,
+        Wait {
+            reason,
+            scope,
+            lookups,
+        }: Wait,
+        interval_min: Duration,
+    ) {
         let waited = elapsed(self.progress_at, self.now);
         if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
             let waited = span(self.now.0.saturating_sub(self.progress_at.0));
@@ -309,6 +331,10 @@ impl Sequencer {
         if self.reason.as_ref().is_none_or(is_due) {
             self.reason = Some((reason.clone(), self.now));
             self.report(Progress::Waiting(reason));
+        }
+        if !lookups.is_empty() && waited >= LOOKUP_DELAY {
+            self.pending = Pending::FindProcesses(lookups.clone());
+            return self.effects.push(Effect::FindProcesses(lookups));
         }
         // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
         let request = elapsed(self.pending_since, self.now);

@@ -19,6 +19,7 @@ mod machine;
 mod mismatch;
 mod observation;
 mod outage;
+mod processes;
 mod revert;
 mod rolling;
 #[cfg(test)]

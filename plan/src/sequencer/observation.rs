@@ -25,6 +25,8 @@ pub struct Observation {
     pub phase: Option<Phase>,
     /// The plan's nodes whose broker or controller port accepts connections.
     pub listening: BTreeSet<NodeId>,
+    /// The other nodes with a port that neither accepts nor refuses connections. The rest have closed ports.
+    pub unreachable: BTreeSet<NodeId>,
     /// The brokers that have an ephemeral znode in `/brokers/ids`; `None` if ZooKeeper was not read.
     pub zookeeper_brokers: Option<BTreeSet<NodeId>>,
     /// The broker named in `/controller`, if a broker is the controller.
@@ -37,6 +39,19 @@ pub struct Observation {
     pub migration: Option<MigrationState>,
     /// The reasons why parts of this observation are missing.
     pub problems: Vec<String>,
+}
+
+impl Observation {
+    /// Returns true if the node's port is open, or if it is unreachable and the cluster counts the node as live.
+    pub fn is_running(&self, node: NodeId) -> bool {
+        let voter = self.controllers.as_ref().and_then(|voters| voters.get(&node));
+        let is_live = voter.is_some_and(|voter| voter.is_caught_up)
+            || self
+                .health
+                .iter()
+                .any(|health| health.brokers.contains_key(&node));
+        self.listening.contains(&node) || (is_live && self.unreachable.contains(&node))
+    }
 }
 
 /// A voter of the quorum.

@@ -156,17 +156,21 @@ impl Situation<'_> {
         let overdue = select(nodes, |node| {
             !is_stopped(node) && !self.is_listening(node) && self.is_overdue(node)
         });
-        if !overdue.is_empty() {
+        let exited = select(&overdue, |node| {
+            self.has_exited(node) || self.history.process(node) == Process::Stopping
+        });
+        if !exited.is_empty() {
             let warning = format!(
                 "no response from {}; stopping it before the next start",
-                named(noun, &overdue)
+                named(noun, &exited)
             );
-            return Ok(Some(Decision::Execute(Action::Stop(overdue), vec![warning])));
+            return Ok(Some(Decision::Execute(Action::Stop(exited), vec![warning])));
         }
         let stopped = select(nodes, |node| {
             is_stopped(node) && (!self.is_listening(node) || self.done.stopped.contains(&node))
         });
         if stopped.is_empty() {
+            self.are_not_booting(&overdue)?;
             return self.are_listening(noun, nodes).map(|()| None);
         }
         self.are_closed(noun, &stopped)?;

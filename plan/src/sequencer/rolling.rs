@@ -41,7 +41,10 @@ impl Situation<'_> {
         };
         let is_serving = self.are_serving(&[broker], setup.stage);
         match self.next_part(broker, setup, is_serving.is_err()) {
-            Part::Stop => Ok(self.stop(broker, self.can_stop_broker(broker)?)),
+            Part::Stop => {
+                self.can_interrupt(broker, setup, self.are_live(vec![broker]).is_ok())?;
+                Ok(self.stop(broker, self.can_stop_broker(broker)?))
+            }
             Part::Start => self.start_broker(broker, setup),
             Part::Await => {
                 is_serving?;
@@ -154,7 +157,10 @@ impl Situation<'_> {
             setup,
             !self.is_listening(node) || self.runs_other_software(node),
         ) {
-            Part::Stop => Ok(self.stop(node, self.can_stop_controller(node)?)),
+            Part::Stop => {
+                self.can_interrupt(node, setup, self.is_listening(node))?;
+                Ok(self.stop(node, self.can_stop_controller(node)?))
+            }
             Part::Start => {
                 self.are_closed("controller", &[node])?;
                 Ok(Decision::Execute(
@@ -180,6 +186,15 @@ impl Situation<'_> {
         Ok((controllers.len() < 3).then(|| {
             format!("the quorum has no majority until controller {node} is back, so metadata changes wait")
         }))
+    }
+
+    /// Opens unless the node is booting. A rollback does not wait for a start that it reverts, which may hang.
+    fn can_interrupt(&self, node: NodeId, setup: Setup, is_up: bool) -> Gate {
+        let was_stopped = matches!(self.history.process(node), Process::Stopping | Process::Stopped);
+        if is_up || was_stopped || (self.is_rollback() && !self.history.has_launch(node, setup)) {
+            return Ok(());
+        }
+        self.are_not_booting(&[node])
     }
 
     fn is_restarted(&self, node: NodeId, setup: Setup) -> bool {

@@ -1,6 +1,6 @@
 //! The decision of what to do next, as a function of the journal and of one observation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kraft_bridge_migration::health::Phase;
@@ -13,7 +13,7 @@ use super::step::{Condition, Group, Step};
 use super::{Action, Goal, Observation, Options, Task};
 use crate::{Manifest, Method};
 
-/// The time that a node started by an earlier run has to come up, before it is stopped and started again.
+/// The time that a node started by an earlier run has to create its process, before it is started again.
 const START_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The time in which an action may still take effect after it failed or its run was killed.
@@ -36,6 +36,8 @@ pub(super) enum Decision {
 pub(super) struct Done {
     pub(super) stopped: BTreeSet<NodeId>,
     pub(super) started: BTreeSet<NodeId>,
+    /// For each node that was looked up, the time at which its process was found; `None` if it has none.
+    pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
     pub(super) has_ordered: bool,
 }
 
@@ -79,6 +81,7 @@ impl Situation<'_> {
                 self.health()?;
             }
         }
+        self.are_ports_known(step)?;
         match step {
             Step::Cluster(operation) => Ok(Decision::Execute(Action::Cluster(operation), Vec::new())),
             Step::Run(task, group) => Ok(self.run(task, group)),
@@ -163,7 +166,7 @@ impl Situation<'_> {
     }
 
     /// Returns true if `period` has passed. A short timeout shortens it, or the gate could never open.
-    fn has_passed(&self, period: Duration, since: Timestamp) -> bool {
+    pub(super) fn has_passed(&self, period: Duration, since: Timestamp) -> bool {
         let period = self
             .options
             .timeout

@@ -309,6 +309,7 @@ impl Step {
                 Task::Format => "Format the controllers",
                 Task::CheckKraft => "Check that the brokers can run in KRaft mode",
                 Task::Undo => "Revert the changes to the directories",
+                Task::FindProcess => "Look for the processes of the nodes",
                 Task::Revert(task) => task.title(),
             },
             Step::Await(Condition::Shadow) => "Wait for the shadow phase",

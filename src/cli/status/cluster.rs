@@ -44,7 +44,7 @@ pub(super) struct ClusterStatus {
 struct ControllerStatus {
     id: NodeId,
     host: Option<String>,
-    /// Whether its port accepts connections; `None` if it is not in a plan.
+    /// Whether its port accepts connections; `None` if it is unreachable or not in a plan.
     is_listening: Option<bool>,
     /// `None` if no leader lists it as a voter.
     #[serde(flatten)]
@@ -69,7 +69,9 @@ impl ClusterStatus {
             ControllerStatus {
                 id,
                 host: node.map(|node| node.host.clone()),
-                is_listening: node.map(|_| seen.listening.contains(&id)),
+                is_listening: node
+                    .filter(|_| !seen.unreachable.contains(&id))
+                    .map(|_| seen.listening.contains(&id)),
                 voter: voters.get(&id).copied(),
             }
         });

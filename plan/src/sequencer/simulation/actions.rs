@@ -178,7 +178,8 @@ impl Cluster {
         }
         self.has_valid_capture &= mode(launch.stage) != BrokerMode::Zookeeper;
         self.revert.boot(launch);
-        let listens_at = self.now + self.rng.i64(100..2000);
+        let recovery_ms = self.recovery_ms.remove(&launch.node).unwrap_or(0);
+        let listens_at = self.now + recovery_ms + self.rng.i64(100..2000);
         let registers_at = listens_at + self.rng.i64(0..3000);
         let process = Process {
             launch,
@@ -193,7 +194,12 @@ impl Cluster {
     fn run(&mut self, task: Task, node: NodeId) {
         let is_stopped = !self.processes.contains_key(&node);
         match task {
-            Task::Check | Task::CheckKraft | Task::CheckPrepared | Task::CheckRestart | Task::Revert(_) => {
+            Task::Check
+            | Task::CheckKraft
+            | Task::CheckPrepared
+            | Task::CheckRestart
+            | Task::FindProcess
+            | Task::Revert(_) => {
                 return;
             }
             Task::Prepare | Task::Format => {

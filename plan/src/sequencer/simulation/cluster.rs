@@ -73,6 +73,12 @@ pub(super) struct Cluster {
     pub(super) is_confirmed: bool,
     /// A node that exits when it is started with this stage.
     pub(super) broken: Option<(NodeId, Stage)>,
+    /// The duration of the log recovery at a node's next start.
+    pub(super) recovery_ms: BTreeMap<NodeId, i64>,
+    /// The nodes whose ports the observer cannot reach.
+    pub(super) unreachable: BTreeSet<NodeId>,
+    /// True if a closed port is unreachable, like that of a stopped container.
+    pub(super) hides_closed_ports: bool,
     pub(super) revert: RevertModel,
     /// The first invariant that was violated.
     pub(super) violation: Option<Violation>,
@@ -121,6 +127,9 @@ impl Cluster {
             has_new_features: false,
             is_confirmed: false,
             broken: None,
+            recovery_ms: BTreeMap::new(),
+            unreachable: BTreeSet::new(),
+            hides_closed_ports: false,
             revert: RevertModel::default(),
             violation: None,
         };
@@ -293,15 +302,21 @@ impl Cluster {
             .manifest
             .controllers()
             .map(|node| (node.id, controller(node.id)));
+        let is_unreachable = |id: &NodeId| {
+            self.unreachable.contains(id) || (self.hides_closed_ports && !self.is_listening(*id))
+        };
+        let (unreachable, reachable): (BTreeSet<NodeId>, _) = Group::All
+            .ids(&self.manifest)
+            .into_iter()
+            .partition(is_unreachable);
         Observation {
             cluster_id: phase.map(|_| self.manifest.cluster_id.clone()),
             phase,
-            listening: self
-                .processes
-                .keys()
-                .copied()
+            listening: reachable
+                .into_iter()
                 .filter(|&id| self.is_listening(id))
                 .collect(),
+            unreachable,
             zookeeper_brokers: (self.phase != Phase::Finalized)
                 .then(|| in_zookeeper.map(|(id, _)| *id).collect()),
             zookeeper_controller: self.zookeeper_controller,

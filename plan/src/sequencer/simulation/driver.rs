@@ -171,6 +171,10 @@ impl Driver {
             Effect::Report(Progress::Started { .. }) => self.context.warnings.clear(),
             Effect::Report(_) | Effect::Exit(_) => {}
             Effect::Observe(scope) => return Some(Input::Observed(self.observe(scope))),
+            Effect::FindProcesses(mut nodes) => {
+                nodes.retain(|node| self.cluster.processes.contains_key(node));
+                return Some(Input::Found(Ok(nodes)));
+            }
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
             Effect::Confirm(question) => {
                 self.cluster.is_confirmed |= self.answer && question.contains("cannot be rolled back");
@@ -210,12 +214,13 @@ impl Driver {
             3 => (observation.controllers, observation.migration) = (None, None),
             4 => observation.migration = None,
             5 => {
-                let listening = observation.listening;
                 observation = Observation {
-                    listening,
+                    listening: observation.listening,
+                    unreachable: observation.unreachable,
                     ..Observation::default()
                 };
             }
+            6 => observation.unreachable.append(&mut observation.listening),
             _ => {}
         }
         if let Some(mutate) = self.mutant.observations {

@@ -87,6 +87,7 @@ fn random_clusters_survive_several_faults_and_another_attempt() {
         let mut rng = fastrand::Rng::with_seed(seed);
         let scenario = Scenario::random(&mut rng);
         let mut driver = Driver::new(&scenario, seed);
+        driver.cluster.hides_closed_ports = seed % 4 == 0;
         let scale = if scenario.manifest.method == Method::Online {
             3
         } else {

@@ -10,6 +10,7 @@ mod faults;
 mod mismatches;
 mod mutants;
 mod procedures;
+mod processes;
 mod revert;
 mod reverts;
 

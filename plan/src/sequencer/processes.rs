@@ -1,0 +1,69 @@
+//! The gates for which a port is not enough, so that a node's process has to be looked up on its host.
+//!
+//! A broker that recovers its logs can have a closed port for hours. An unreachable port can belong to a running
+//! node behind a network fault, or to a stopped container whose address is gone.
+
+use std::time::Duration;
+
+use kraft_bridge_protocol::NodeId;
+
+use super::gates::{Gate, Wait, named};
+use super::situation::Situation;
+use super::step::{Group, Step};
+
+/// The interval at which a running process is looked up again.
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
+
+impl Situation<'_> {
+    /// Opens if each node that `step` may stop or start has an open port, a closed port, or no process.
+    pub(super) fn are_ports_known(&self, step: Step) -> Gate {
+        let group = match step {
+            Step::StopBrokers | Step::StartBrokers(_) | Step::RestartBrokers(_) => Group::Brokers,
+            Step::StopControllers | Step::StartControllers(_) | Step::RestartControllers(_) => {
+                Group::Controllers
+            }
+            Step::Resume(group) => group,
+            _ => return Ok(()),
+        };
+        let mut nodes = group.ids(self.manifest);
+        // The step does nothing more to a node that it has started.
+        nodes.retain(|node| self.observation.unreachable.contains(node) && !self.done.started.contains(node));
+        self.have_exited(&nodes, |nodes| {
+            self.missing(&format!(
+                "{nodes} cannot be reached from this host, and may be running"
+            ))
+        })
+    }
+
+    /// Opens if stopping `nodes`, which are not up, interrupts no startup.
+    pub(super) fn are_not_booting(&self, nodes: &[NodeId]) -> Gate {
+        self.have_exited(nodes, |nodes| {
+            Wait::new(format!(
+                "{nodes} may still be starting, and log recovery can take hours; if a node's log shows no \
+                 progress, stop its process, and it is started again"
+            ))
+        })
+    }
+
+    /// Returns true if this step has found that `node` has no process.
+    pub(super) fn has_exited(&self, node: NodeId) -> bool {
+        self.done.running_at.get(&node) == Some(&None)
+    }
+
+    fn have_exited(&self, nodes: &[NodeId], wait: impl FnOnce(String) -> Wait) -> Gate {
+        let mut nodes = nodes.to_vec();
+        nodes.retain(|&node| !self.has_exited(node));
+        if nodes.is_empty() {
+            return Ok(());
+        }
+        let wait = wait(named("node", &nodes));
+        nodes.retain(|node| {
+            let running_at = self.done.running_at.get(node).copied().flatten();
+            running_at.is_none_or(|at| self.has_passed(LOOKUP_INTERVAL, at))
+        });
+        Err(Wait {
+            lookups: nodes,
+            ..wait
+        })
+    }
+}

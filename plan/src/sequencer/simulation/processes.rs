@@ -1,0 +1,101 @@
+//! Nodes whose ports do not show whether they run.
+
+use itertools::iproduct;
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::driver::Driver;
+use crate::Method;
+use crate::sequencer::{Action, Effect, Ending, Goal, Progress};
+
+const BROKER: NodeId = NodeId(2);
+const METHODS: [Method; 2] = [Method::Offline, Method::Online];
+const HOUR_MS: i64 = 3_600_000;
+
+impl Driver {
+    /// Asserts that a resumed run times out for `reason`, without a stop or start of [`BROKER`].
+    fn assert_waits(&mut self, reason: &str) {
+        self.effects.clear();
+        let (problem, _) = self.fail(Goal::Migrate);
+        // The driver drops parts of some observations, so the last reason may be another.
+        let is_reason = |effect: &Effect| matches!(effect, Effect::Report(Progress::Waiting(text)) if text.contains(reason));
+        assert!(
+            problem.starts_with("timed out") && self.effects.iter().any(is_reason),
+            "{problem}"
+        );
+        let is_touched = self.effects.iter().any(|effect| match effect {
+            Effect::Execute(Action::Stop(nodes)) => nodes.contains(&BROKER),
+            Effect::Execute(Action::Start(launches)) => launches.iter().any(|launch| launch.node == BROKER),
+            _ => false,
+        });
+        assert!(!is_touched, "{}", self.transcript());
+    }
+
+    fn assert_migrates(&mut self) {
+        let ending = self.finish(Goal::Migrate);
+        assert!(matches!(ending, Ending::Migrated { .. }), "{ending:?}");
+    }
+}
+
+/// Returns a driver whose run has timed out, because [`BROKER`] recovers its logs for an hour.
+fn recovering(method: Method) -> Driver {
+    let mut driver = Driver::new(&Scenario::standard(method), 1);
+    driver.cluster.recovery_ms.insert(BROKER, HOUR_MS);
+    driver.fail(Goal::Migrate);
+    driver
+}
+
+#[test]
+fn resumed_run_waits_for_log_recovery() {
+    for (method, is_port_open) in iproduct!(METHODS, [false, true]) {
+        let mut driver = recovering(method);
+        if is_port_open {
+            driver.cluster.processes.get_mut(&BROKER).unwrap().listens_at = 0;
+        }
+        driver.assert_waits(&format!(" {BROKER} "));
+        driver.advance(HOUR_MS);
+        driver.assert_migrates();
+    }
+}
+
+#[test]
+fn broker_that_hangs_is_started_again_once_it_is_stopped() {
+    for method in METHODS {
+        let mut driver = recovering(method);
+        driver.assert_waits("node 2 may still be starting");
+        driver.cluster.kill(BROKER);
+        driver.assert_migrates();
+    }
+}
+
+#[test]
+fn broker_that_hangs_does_not_delay_a_rollback() {
+    assert_eq!(
+        recovering(Method::Online).finish(Goal::RollBack),
+        Ending::RolledBack
+    );
+}
+
+#[test]
+fn unreachable_broker_does_not_count_as_stopped() {
+    for method in METHODS {
+        let mut driver = Driver::new(&Scenario::standard(method), 1);
+        driver.kill_before =
+            Some(|effect| matches!(effect, Effect::Execute(Action::Stop(nodes)) if nodes.contains(&BROKER)));
+        assert_eq!(driver.run(Goal::Migrate), Ok(None));
+        driver.cluster.unreachable.insert(BROKER);
+        driver.assert_waits("node 2 cannot be reached");
+        driver.cluster.unreachable.clear();
+        driver.assert_migrates();
+    }
+}
+
+#[test]
+fn stopped_nodes_may_be_unreachable() {
+    for (method, answer, is_manual) in iproduct!(METHODS, [true, false], [true, false]) {
+        let mut driver = Driver::new(&Scenario::standard(method), 1);
+        (driver.cluster.hides_closed_ports, driver.answer, driver.is_manual) = (true, answer, is_manual);
+        let ending = driver.complete(Goal::RollBack).unwrap();
+        assert_eq!(ending == Ending::RolledBack, !answer);
+    }
+}

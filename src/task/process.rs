@@ -1,0 +1,230 @@
+//! Finds the process of a node on this host, through `/proc`.
+//!
+//! Several clusters may share a host, so a process is identified by the node's log directories: it holds the lock
+//! of one, or, early in its startup, its configuration names one.
+
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::{Context, ensure};
+use kraft_bridge_config::{KafkaConfig, Properties, log_dirs};
+use kraft_bridge_raft::storage::DirLock;
+use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
+use rustix::fs::{major, minor};
+
+use crate::offline::log_dir_paths;
+use crate::output::error_message;
+
+/// The result of looking for a node's process.
+#[derive(Debug)]
+pub(super) enum Lookup {
+    Running(NodeProcess),
+    /// No log directory is locked, and no visible process is configured with one.
+    NotRunning,
+    /// The process may run, but cannot be identified for this reason.
+    Unknown(String),
+}
+
+/// The process of a broker or controller.
+#[derive(Debug)]
+pub(super) struct NodeProcess {
+    pub(super) pid: u32,
+    /// The configuration file as the command line names it. `None` if the command line has an unknown form, in
+    /// which case the overrides are unknown too.
+    pub(super) config_path: Option<PathBuf>,
+    /// The path under which this process can read that file, even if the node runs in a container.
+    pub(super) readable_path: Option<PathBuf>,
+    /// The keys and values of `--override`, in order. The last value of a key applies.
+    pub(super) overrides: Vec<(String, String)>,
+}
+
+/// Looks for the process that uses the log directories of `config`, in either mode.
+pub(super) fn find(config: &KafkaConfig) -> Lookup {
+    match search(&log_dir_paths(config)) {
+        Ok(Some(process)) => Lookup::Running(process),
+        Ok(None) => Lookup::NotRunning,
+        Err(error) => Lookup::Unknown(error_message(&error)),
+    }
+}
+
+fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProcess>> {
+    if let Some(pid) = lock_holder(directories)? {
+        let process = NodeProcess::read(pid).with_context(|| format!("cannot read process {pid}"))?;
+        return Ok(Some(process));
+    }
+    let ids = file_ids(directories.iter().cloned())?;
+    let names = list_names(Path::new("/proc")).context("cannot list /proc")?;
+    let pids = names.iter().filter_map(|name| name.parse().ok());
+    let mut unreadable = None;
+    // A process may have exited since it was listed.
+    for process in pids.filter_map(|pid| NodeProcess::read(pid).ok()) {
+        match process.directory_ids() {
+            Ok(used) if used.iter().any(|id| ids.contains(id)) => return Ok(Some(process)),
+            Ok(_) => {}
+            Err(error) => {
+                unreadable = Some(error.context(format!("cannot identify process {}", process.pid)))
+            }
+        }
+    }
+    for path in directories {
+        ensure!(
+            !DirLock::is_held(path)?,
+            "{} is locked by a process that this task cannot see, such as one in another container",
+            path.display()
+        );
+    }
+    unreadable.map_or(Ok(None), Err)
+}
+
+impl NodeProcess {
+    fn read(pid: u32) -> io::Result<NodeProcess> {
+        let command_line = fs::read(format!("/proc/{pid}/cmdline"))?;
+        let command_line = String::from_utf8_lossy(&command_line);
+        let arguments: Vec<&str> = command_line.split_terminator('\0').collect();
+        let (file, overrides) = parse(&arguments).unzip();
+        Ok(NodeProcess {
+            pid,
+            config_path: file.map(PathBuf::from),
+            readable_path: file.map(|file| resolve(pid, Path::new(file))),
+            overrides: overrides.unwrap_or_default(),
+        })
+    }
+
+    /// Returns the ids of the log directories in the configuration; none if the process is not a node.
+    fn directory_ids(&self) -> anyhow::Result<Vec<String>> {
+        let (Some(name), Some(path)) = (&self.config_path, &self.readable_path) else {
+            return Ok(Vec::new());
+        };
+        let content = fs::read(path).map_err(FileError::at(name, "read"))?;
+        let overrides = self.overrides.iter();
+        let overrides = overrides.map(|(key, value)| (key.as_str(), value.as_str()));
+        let directories = log_dirs(&Properties::decode(name, &content)?.with_overrides(overrides))?;
+        Ok(file_ids(directories.iter().map(|path| resolve(self.pid, path)))?)
+    }
+}
+
+/// Returns the configuration file and the overrides in the command line of Kafka or of `kraft-bridge serve`.
+fn parse<'a>(arguments: &[&'a str]) -> Option<(&'a str, Vec<(String, String)>)> {
+    if arguments.first()?.contains("kraft-bridge") && arguments.contains(&"serve") {
+        let mut rest = arguments.iter().copied();
+        let option = rest.find(|argument| argument.starts_with("--config"))?;
+        let file = option.strip_prefix("--config=").or_else(|| rest.next())?;
+        return Some((file, Vec::new()));
+    }
+    let main = arguments.iter().position(|argument| is_main_class(argument))?;
+    let (file, options) = arguments[main + 1..].split_first()?;
+    // Kafka has no other option with a value, and accepts abbreviations of this one.
+    let settings = options
+        .iter()
+        .filter_map(|option| match option.strip_prefix('-') {
+            Some(option) => Some(option.split_once('=')?.1),
+            None => Some(*option),
+        });
+    let pairs = settings.map(|setting| setting.split_once('=').unwrap_or((setting, "")));
+    Some((
+        file,
+        pairs.map(|(key, value)| (key.into(), value.into())).collect(),
+    ))
+}
+
+/// Returns true for `kafka.Kafka` and for vendors' wrappers, such as `io.confluent.support.metrics.SupportedKafka`.
+fn is_main_class(argument: &str) -> bool {
+    let is_name = argument.chars().all(|c| c == '.' || c.is_ascii_alphanumeric());
+    is_name && argument.contains('.') && argument.ends_with("Kafka")
+}
+
+/// Returns the path under which this process finds a path of the process `pid`.
+fn resolve(pid: u32, path: &Path) -> PathBuf {
+    match path.strip_prefix("/") {
+        Ok(path) => PathBuf::from(format!("/proc/{pid}/root")).join(path),
+        Err(_) => PathBuf::from(format!("/proc/{pid}/cwd")).join(path),
+    }
+}
+
+fn lock_holder(directories: &[PathBuf]) -> anyhow::Result<Option<u32>> {
+    let ids = file_ids(directories.iter().map(|path| path.join(".lock")))?;
+    // Some sandboxes lack the file.
+    let locks = if_exists(fs::read_to_string("/proc/locks")).context("cannot read /proc/locks")?;
+    let holder = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [_, "POSIX", _, "WRITE", pid, file, ..] if ids.iter().any(|id| id == file) => pid.parse().ok(),
+        _ => None,
+    };
+    Ok(locks.unwrap_or_default().lines().find_map(holder))
+}
+
+/// Returns the device and inode of those `paths` that exist, in the format of `/proc/locks`.
+fn file_ids(paths: impl Iterator<Item = PathBuf>) -> Result<Vec<String>, FileError> {
+    let mut ids = Vec::new();
+    for path in paths {
+        if let Some(file) = if_exists(fs::metadata(&path)).map_err(FileError::at(&path, "stat"))? {
+            let device = file.dev();
+            ids.push(format!(
+                "{:02x}:{:02x}:{}",
+                major(device),
+                minor(device),
+                file.ino()
+            ));
+        }
+    }
+    Ok(ids)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+    use std::process::{Command, Stdio};
+
+    use super::*;
+
+    #[test]
+    fn command_lines_yield_the_file_and_overrides() {
+        for (line, expected) in [
+            (
+                "java -Dx=a.Kafka -cp /opt/a.Kafka kafka.Kafka f",
+                r#"Some(("f", []))"#,
+            ),
+            (
+                "java io.vendor.SupportedKafka f --override a=b=c --override=d=e -over g",
+                r#"Some(("f", [("a", "b=c"), ("d", "e"), ("g", "")]))"#,
+            ),
+            ("/bin/kraft-bridge serve --config f", r#"Some(("f", []))"#),
+            ("kraft-bridge serve --config=f", r#"Some(("f", []))"#),
+            ("kraft-bridge format --config f", "None"),
+            ("pgrep -f kafka.Kafka", "None"),
+        ] {
+            let arguments: Vec<&str> = line.split(' ').collect();
+            assert_eq!(format!("{:?}", parse(&arguments)), expected);
+        }
+    }
+
+    #[test]
+    fn holder_of_the_lock_is_found_with_any_command_line() {
+        let directory = tempfile::tempdir().unwrap();
+        let _lock = DirLock::try_acquire(directory.path()).unwrap();
+        let process = search(&[directory.path().to_owned()]).unwrap().unwrap();
+        assert_eq!((process.pid, process.config_path), (std::process::id(), None));
+    }
+
+    #[test]
+    fn process_without_a_lock_is_found_by_its_effective_directory() {
+        let host = tempfile::tempdir().unwrap();
+        let directories = ["used", "other"].map(|name| host.path().join(name));
+        directories.iter().try_for_each(fs::create_dir).unwrap();
+        fs::write(host.path().join("server.properties"), "log.dirs=other").unwrap();
+        let mut node = Command::new("sh")
+            .args(["-c", "echo; read line", "kafka.Kafka", "server.properties"])
+            .args(["--override", "log.dirs=used"])
+            .current_dir(&host)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        node.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+
+        let found = directories.map(|path| Some(search(&[path]).ok()??.pid));
+
+        node.wait().unwrap();
+        assert_eq!(found, [Some(node.id()), None]);
+    }
+}
