@@ -9,6 +9,7 @@
 
 mod command;
 mod directories;
+mod inputs;
 mod process;
 pub(crate) mod revert;
 mod runner;
@@ -97,13 +98,14 @@ impl Request {
         node: &Node,
         capture: Option<&Path>,
     ) -> anyhow::Result<Request> {
-        let stages = plan.manifest.stages(node).into_iter();
-        let mut paths: Vec<PathBuf> = stages.map(|stage| plan.config(node, stage)).collect();
-        if node.controller.is_some() {
-            paths.extend(runner::controller_inputs(plan));
+        let mut files = BTreeMap::new();
+        for (path, content) in inputs::collect(plan, task, node, capture)? {
+            files.insert(
+                path.strip_prefix(&plan.path)?.to_owned(),
+                STANDARD.encode(content),
+            );
         }
-        paths.extend(plan.existing_zookeeper_jaas());
-        let mut request = Request {
+        Ok(Request {
             id: format!("{:016x}", getrandom::u64()?),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             task,
@@ -111,13 +113,8 @@ impl Request {
             node: node.id,
             plan: plan.path.clone(),
             manifest: plan.manifest.clone(),
-            files: BTreeMap::new(),
-        };
-        let copies = paths.iter().map(|path| (path.clone(), path.as_path()));
-        for (name, path) in copies.chain(capture.map(|path| (plan.capture(), path))) {
-            request.add_file(plan, &name, path)?;
-        }
-        Ok(request)
+            files,
+        })
     }
 
     /// Adds the content of `source` as the file `name` of the plan.

@@ -13,6 +13,7 @@ use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
+use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
 use super::revert::RevertInput;
 use super::{BuildingBlock, Response, directories};
@@ -20,35 +21,14 @@ use crate::accept::{accept, count_blockers, parse_accepted};
 use crate::broker_dir::JOURNAL;
 use crate::offline::log_dir_paths;
 use crate::output::FindingsText;
-use crate::{Destination, MigrateOptions, Source};
+use crate::workflows::migrate_in_plan;
+use crate::{MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
 pub(super) struct Runner<'a> {
     pub(super) plan: &'a Plan,
     pub(super) node: &'a Node,
     pub(super) response: &'a mut Response,
-}
-
-/// Returns the files of other nodes that a controller's tasks read.
-pub(super) fn controller_inputs(plan: &Plan) -> Vec<PathBuf> {
-    let others = match plan.manifest.method {
-        Method::Offline => voter_configs(plan).collect(),
-        Method::Online => Vec::from_iter(migration_broker_config(plan)),
-    };
-    [vec![plan.old_config()], others].concat()
-}
-
-/// Returns the files of all controllers if the metadata log lists the voters.
-fn voter_configs(plan: &Plan) -> impl Iterator<Item = PathBuf> {
-    let voters = plan
-        .manifest
-        .controllers()
-        .filter(|_| plan.manifest.has_dynamic_quorum);
-    voters.map(|node| plan.config(node, Stage::Final))
-}
-
-fn migration_broker_config(plan: &Plan) -> Option<PathBuf> {
-    Some(plan.config(plan.manifest.brokers().next()?, Stage::Migration))
 }
 
 impl<'a> Runner<'a> {
@@ -148,7 +128,7 @@ impl<'a> Runner<'a> {
             old_config: Some(self.old_config()),
             ..Source::new(self.plan.capture().to_string_lossy())
         };
-        let output = crate::migrate(&source, &Destination::Controllers(vec![own]), &options)?;
+        let output = migrate_in_plan(&source, own, &options)?;
         self.require_no_blockers(output.findings)?;
         self.response.digest = output.records.map(|records| records.digest);
         Ok(())

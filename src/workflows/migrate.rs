@@ -8,7 +8,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
-use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, ZookeeperInput};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, ids};
@@ -124,6 +124,25 @@ pub fn migrate(
     destination: &Destination,
     options: &MigrateOptions,
 ) -> anyhow::Result<MigrateOutput> {
+    run(source, destination, options, true)
+}
+
+/// Like [`migrate`] for one controller of a plan. The other voters' files lack their secrets, so only the plan's
+/// `preflight` checks them.
+pub(crate) fn migrate_in_plan(
+    source: &Source,
+    config: PathBuf,
+    options: &MigrateOptions,
+) -> anyhow::Result<MigrateOutput> {
+    run(source, &Destination::Controllers(vec![config]), options, false)
+}
+
+fn run(
+    source: &Source,
+    destination: &Destination,
+    options: &MigrateOptions,
+    checks_voters: bool,
+) -> anyhow::Result<MigrateOutput> {
     let files = match destination {
         Destination::Controllers(files) => {
             ensure!(!files.is_empty(), "no controller configuration file was given");
@@ -148,11 +167,12 @@ pub fn migrate(
     let mut findings = report(&captured, &target).findings;
     findings.extend(check::controllers(
         &configs,
-        &others,
+        if checks_voters { &others } else { &[] },
         broker,
         &captured.cluster,
         target.release,
     ));
+    findings.retain(|finding| checks_voters || finding.code != Code::VotersMissing);
     accept(&mut findings, &options.accepted);
     let blockers = count_blockers(&findings);
     let mut output = MigrateOutput {

@@ -8,8 +8,8 @@ mod preflight;
 pub(crate) mod source;
 mod verify;
 
-pub(crate) use migrate::min_insync_replicas;
 pub use migrate::{Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate};
+pub(crate) use migrate::{migrate_in_plan, min_insync_replicas};
 pub use preflight::{MigrationMethod, PreflightOutput, ShadowStatus, preflight};
 pub use source::Source;
 pub(crate) use verify::default_compare_options;

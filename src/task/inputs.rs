@@ -1,0 +1,137 @@
+//! Selects the files that a task reads, so that a host receives no secrets that only other nodes need.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use kraft_bridge_config::{Properties, login_module_class};
+use kraft_bridge_controller::is_sensitive_broker_config;
+use kraft_bridge_migration::capture::redact::is_secret_config;
+use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Method, Node, Plan, Stage};
+use kraft_bridge_protocol::properties::escape;
+use kraft_bridge_raft::storage::atomic_file::FileError;
+
+/// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
+const REQUIRED_KEYS: [&str; 5] = [
+    ALLOW_EVERYONE,
+    "authorizer.zookeeper.url",
+    "delegation.token.",
+    "password.encoder.",
+    "super.users",
+];
+
+/// Returns the contents of a task's files by their paths in the plan, with `capture` as the plan's capture.
+pub(super) fn collect(
+    plan: &Plan,
+    task: Task,
+    node: &Node,
+    capture: Option<&Path>,
+) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
+    let mut files = BTreeMap::new();
+    for path in other_configs(plan, task, node) {
+        let own = unresolved(&plan.config(node, Stage::Final))?;
+        let text = without_secrets(&unresolved(&path)?, &own);
+        files.insert(path, text.into_bytes());
+    }
+    for stage in plan.manifest.stages(node) {
+        let path = plan.config(node, stage);
+        files.insert(path.clone(), read(&path)?);
+    }
+    let (is_broker, is_online) = (node.broker.is_some(), plan.manifest.method == Method::Online);
+    if let Some(path) = capture.filter(|_| is_broker || !is_online) {
+        files.insert(plan.capture(), read(path)?);
+    }
+    if let Some(path) = plan.existing_zookeeper_jaas() {
+        let content = read(&path)?;
+        // A controller that does not connect to ZooKeeper reads only a Kerberos login from the brokers' file.
+        if is_broker || is_online || String::from_utf8_lossy(&content).contains("Krb5LoginModule") {
+            files.insert(path, content);
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the files of all controllers if the metadata log lists the voters.
+pub(super) fn voter_configs(plan: &Plan) -> impl Iterator<Item = PathBuf> {
+    let voters = plan
+        .manifest
+        .controllers()
+        .filter(|_| plan.manifest.has_dynamic_quorum);
+    voters.map(|node| plan.config(node, Stage::Final))
+}
+
+pub(super) fn migration_broker_config(plan: &Plan) -> Option<PathBuf> {
+    Some(plan.config(plan.manifest.brokers().next()?, Stage::Migration))
+}
+
+/// Returns the files of other nodes that a task reads.
+fn other_configs(plan: &Plan, task: Task, node: &Node) -> Vec<PathBuf> {
+    match (task, plan.manifest.method) {
+        (Task::Check | Task::Prepare, Method::Offline) if node.controller.is_some() => {
+            let old = node.broker.is_none().then(|| plan.old_config());
+            voter_configs(plan).chain(old).collect()
+        }
+        (Task::Format, _) => Vec::from_iter(migration_broker_config(plan)),
+        _ => Vec::new(),
+    }
+}
+
+/// Encodes another node's file without the secrets that `own` lacks. Any plugin's key may hold one. The keys and
+/// the names of classes remain, because the checks accept those that the old cluster had.
+fn without_secrets(other: &Properties, own: &Properties) -> String {
+    let line = |(key, value): (&str, &str)| {
+        let is_sent = !is_sensitive_broker_config(key)
+            || key == "config.providers"
+            || key.ends_with(".class")
+            || REQUIRED_KEYS.iter().any(|start| key.starts_with(start))
+            || own.with_prefix("").any(|(_, known)| known == value);
+        let value = match login_module_class(value) {
+            _ if is_sent => value.to_owned(),
+            Ok(class) if key.ends_with("sasl.jaas.config") => format!("{class} required;"),
+            _ if is_secret_config(key, value) => "[redacted]".to_owned(),
+            _ => String::new(),
+        };
+        format!("{}={}\n", escape(key), escape(&value))
+    };
+    other.with_prefix("").map(line).collect()
+}
+
+/// Reads a file without resolving config providers, which would add this host's secrets.
+fn unresolved(path: &Path) -> anyhow::Result<Properties> {
+    Ok(Properties::decode(path, &read(path)?)?)
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, FileError> {
+    fs::read(path).map_err(FileError::at(path, "read"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn another_nodes_file_keeps_only_required_and_shared_secrets() {
+        let decode = |text: &str| Properties::decode(Path::new("f"), text.as_bytes()).unwrap();
+        let own = decode("listener.name.c.ssl.truststore.password=shared");
+        for (key, value, expected) in [
+            ("ssl.key.password", "hush", "[redacted]"),
+            ("zookeeper.ssl.keystore.password", "hush", "[redacted]"),
+            (
+                "listener.name.a.plain.sasl.jaas.config",
+                "a.B required user_a=\"hush\";",
+                "a.B required;",
+            ),
+            ("reporter.api.token", "hush", ""),
+            ("ssl.truststore.password", "shared", "shared"),
+            ("password.encoder.secret", "required", "required"),
+            ("zookeeper.connect", "z:2181/kafka", "z:2181/kafka"),
+            ("inter.broker.protocol.version", "3.9", "3.9"),
+            ("listener.name.a.ssl.client.auth", "required", "required"),
+        ] {
+            let sent = without_secrets(&decode(&format!("{key}={value}")), &own);
+            assert_eq!(decode(&sent).get(key), Some(expected), "{key}");
+        }
+    }
+}
