@@ -49,6 +49,7 @@ mod output;
 mod rehearsal;
 mod report;
 mod revert;
+mod signal;
 mod task;
 mod verify;
 mod workflows;

@@ -25,7 +25,6 @@ use anyhow::{Context, bail};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_plan::{Manifest, Method, Plan};
 use kraft_bridge_protocol::Secret;
-use tokio::signal::unix::{SignalKind, signal};
 
 use self::checks::{Cluster, Probes};
 pub(crate) use self::java::Installation;
@@ -33,6 +32,7 @@ pub(crate) use self::report::{Check, Report};
 use self::sandbox::{Sandbox, SandboxNode};
 use self::scratch::Scratch;
 use crate::Source;
+use crate::signal::interruption;
 use crate::workflows::source::CapturedCluster;
 
 /// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
@@ -128,20 +128,6 @@ fn write_nodes(
         configs.push(KafkaConfig::load(&file)?);
     }
     metadata::format(&plan.manifest, &configs, captured)
-}
-
-/// Installs signal handlers, and returns a future that completes at the first signal.
-fn interruption() -> anyhow::Result<impl Future<Output = ()> + use<>> {
-    let mut interrupt = signal(SignalKind::interrupt())?;
-    let mut terminate = signal(SignalKind::terminate())?;
-    let mut hangup = signal(SignalKind::hangup())?;
-    Ok(async move {
-        tokio::select! {
-            _ = interrupt.recv() => {}
-            _ = terminate.recv() => {}
-            _ = hangup.recv() => {}
-        }
-    })
 }
 
 fn local_name() -> anyhow::Result<String> {

@@ -13,12 +13,13 @@ mod inputs;
 mod process;
 pub(crate) mod revert;
 mod runner;
+mod workspace;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kraft_bridge_migration::finding::Notice;
@@ -31,7 +32,9 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::command::BuildingBlock;
 use self::revert::{DirectoryChanges, RevertInput, Stamp};
 use self::runner::Runner;
+use self::workspace::Workspace;
 use crate::output::error_message;
+use crate::signal::interruption;
 
 /// A task for one node. It contains secrets.
 #[derive(Serialize, Deserialize)]
@@ -135,7 +138,8 @@ impl Request {
     ///
     /// # Errors
     ///
-    /// Fails if the request cannot be unpacked. A task that fails is reported in the response.
+    /// Fails if the request cannot be unpacked, or at a signal: the process must then exit, which ends the task.
+    /// A task that fails is reported in the response.
     pub(crate) fn run(self) -> anyhow::Result<Response> {
         let version = env!("CARGO_PKG_VERSION");
         ensure!(
@@ -145,14 +149,26 @@ impl Request {
         );
         let node = self.manifest.node(self.node).cloned();
         let node = node.with_context(|| format!("the request's plan has no node {}", self.node))?;
-        let directory = private_directory()?;
-        self.unpack(directory.path())?;
+        crate::admin::runtime()?.block_on(async {
+            let interrupted = interruption()?;
+            let workspace = Workspace::create()
+                .context("cannot create a temporary directory; set TMPDIR to a writable one")?;
+            let path = workspace.path().to_owned();
+            self.unpack(&path)?;
+            tokio::select! {
+                response = tokio::task::spawn_blocking(move || self.run_in(path, &node)) => Ok(response?),
+                () = interrupted => bail!("the task was interrupted by a signal; run it again"),
+            }
+        })
+    }
+
+    fn run_in(self, path: PathBuf, node: &Node) -> Response {
         let plan = Plan {
-            path: directory.path().to_owned(),
+            path,
             manifest: self.manifest,
         };
         let mut response = Response::default();
-        let result = Runner::new(&plan, &node, &mut response).run(self.task, self.revert);
+        let result = Runner::new(&plan, node, &mut response).run(self.task, self.revert);
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
         for finding in &mut response.findings {
@@ -160,14 +176,14 @@ impl Request {
                 *text = text.replace(&*copy, &original);
             }
         }
-        Ok(Response {
+        Response {
             id: self.id,
             problem: result
                 .err()
                 .map(|error| error_message(&error).replace(&*copy, &original)),
             log: response.log.replace(&*copy, &original),
             ..response
-        })
+        }
     }
 
     fn unpack(&self, directory: &Path) -> anyhow::Result<()> {
@@ -184,13 +200,4 @@ impl Request {
         }
         Ok(())
     }
-}
-
-fn private_directory() -> anyhow::Result<tempfile::TempDir> {
-    let mode = std::os::unix::fs::PermissionsExt::from_mode(0o700);
-    let directory = tempfile::Builder::new()
-        .prefix("kraft-bridge-task-")
-        .permissions(mode)
-        .tempdir();
-    directory.context("cannot create a temporary directory; set TMPDIR to a writable one")
 }

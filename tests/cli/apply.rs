@@ -3,14 +3,17 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kraft_bridge_raft::storage::DirLock;
+use rustix::fs::{CWD, Mode, mkfifoat};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
 use crate::plan::{CAPTURE, plan};
-use crate::support::{kraft_bridge, names, tree};
+use crate::support::{PROGRAM, kraft_bridge, names, tree};
 
 /// Writes an offline plan for a cluster that is not running, and returns its path.
 pub(crate) fn offline_plan(dir: &Path) -> PathBuf {
@@ -154,6 +157,35 @@ fn failed_task_names_the_file_in_the_plan() {
         problem.contains("/the/plan/nodes/3000/server.properties"),
         "{problem}"
     );
+}
+
+#[test]
+fn unpacked_secrets_do_not_outlast_an_interrupted_task() {
+    let dir = tempfile::tempdir().unwrap();
+    let (plan, temporary) = (offline_plan(dir.path()), tempfile::tempdir().unwrap());
+    let start = |task: &str| {
+        let file = dir.path().join(task);
+        fs::write(&file, request(&plan, task).to_string()).unwrap();
+        let mut command = Command::new(PROGRAM);
+        command.arg("run-task").env("TMPDIR", temporary.path());
+        command.stdout(tempfile::tempfile().unwrap());
+        command.stdin(fs::File::open(file).unwrap()).spawn().unwrap()
+    };
+    let count = || names(temporary.path()).len();
+    // The task blocks while it reads this file.
+    let pipe = dir.path().join("controllers/3000/meta.properties");
+    fs::create_dir_all(pipe.parent().unwrap()).unwrap();
+    mkfifoat(CWD, &pipe, Mode::RWXU).unwrap();
+
+    for (signal, left) in [(Signal::KILL, 1), (Signal::TERM, 0), (Signal::HUP, 0)] {
+        let mut task = start("undo");
+        let _writer = fs::File::create(&pipe).unwrap();
+        start("find-process").wait().unwrap();
+        assert_eq!(count(), 1, "only the running task has a directory");
+        kill_process(Pid::from_child(&task), signal).unwrap();
+        assert!(!task.wait().unwrap().success());
+        assert_eq!(count(), left, "{signal:?}");
+    }
 }
 
 #[test]
