@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_controller::broker_config_history;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
@@ -99,6 +100,13 @@ impl PlannedNode {
         }
         settings
     }
+}
+
+/// Returns true if Kafka defines the key, which may have a listener's prefix. Other keys belong to plugins.
+pub(super) fn is_kafka_key(key: &str) -> bool {
+    let configs = broker_config_history().iter();
+    let mut prefixes = configs.filter_map(|config| key.strip_suffix(config.name));
+    prefixes.any(|prefix| prefix.is_empty() || prefix.starts_with("listener.name.") && prefix.ends_with('.'))
 }
 
 /// Returns true if the key names a key store or trust store of Kafka's listeners.

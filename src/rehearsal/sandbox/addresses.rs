@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+use crate::rehearsal::nodes::is_kafka_key;
+
 /// The address of every node in a rehearsal.
 pub(in crate::rehearsal) const LOOPBACK: &str = "127.0.0.1";
 /// A name that is not in the JVM's hosts file (RFC 2606).
@@ -35,8 +37,13 @@ pub(super) fn is_literal(host: &str) -> bool {
 }
 
 /// Returns the position and the port of each host in `value` that the JVM could connect to: an IP address or one of
-/// `names`, which are in lower case. A host must have a port, be part of a URL, or be a whole list element.
-pub(super) fn reachable(value: &str, names: &BTreeSet<String>) -> Vec<(Range<usize>, Option<u16>)> {
+/// `names`, which are in lower case. A host must have a port, be part of a URL, or be a whole list element. In
+/// Kafka's own keys, a name alone is never a host: `controller` is a role or a listener there.
+pub(super) fn reachable(
+    key: &str,
+    value: &str,
+    names: &BTreeSet<String>,
+) -> Vec<(Range<usize>, Option<u16>)> {
     if is_literal(value) {
         return vec![(0..value.len(), None)];
     }
@@ -58,8 +65,8 @@ pub(super) fn reachable(value: &str, names: &BTreeSet<String>) -> Vec<(Range<usi
         let is_element =
             (before.is_empty() || before.ends_with(',')) && (after.is_empty() || after.starts_with(','));
         let is_in_url = before.ends_with("//") || before.ends_with('@') && before.contains("//");
-        if (port.is_some() || is_element || is_in_url)
-            && (is_literal(host) || names.contains(&host.to_lowercase()))
+        if (is_literal(host) || names.contains(&host.to_lowercase()))
+            && (port.is_some() || is_in_url || is_element && (is_literal(host) || !is_kafka_key(key)))
         {
             found.push((start..from, port));
         }
@@ -68,8 +75,8 @@ pub(super) fn reachable(value: &str, names: &BTreeSet<String>) -> Vec<(Range<usi
 }
 
 /// Replaces each [`reachable`] host with [`UNRESOLVABLE`]. Returns true if there was one.
-pub(super) fn redirect(value: &mut String, names: &BTreeSet<String>) -> bool {
-    let hosts = reachable(value, names);
+pub(super) fn redirect(key: &str, value: &mut String, names: &BTreeSet<String>) -> bool {
+    let hosts = reachable(key, value, names);
     for (range, _) in hosts.iter().rev() {
         value.replace_range(range.clone(), UNRESOLVABLE);
     }

@@ -53,10 +53,12 @@ impl Sandbox {
 
     fn guard_value(&self, origin: &str, key: &str, value: &str) -> anyhow::Result<()> {
         let is_own_port = |port| self.ports.values().any(|own| Some(*own) == port);
-        let leaves_sandbox = reachable(value, &self.names).into_iter().any(|(range, port)| {
-            let host = &value[range];
-            is_literal(host) && host != LOOPBACK || !is_own_port(port)
-        });
+        let leaves_sandbox = reachable(key, value, &self.names)
+            .into_iter()
+            .any(|(range, port)| {
+                let host = &value[range];
+                is_literal(host) && host != LOOPBACK || !is_own_port(port)
+            });
         let binds_wildcard =
             key == LISTENERS && listeners(value).any(|(_, endpoint)| endpoint.host.is_empty());
         let is_inside = |path: &Path| {

@@ -98,7 +98,7 @@ impl Sandbox {
             let (name, value) = word.split_once('=').unwrap_or((word, ""));
             let is_safe = name.starts_with("-D")
                 && !UNSAFE_PROPERTIES.iter().any(|prefix| name.starts_with(prefix))
-                && !redirect(&mut value.to_owned(), &self.names)
+                && !redirect(name, &mut value.to_owned(), &self.names)
                 && self.production_dir(value).is_none();
             if matches!(word, "--add-opens" | "--add-exports" | "--add-modules") {
                 options.extend(words.next().map(|value| format!("{word}={value}")));
@@ -127,7 +127,7 @@ impl Sandbox {
             if is_relocated(key) || is_store(key) {
                 return true;
             }
-            if redirect(value, &self.names) {
+            if redirect(key, value, &self.names) {
                 omitted.insert(format!("the address in {key}, which was made unreachable"));
             }
             let is_in_production = self.production_dir(value).is_some();

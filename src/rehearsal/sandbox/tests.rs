@@ -140,9 +140,25 @@ fn only_reachable_hosts_are_redirected() {
         ("b10:9092,[a]", "b10:9092,[a]"),
     ] {
         let mut redirected = value.to_owned();
-        assert_eq!(redirect(&mut redirected, &names), value != expected, "{value}");
+        assert_eq!(
+            redirect("plugin.hosts", &mut redirected, &names),
+            value != expected,
+            "{value}"
+        );
         assert_eq!(redirected.replace(UNRESOLVABLE, "X"), expected);
     }
+}
+
+#[test]
+fn host_names_may_equal_roles_listeners_and_passwords() {
+    let lines = "listeners=BROKER://broker:9092\ninter.broker.listener.name=BROKER\n\
+        listener.security.protocol.map=BROKER:SSL,CONTROLLER:PLAINTEXT\n\
+        listener.name.broker.ssl.key.password=broker\nplugin.host=broker";
+    let nodes = [node(1, "broker", lines), node(100, "controller", CONTROLLER)];
+    let (settings, omitted) = rewrite(&nodes, &mut LegacyCluster::default());
+    assert_eq!(settings[0]["process.roles"], "broker");
+    assert_eq!(settings[1]["process.roles"], "controller");
+    assert_eq!(omitted, "the address in plugin.host, which was made unreachable");
 }
 
 #[test]
