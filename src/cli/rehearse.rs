@@ -15,10 +15,10 @@ use crate::workflows::plan_check::check_plan;
 
 /// Boot and check the target Kafka with a plan's files.
 ///
-/// Reads the live cluster's metadata, and starts the controllers and the brokers on loopback with the final
-/// configuration files and empty replicas. Checks that the quorum forms, that the brokers register and open their
-/// listeners, that ACL decisions are unchanged, and that a new topic gets the old defaults. In a large cluster, one
-/// broker per distinct configuration is started.
+/// Has Kafka validate every node's final file and load its classes. Then starts the controllers and the brokers on
+/// loopback with those files, the live cluster's metadata and empty replicas. Checks that the quorum forms, that the
+/// brokers register, open their listeners and forward requests, that ACL decisions are unchanged, and that a new topic
+/// gets the old defaults. In a large cluster, one broker per distinct configuration is started.
 ///
 /// The nodes cannot reach the cluster's addresses or directories, and the cluster is not changed. Each node needs up
 /// to 1 GB of memory, and its key stores must be on this host. JAVA_HOME, CLASSPATH and KAFKA_OPTS apply as in

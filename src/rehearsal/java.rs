@@ -8,6 +8,7 @@ use std::{env, fs};
 use anyhow::{Context, ensure};
 use kraft_bridge_metadata::release::Release;
 
+use super::inspector;
 use super::process::Process;
 
 /// Options for fast startup and low memory use. Without perf data, the JVM writes nothing to `/tmp`.
@@ -47,7 +48,7 @@ pub(crate) struct Installation {
     java: PathBuf,
 }
 
-/// Creates the commands that start the nodes of one rehearsal.
+/// Creates the commands that start the JVMs of one rehearsal.
 pub(super) struct Launcher {
     java: PathBuf,
     arguments: Vec<OsString>,
@@ -121,7 +122,11 @@ impl Installation {
             class_path.push(":");
         }
         class_path.push(self.libs.join("*"));
-        arguments.extend(["-cp".into(), class_path, "kafka.Kafka".into()]);
+        let jar = work.join("inspector.jar");
+        fs::write(&jar, inspector::JAR).with_context(|| format!("cannot write {}", jar.display()))?;
+        class_path.push(":");
+        class_path.push(jar);
+        arguments.extend(["-cp".into(), class_path]);
         Ok(Launcher {
             java: self.java.clone(),
             arguments,
@@ -130,10 +135,10 @@ impl Installation {
 }
 
 impl Launcher {
-    /// Returns the command that runs Kafka with a configuration file.
-    pub(super) fn command(&self, config: &Path) -> Command {
+    /// Returns the command that runs a main class with these files as its arguments.
+    pub(super) fn command(&self, class: &str, files: &[&Path]) -> Command {
         let mut command = Process::command(&self.java);
-        command.args(&self.arguments).arg(config);
+        command.args(&self.arguments).arg(class).args(files);
         for variable in OPTION_VARIABLES {
             command.env_remove(variable);
         }

@@ -5,10 +5,12 @@
 //! ZooKeeper ─▶ LegacyCluster ──┴─metadata─▶ snapshot ───────────────────┘
 //! ```
 //!
+//! Before the nodes start, `inspector` validates the unmodified files and loads their classes.
 //! The checks connect only to 127.0.0.1, never to an address that a node reports.
 
 mod checks;
 mod client;
+mod inspector;
 mod java;
 mod metadata;
 mod nodes;
@@ -75,6 +77,7 @@ pub(crate) fn rehearse(
         legacy: &captured.cluster,
         probes: &probes,
         sandbox: &sandbox,
+        planned: &all,
         nodes: &nodes,
         launcher: &launcher,
         scratch: &scratch,
@@ -102,7 +105,7 @@ fn unrehearsed_steps(manifest: &Manifest) -> BTreeSet<String> {
     let steps = [
         (
             manifest.method == Method::Online,
-            "the rolling restarts and their intermediate files; only the final files were started",
+            "the rolling restarts and their intermediate files; only the final files were checked",
         ),
         (
             manifest.keeps_controllers,

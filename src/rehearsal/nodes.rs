@@ -7,6 +7,7 @@ use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_controller::broker_config_history;
+use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
@@ -65,6 +66,20 @@ impl PlannedNode {
         Ok(KafkaConfig::decode(properties)?)
     }
 
+    /// Returns the SASL listeners that the node opens or connects to.
+    pub(super) fn sasl_listeners(&self) -> Vec<String> {
+        let listeners = &self.config.listeners;
+        let opened = listeners.listeners.iter().map(|listener| &listener.name);
+        let names = opened.chain(listeners.controller_names.first()).unique();
+        let is_sasl = |name: &&String| {
+            matches!(
+                listeners.security.get(*name),
+                Some(SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
+            )
+        };
+        names.filter(is_sasl).cloned().collect()
+    }
+
     /// Fails unless the node's key stores and trust stores are on this host.
     pub(super) fn require_stores(&self) -> anyhow::Result<()> {
         if let Some((key, path)) = self.missing_store() {
@@ -102,9 +117,11 @@ impl PlannedNode {
     }
 }
 
-/// Returns true if Kafka defines the key, which may have a listener's prefix. Other keys belong to plugins.
+/// Returns true if Kafka 4 defines the key, which may have a listener's prefix. Other keys belong to plugins.
 pub(super) fn is_kafka_key(key: &str) -> bool {
-    let configs = broker_config_history().iter();
+    let configs = broker_config_history()
+        .iter()
+        .filter(|config| *config.releases.end() >= (4, 0));
     let mut prefixes = configs.filter_map(|config| key.strip_suffix(config.name));
     prefixes.any(|prefix| prefix.is_empty() || prefix.starts_with("listener.name.") && prefix.ends_with('.'))
 }

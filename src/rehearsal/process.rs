@@ -6,12 +6,15 @@ use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
 
 use itertools::Itertools;
 
 /// Runs its arguments, and kills their process group when stdin is closed. The kernel closes it however
 /// kraft-bridge exits, also after SIGKILL.
 const WATCHDOG: &str = r#"exec 3<&0; (read -r _ <&3; kill -s KILL 0) & exec "$@" </dev/null 3<&-"#;
+/// Interval at which a program is polled.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Number of lines in an excerpt.
 const EXCERPT_LINES: usize = 6;
 /// Length of a line in an excerpt, in characters.

@@ -55,9 +55,19 @@ impl Check {
 
     /// Creates a failed check whose cause is probably in `file`.
     pub(super) fn failed(name: &'static str, message: impl Into<String>, file: &Path) -> Check {
+        Check::for_file(name, Status::Failed, message, file)
+    }
+
+    /// Creates a check that names `file` if it failed.
+    pub(super) fn for_file(
+        name: &'static str,
+        status: Status,
+        message: impl Into<String>,
+        file: &Path,
+    ) -> Check {
         Check {
-            file: Some(file.to_owned()),
-            ..Check::new(name, Status::Failed, message)
+            file: (status == Status::Failed).then(|| file.to_owned()),
+            ..Check::new(name, status, message)
         }
     }
 }

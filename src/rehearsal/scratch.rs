@@ -2,9 +2,9 @@
 //! output.
 
 use std::fs::{self, DirBuilder, File, TryLockError};
-use std::io;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::{fmt, io};
 
 use anyhow::{Context, bail};
 use kraft_bridge_protocol::NodeId;
@@ -60,9 +60,9 @@ impl Scratch {
         self.work().join(format!("{node}.properties"))
     }
 
-    /// Returns the path of a node's output.
-    pub(super) fn log(&self, node: NodeId) -> PathBuf {
-        self.path.join(format!("logs/{node}.log"))
+    /// Returns the path of the output of a node or another program.
+    pub(super) fn log(&self, name: impl fmt::Display) -> PathBuf {
+        self.path.join(format!("logs/{name}.log"))
     }
 
     /// Removes the directory, except for the logs if `keep_logs`. Returns the directory of the kept logs.

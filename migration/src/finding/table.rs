@@ -648,9 +648,10 @@ codes! {
         fix: "restrict access to that network, or edit the files to use TLS or Kerberos on the controller listener";
     PrincipalBuilderNotCopied = "principal-builder-not-copied", Warning,
         summary: "the brokers have a custom principal builder, and the controllers use Kafka's default",
-        impact: "forwarded requests fail if the class serializes principals (KafkaPrincipalSerde) in its own format",
-        fix: "in that case, migrate offline and set the class on the controllers. It must return the controller \
-            listener's user unchanged";
+        impact: "forwarded requests fail if the class serializes principals (KafkaPrincipalSerde) in its own format, \
+            or not at all",
+        fix: "run `kraft-bridge rehearse`, which forwards a request. If the class has its own format, migrate offline \
+            and set it on the controllers. It must return the controller listener's user unchanged";
     ControllerFilesRequired = "controller-files-required", Warning,
         summary: "a controller's configuration refers to files on a broker's host",
         impact: "the controller does not start without these files and config provider values",
@@ -840,7 +841,8 @@ codes! {
     ClassNotChecked = "class-not-checked", Warning,
         summary: "a plugin class is not part of Apache Kafka",
         impact: "not checked",
-        fix: "install it in the new release's libs directory; `kraft-bridge rehearse` then loads it";
+        fix: "install it in the new release's libs directory on every node; `kraft-bridge rehearse` checks \
+            that the installation on its own host can load it";
     SettingChanged = "setting-changed", Blocker(ByCode),
         summary: "the effective value of a setting would change",
         impact: "the cluster would behave differently after the migration",

@@ -28,7 +28,7 @@ fn table() -> impl Iterator<Item = (&'static str, ReleaseLine, ReleaseLine)> {
 }
 
 /// Returns the classes that a key names.
-fn named(key: &str, value: &str) -> Vec<String> {
+pub fn named(key: &str, value: &str) -> Vec<String> {
     if Key::parse(key).name == "sasl.jaas.config" {
         // `keys` reports a syntax error.
         Vec::from_iter(login_module_class(value))

@@ -42,6 +42,7 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;
 use self::file::{File, config_finding, error_finding};

@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use itertools::Itertools;
-use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, SaslCredentials, SaslMechanism};
+use kraft_bridge_config::{
+    ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism,
+};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_protocol::NodeId;
 use tokio::net::TcpStream;
 
-use super::Cluster;
+use super::{Cluster, node_list};
 use crate::rehearsal::client::Connection;
 use crate::rehearsal::report::{Check, Status};
 use crate::rehearsal::sandbox::{LOOPBACK, SandboxNode, advertised_host};
@@ -36,8 +37,7 @@ impl Cluster<'_> {
             }
         }
         for ((listener, (status, text)), ids) in groups {
-            let nodes = if ids.len() == 1 { "node" } else { "nodes" };
-            let message = format!("{listener} of {nodes} {} {text}", ids.iter().join(", "));
+            let message = format!("{listener} of {} {text}", node_list(ids));
             checks.push(Check::new(NAME, status, message));
         }
         checks.extend(self.check_plan_clients().await?);
@@ -49,67 +49,16 @@ impl Cluster<'_> {
         if let Err(error) = TcpStream::connect((LOOPBACK, port)).await {
             return (Status::Failed, format!("is not open: {error}"));
         }
-        let is_inter_broker = config
-            .inter_broker_listener()
-            .is_ok_and(|found| found.name == listener);
-        let client = if config.listeners.controller_names[0] == listener {
-            config.quorum_client()
-        } else if is_inter_broker {
-            config.broker_client().map(|(_, client)| client)
-        } else {
-            return self.check_client_listener(node, config, listener).await;
-        };
-        match client {
-            Ok(client) => self
-                .handshake(node, listener, &client)
-                .await
-                .unwrap_or_else(failed),
-            Err(error) => (
-                Status::NotChecked,
-                format!("is open, but its credentials are unusable here: {error}"),
-            ),
-        }
-    }
-
-    /// Checks a listener for which the plan has no client settings, with the broker's own stores and SCRAM user.
-    async fn check_client_listener(
-        &self,
-        node: &SandboxNode<'_>,
-        config: &KafkaConfig,
-        listener: &str,
-    ) -> Outcome {
-        let protocol = config.listeners.security[listener];
-        let is_tls = matches!(protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl);
-        let is_sasl = matches!(
-            protocol,
-            SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl
-        );
-        let file = config.properties.for_listener(listener);
-        let enabled = file.get("sasl.enabled.mechanisms").unwrap_or_default();
-        // Unlike other credentials, those of SCRAM are valid on every listener.
-        let credentials = config
-            .broker_client()
-            .ok()
-            .and_then(|(_, client)| client.credentials);
-        let credentials = credentials.filter(|credentials| {
-            let mechanism = credentials.mechanism();
-            let is_scram = matches!(mechanism, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512);
-            is_sasl && is_scram && enabled.contains(mechanism.name())
-        });
-        let tls = match is_tls.then(|| ClientTls::decode(&file)).transpose() {
-            Ok(tls) => tls,
+        let client = match client_for(config, listener) {
+            Ok(client) => client,
             Err(error) => {
                 return (
                     Status::NotChecked,
-                    format!("is open, but its stores are unusable here: {error}"),
+                    format!("is open, but its credentials are unusable here: {error}"),
                 );
             }
         };
-        let client = ClientConfig {
-            tls,
-            credentials,
-            ..ClientConfig::default()
-        };
+        let is_sasl = is_sasl(config, listener);
         match self.handshake(node, listener, &client).await {
             Ok((Status::Passed, text)) if is_sasl && client.credentials.is_none() => (
                 Status::NotChecked,
@@ -117,7 +66,7 @@ impl Cluster<'_> {
             ),
             Ok(outcome) => outcome,
             // Clients can trust other CAs than the broker, and need not verify host names.
-            Err(error) if is_tls_error(&error) => (
+            Err(error) if is_tls_error(&error) && node_client(config, listener).is_none() => (
                 Status::NotChecked,
                 format!("is open, but with the broker's own stores it {error}"),
             ),
@@ -148,10 +97,7 @@ impl Cluster<'_> {
                 .unwrap_or_else(failed);
             let name = Path::new(file.file_name().unwrap_or_default()).display();
             let message = format!("with {name}, {listener} of node {} {text}", node.planned.id());
-            checks.push(match status {
-                Status::Failed => Check::failed(NAME, message, &file),
-                _ => Check::new(NAME, status, message),
-            });
+            checks.push(Check::for_file(NAME, status, message, &file));
         }
         Ok(checks)
     }
@@ -207,6 +153,53 @@ impl Cluster<'_> {
         let text = "completes the handshake, but the key store at its path on this host is not for its host";
         Ok((Status::NotChecked, text.to_owned()))
     }
+}
+
+/// Returns the settings with which the rehearsal connects to a listener. If nodes do not connect to it, these are the
+/// broker's own stores and SCRAM user.
+pub(super) fn client_for(config: &KafkaConfig, listener: &str) -> Result<ClientConfig, ConfigError> {
+    if let Some(client) = node_client(config, listener) {
+        return client;
+    }
+    let file = config.properties.for_listener(listener);
+    let enabled = file.get("sasl.enabled.mechanisms").unwrap_or_default();
+    // Unlike other credentials, those of SCRAM are valid on every listener.
+    let credentials = config
+        .broker_client()
+        .ok()
+        .and_then(|(_, client)| client.credentials);
+    let credentials = credentials.filter(|credentials| {
+        let mechanism = credentials.mechanism();
+        let is_scram = matches!(mechanism, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512);
+        is_sasl(config, listener) && is_scram && enabled.contains(mechanism.name())
+    });
+    let is_tls = matches!(
+        config.listeners.security[listener],
+        SecurityProtocol::Ssl | SecurityProtocol::SaslSsl
+    );
+    Ok(ClientConfig {
+        tls: is_tls.then(|| ClientTls::decode(&file)).transpose()?,
+        credentials,
+        ..ClientConfig::default()
+    })
+}
+
+/// Returns the settings with which a node connects to a listener; `None` if it never does.
+fn node_client(config: &KafkaConfig, listener: &str) -> Option<Result<ClientConfig, ConfigError>> {
+    if config.listeners.controller_names[0] == listener {
+        return Some(config.quorum_client());
+    }
+    let is_inter_broker = config
+        .inter_broker_listener()
+        .is_ok_and(|found| found.name == listener);
+    is_inter_broker.then(|| config.broker_client().map(|(_, client)| client))
+}
+
+fn is_sasl(config: &KafkaConfig, listener: &str) -> bool {
+    matches!(
+        config.listeners.security[listener],
+        SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl
+    )
 }
 
 fn failed(error: anyhow::Error) -> Outcome {

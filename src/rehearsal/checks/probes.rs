@@ -24,7 +24,7 @@ const REQUESTS_MAX: u64 = 20_000;
 /// Maximum number of users. Each needs a connection to each broker.
 const USERS_MAX: usize = 500;
 /// A user and a topic without ACLs, which show `allow.everyone.if.no.acl.found`. A sample may have none.
-const UNNAMED: &str = "kraft-bridge-unnamed";
+pub(super) const UNNAMED: &str = "kraft-bridge-unnamed";
 /// Maximum length of a topic name.
 const TOPIC_LENGTH_MAX: usize = 249;
 

@@ -11,17 +11,16 @@ use kraft_bridge_protocol::rpc::{
 };
 use tokio::time::{Instant, sleep};
 
-use super::Cluster;
-use crate::rehearsal::process::Process;
+use super::{Cluster, NEEDS_OTHER_SYSTEM};
+use crate::rehearsal::process::{POLL_INTERVAL, Process};
 use crate::rehearsal::report::{Check, Status};
-use crate::rehearsal::sandbox::{ADMIN_USER, CONTROLLER_ADMIN, SandboxNode, UNRESOLVABLE};
+use crate::rehearsal::sandbox::{ADMIN_USER, CONTROLLER_ADMIN, NO_CONTROLLER, SandboxNode};
 
 pub(super) const QUORUM: &str = "quorum";
 pub(super) const BROKERS: &str = "brokers";
 
 /// Timeout for the controllers, and again for the brokers.
 const START_TIMEOUT: Duration = Duration::from_mins(3);
-pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Log messages after which Kafka retries forever, and what they mean.
 const PERMANENT_ERRORS: [(&str, &str); 3] = [
     (
@@ -33,7 +32,7 @@ const PERMANENT_ERRORS: [(&str, &str); 3] = [
         "is not authorized by another node; check super.users",
     ),
     (
-        UNRESOLVABLE,
+        NO_CONTROLLER,
         "connects to an address at which no node of the plan listens",
     ),
 ];
@@ -101,7 +100,7 @@ impl<'a> Cluster<'a> {
 
     fn launch(&mut self, nodes: impl Iterator<Item = &'a SandboxNode<'a>>) -> anyhow::Result<()> {
         for id in nodes.map(|node| node.planned.id()) {
-            let command = self.launcher.command(&self.scratch.config(id));
+            let command = self.launcher.command("kafka.Kafka", &[&self.scratch.config(id)]);
             let process = Process::spawn(command, &self.scratch.log(id));
             self.processes
                 .insert(id, process.with_context(|| format!("cannot start node {id}"))?);
@@ -143,7 +142,13 @@ impl<'a> Cluster<'a> {
                 continue;
             };
             if let Some(status) = process.exit_status()? {
-                return Ok(Some((node, format!("stopped during startup ({status})"))));
+                let mut problem = format!("stopped during startup ({status})");
+                if self.needs_other_system(node)? {
+                    problem += &format!(
+                        "; {NEEDS_OTHER_SYSTEM}, so rehearse a copy of the plan without that plugin"
+                    );
+                }
+                return Ok(Some((node, problem)));
             }
             let output = process.output()?;
             for (text, problem) in PERMANENT_ERRORS {

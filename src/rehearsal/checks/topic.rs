@@ -15,10 +15,11 @@ use kraft_bridge_protocol::text::counted;
 use tokio::time::{Instant, sleep};
 
 use super::Cluster;
-use super::startup::POLL_INTERVAL;
+use crate::rehearsal::client::Connection;
 use crate::rehearsal::nodes::{Settings, settings};
+use crate::rehearsal::process::POLL_INTERVAL;
 use crate::rehearsal::report::{Check, Status};
-use crate::rehearsal::sandbox::SandboxNode;
+use crate::rehearsal::sandbox::{ADMIN_USER, CONTROLLER_ADMIN, SandboxNode};
 
 pub(super) const NAME: &str = "new-topic";
 
@@ -34,12 +35,16 @@ const CHANGED_DEFAULTS: [&str; 3] = [
 
 impl Cluster<'_> {
     pub(super) async fn check_new_topic(&self) -> anyhow::Result<Check> {
-        let first = self.brokers().next().context("the plan has no broker")?;
-        let topic = match self.create_topic(first).await {
-            Ok(topic) => topic,
-            Err(error) => return self.failure(NAME, first, error.to_string()),
+        // The request is not forwarded, since the controllers may not deserialize the principals of an added listener.
+        let controller = self.leader()?;
+        let created = async {
+            let connection = self.connect(controller, CONTROLLER_ADMIN, ADMIN_USER).await?;
+            create_topic(connection, &creation_request()).await
         };
-        let controller = self.leader.context("the quorum has no leader")?;
+        let topic = match created.await {
+            Ok(topic) => topic,
+            Err(error) => return self.request_failure(NAME, controller, error.to_string()),
+        };
         let problem = topic.error_message.as_deref().unwrap_or_default();
         match topic.error_code {
             ErrorCode::None => {}
@@ -48,7 +53,7 @@ impl Cluster<'_> {
                 return Ok(Check::new(NAME, Status::NotChecked, message));
             }
             error => {
-                return self.failure(
+                return self.request_failure(
                     NAME,
                     controller,
                     format!("CreateTopics failed with {error}: {problem}"),
@@ -84,7 +89,7 @@ impl Cluster<'_> {
             let id = broker.planned.id();
             let configs = match self.topic_configs(broker).await {
                 Ok(configs) => configs,
-                Err(error) => return self.failure(NAME, broker, format!("broker {id}: {error}")),
+                Err(error) => return self.request_failure(NAME, broker, format!("broker {id}: {error}")),
             };
             let changed = changed_configs(&configs, &[&broker.planned.dynamic, &old[&id]]);
             if !changed.is_empty() {
@@ -98,24 +103,6 @@ impl Cluster<'_> {
             counted(replicas, "replica", "replicas")
         );
         Ok(Check::new(NAME, Status::Passed, message))
-    }
-
-    /// Creates the topic through a broker, which forwards the request to the active controller.
-    async fn create_topic(&self, broker: &SandboxNode<'_>) -> anyhow::Result<CreatableTopicResult> {
-        let request = CreateTopicsRequest {
-            topics: vec![CreatableTopic {
-                name: TOPIC.to_owned(),
-                num_partitions: -1,
-                replication_factor: -1,
-                ..Default::default()
-            }],
-            ..Default::default()
-        };
-        let mut response = self.admin(broker).await?.send(&request).await?;
-        response
-            .topics
-            .pop()
-            .context("the CreateTopics response is empty")
     }
 
     /// Returns the topic's effective configs on a broker.
@@ -143,6 +130,28 @@ impl Cluster<'_> {
             sleep(POLL_INTERVAL).await;
         }
     }
+}
+
+/// Returns the request for a topic without settings.
+pub(super) fn creation_request() -> CreateTopicsRequest {
+    CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: TOPIC.to_owned(),
+            num_partitions: -1,
+            replication_factor: -1,
+            ..Default::default()
+        }],
+        ..Default::default()
+    }
+}
+
+/// Sends a request for one topic, and returns the topic's result.
+pub(super) async fn create_topic(
+    mut connection: Connection,
+    request: &CreateTopicsRequest,
+) -> anyhow::Result<CreatableTopicResult> {
+    let topic = connection.send(request).await?.topics.pop();
+    topic.context("the CreateTopics response is empty")
 }
 
 /// Describes each config that differs from what the old broker's settings, in order of precedence, gave a topic.

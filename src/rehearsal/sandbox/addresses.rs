@@ -12,6 +12,8 @@ use crate::rehearsal::nodes::is_kafka_key;
 pub(in crate::rehearsal) const LOOPBACK: &str = "127.0.0.1";
 /// A name that is not in the JVM's hosts file (RFC 2606).
 pub(in crate::rehearsal) const UNRESOLVABLE: &str = "not-rehearsed.invalid";
+/// Like [`UNRESOLVABLE`], for the address of a voter at which no controller listens.
+pub(in crate::rehearsal) const NO_CONTROLLER: &str = "no-controller.invalid";
 
 /// Parses `NAME://host:port,…`. Names are in upper case, and the host of a wildcard listener is empty.
 pub(super) fn listeners(value: &str) -> impl Iterator<Item = (String, Endpoint)> {

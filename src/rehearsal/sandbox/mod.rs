@@ -12,6 +12,7 @@
 
 mod addresses;
 mod guard;
+mod principals;
 mod rewrite;
 mod security;
 #[cfg(test)]
@@ -26,9 +27,11 @@ use itertools::Itertools;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 
-pub(super) use self::addresses::{LOOPBACK, UNRESOLVABLE};
+pub(super) use self::addresses::{LOOPBACK, NO_CONTROLLER, UNRESOLVABLE};
 use self::addresses::{is_literal, listeners};
+pub(super) use self::principals::{PrincipalBuilder, principal_builders};
 pub(super) use self::security::ADMIN_USER;
+use self::security::added_listeners;
 use super::nodes::{PlannedNode, Settings, is_store, settings};
 
 /// The listener that is added to brokers for the checks, which then work with any kind of authentication.
@@ -86,10 +89,7 @@ impl Sandbox {
         let (mut ports, mut controllers) = (BTreeMap::new(), BTreeMap::new());
         for node in started {
             let names = endpoints(node).into_iter().map(|(name, _)| name);
-            for name in names
-                .chain([BROKER_ADMIN, CONTROLLER_ADMIN].map(str::to_owned))
-                .unique()
-            {
+            for name in names.chain(added_listeners(node).into_keys()).unique() {
                 let mut candidates = std::iter::repeat_with(&mut free_port);
                 let port =
                     candidates.find(|port| !matches!(port, Ok(port) if production_ports.contains(port)));

@@ -8,11 +8,11 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use super::addresses::{LOOPBACK, UNRESOLVABLE, is_literal, listeners, redirect};
-use super::security::admin_listeners;
+use super::addresses::{LOOPBACK, NO_CONTROLLER, is_literal, listeners, redirect};
+use super::security::{added_listeners, added_protocols};
 use super::{
-    ADVERTISED, BOOTSTRAP_SERVERS, BROKER_ADMIN, CONTROLLER_ADMIN, DEFAULT_LISTENERS, DIRECTORY_KEYS,
-    LISTENERS, Sandbox, SandboxNode, VOTERS,
+    ADVERTISED, BOOTSTRAP_SERVERS, CONTROLLER_ADMIN, DEFAULT_LISTENERS, DIRECTORY_KEYS, LISTENERS, Sandbox,
+    SandboxNode, VOTERS,
 };
 use crate::rehearsal::nodes::{PlannedNode, Settings, is_store, settings};
 
@@ -140,19 +140,16 @@ impl Sandbox {
 
     /// Moves a node's listeners, controllers and directories into the sandbox, and adds the listeners for the checks.
     fn relocate(&self, node: &PlannedNode, settings: &mut Settings) {
+        let added = || added_listeners(node).into_keys();
         for (key, value) in settings.iter_mut().filter(|(_, value)| !value.is_empty()) {
             let elements = value
                 .split(',')
                 .map(str::trim)
                 .filter(|element| !element.is_empty());
             *value = match key.as_str() {
-                LISTENERS => self.listeners(node, value, &admin_listeners(node)),
+                LISTENERS => self.listeners(node, value, added()),
                 // Before Kafka 3.9, a controller listener must not be advertised.
-                ADVERTISED => {
-                    let mut added = admin_listeners(node);
-                    added.retain(|name| *name != CONTROLLER_ADMIN);
-                    self.listeners(node, value, &added)
-                }
+                ADVERTISED => self.listeners(node, value, added().filter(|name| name != CONTROLLER_ADMIN)),
                 VOTERS | BOOTSTRAP_SERVERS => elements.map(|element| self.controller(element)).join(","),
                 key if DIRECTORY_KEYS.contains(&key) && value != "*" => {
                     elements.map(|path| self.directory(node.id(), path)).join(",")
@@ -164,18 +161,16 @@ impl Sandbox {
             .get_mut("listener.security.protocol.map")
             .filter(|map| !map.is_empty())
         {
-            map.push_str(&format!(
-                ",{BROKER_ADMIN}:SASL_PLAINTEXT,{CONTROLLER_ADMIN}:SASL_PLAINTEXT"
-            ));
+            map.push_str(&added_protocols(node));
         }
     }
 
-    fn listeners(&self, node: &PlannedNode, value: &str, added: &[&str]) -> String {
+    fn listeners(&self, node: &PlannedNode, value: &str, added: impl Iterator<Item = String>) -> String {
         let own = listeners(value).map(|(name, Endpoint { host, .. })| {
             let host = local(if host.is_empty() { &node.host } else { &host }).to_owned();
             (name, host)
         });
-        let added = added.iter().map(|name| ((*name).to_owned(), LOOPBACK.to_owned()));
+        let added = added.map(|name| (name, LOOPBACK.to_owned()));
         let all = own.chain(added).unique_by(|(name, _)| name.clone());
         all.map(|(name, host)| format!("{name}://{host}:{}", self.port(node.id(), &name)))
             .join(",")
@@ -187,7 +182,7 @@ impl Sandbox {
         let endpoint = address.parse().ok();
         match endpoint.and_then(|endpoint| self.controllers.get_key_value::<Endpoint>(&endpoint)) {
             Some((endpoint, port)) => format!("{id}{}:{port}", local(&endpoint.host)),
-            None => format!("{id}{UNRESOLVABLE}:1"),
+            None => format!("{id}{NO_CONTROLLER}:1"),
         }
     }
 

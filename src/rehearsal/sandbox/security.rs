@@ -1,13 +1,13 @@
 //! Adds the listeners for the checks, and replaces authentication that needs another system.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use kraft_bridge_config::{
     ClientConfig, PasswordCredentials, SaslCredentials, SaslMechanism, listener_prefix,
 };
-use kraft_bridge_metadata::records::SecurityProtocol;
 
+use super::principals::{DEFAULT_BUILDER, PRINCIPAL_BUILDER, principal_builders};
 use super::{BROKER_ADMIN, CONTROLLER_ADMIN, Sandbox};
 use crate::rehearsal::nodes::{PlannedNode, Settings};
 
@@ -21,8 +21,6 @@ const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
 const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
 const PROTOCOL_MAP: &str = "listener.security.protocol.map";
-const DEFAULT_PRINCIPAL_BUILDER: &str =
-    "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
 impl Sandbox {
     /// Returns the settings with which the checks authenticate as `user` on an added listener.
@@ -46,7 +44,10 @@ impl Sandbox {
         omitted: &mut BTreeSet<String>,
     ) {
         if settings.get(PROTOCOL_MAP).is_none_or(String::is_empty) {
-            settings.insert(PROTOCOL_MAP.to_owned(), default_protocol_map(node));
+            settings.insert(
+                PROTOCOL_MAP.to_owned(),
+                default_protocol_map(node) + &added_protocols(node),
+            );
         }
         for listener in external_listeners(node) {
             omitted.insert(format!(
@@ -54,8 +55,8 @@ impl Sandbox {
             ));
             self.remove_external_mechanisms(node, &listener, settings);
         }
-        for listener in admin_listeners(node) {
-            self.use_plain(listener, users, settings);
+        for (listener, builder) in added_listeners(node) {
+            self.use_plain(&listener, &builder, users, settings);
         }
         if node.config.roles.controller {
             append(settings, "controller.listener.names", ",", CONTROLLER_ADMIN);
@@ -94,7 +95,7 @@ impl Sandbox {
             settings.insert(key.to_owned(), "PLAIN".to_owned());
         }
         if outgoing.is_some() || remaining.is_empty() {
-            self.use_plain(listener, &BTreeSet::new(), settings);
+            self.use_plain(listener, DEFAULT_BUILDER, &BTreeSet::new(), settings);
         } else {
             settings.insert(
                 listener_prefix(listener) + ENABLED_MECHANISMS,
@@ -103,8 +104,8 @@ impl Sandbox {
         }
     }
 
-    /// Makes a listener accept only PLAIN, for [`ADMIN_USER`] and `users`.
-    fn use_plain(&self, listener: &str, users: &BTreeSet<String>, settings: &mut Settings) {
+    /// Makes a listener accept only PLAIN, for [`ADMIN_USER`] and `users`, with a principal builder.
+    fn use_plain(&self, listener: &str, builder: &str, users: &BTreeSet<String>, settings: &mut Settings) {
         let password = &self.password.0;
         let users = users.iter().map(String::as_str).chain([ADMIN_USER]).map(|user| {
             let user = user.replace('\\', "\\\\").replace('"', "\\\"");
@@ -120,42 +121,40 @@ impl Sandbox {
         for (key, value) in [
             (ENABLED_MECHANISMS, "PLAIN"),
             ("plain.sasl.jaas.config", &jaas),
-            ("principal.builder.class", DEFAULT_PRINCIPAL_BUILDER),
+            (PRINCIPAL_BUILDER, builder),
         ] {
             settings.insert(format!("{prefix}{key}"), value.to_owned());
         }
     }
 }
 
-/// Returns the listeners that are added to a node.
-pub(super) fn admin_listeners(node: &PlannedNode) -> Vec<&'static str> {
+/// Returns the listeners that are added to a node, each with its principal builder.
+pub(super) fn added_listeners(node: &PlannedNode) -> BTreeMap<String, String> {
     let roles = node.config.roles;
-    let listeners = [(roles.broker, BROKER_ADMIN), (roles.controller, CONTROLLER_ADMIN)];
-    listeners
-        .into_iter()
-        .filter_map(|(has_role, name)| has_role.then_some(name))
+    let admin = [(roles.broker, BROKER_ADMIN), (roles.controller, CONTROLLER_ADMIN)];
+    let admin = admin.into_iter().filter(|(has_role, _)| *has_role);
+    let admin = admin.map(|(_, name)| (name.to_owned(), DEFAULT_BUILDER.to_owned()));
+    let builders = principal_builders(node).into_iter();
+    admin
+        .chain(builders.map(|builder| (builder.added_listener, builder.class)))
         .collect()
+}
+
+/// Returns the entries of the added listeners for the end of a protocol map.
+pub(super) fn added_protocols(node: &PlannedNode) -> String {
+    let names = added_listeners(node).into_keys();
+    names.map(|name| format!(",{name}:SASL_PLAINTEXT")).collect()
 }
 
 /// Returns the SASL listeners that a node opens or connects to with an external mechanism.
 fn external_listeners(node: &PlannedNode) -> Vec<String> {
-    let listeners = &node.config.listeners;
-    let opened = listeners.listeners.iter().map(|listener| &listener.name);
-    let names = opened
-        .chain(listeners.controller_names.first())
-        .unique()
-        .filter(|name| {
-            let protocol = listeners.security.get(*name);
-            let is_sasl = matches!(
-                protocol,
-                Some(SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
-            );
-            is_sasl
-                && mechanisms(node, name)
-                    .iter()
-                    .any(|mechanism| is_external(mechanism))
-        });
-    names.cloned().collect()
+    let mut names = node.sasl_listeners();
+    names.retain(|name| {
+        mechanisms(node, name)
+            .iter()
+            .any(|mechanism| is_external(mechanism))
+    });
+    names
 }
 
 /// Returns the mechanisms that a node enables on a listener, or the one that it connects with if it does not open it.
@@ -206,12 +205,7 @@ fn default_protocol_map(node: &PlannedNode) -> String {
     let controllers = node.config.listeners.controller_names.iter();
     let controllers = controllers.map(|name| (name.as_str(), "PLAINTEXT"));
     let named = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"].map(|name| (name, name));
-    let added = [BROKER_ADMIN, CONTROLLER_ADMIN].map(|name| (name, "SASL_PLAINTEXT"));
-    let entries = named
-        .into_iter()
-        .chain(controllers)
-        .chain(added)
-        .unique_by(|(name, _)| *name);
+    let entries = named.into_iter().chain(controllers).unique_by(|(name, _)| *name);
     entries
         .map(|(name, protocol)| format!("{name}:{protocol}"))
         .join(",")

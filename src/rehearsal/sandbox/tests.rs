@@ -67,9 +67,9 @@ fn names_are_kept_and_ports_and_directories_are_replaced() {
     );
     assert_eq!(
         controller[LISTENERS],
-        "CONTROLLER://c1:9097,REHEARSAL_CONTROLLER://127.0.0.1:9099"
+        "CONTROLLER://c1:9096,REHEARSAL_CONTROLLER://127.0.0.1:9097"
     );
-    assert_eq!(broker[VOTERS], "100@c1:9097");
+    assert_eq!(broker[VOTERS], "100@c1:9096");
     assert_eq!(
         broker["log.dirs"],
         "/plan/scratch/1/dir_-data_-a,/plan/scratch/1/dir_-data_-b"
@@ -102,7 +102,7 @@ fn ip_addresses_become_loopback_without_host_name_verification() {
 #[test]
 fn voter_at_a_wrong_address_stays_unreachable() {
     let (broker, _) = rewrite_broker("controller.quorum.voters=100@c1:9094");
-    assert_eq!(broker[VOTERS], "100@not-rehearsed.invalid:1");
+    assert_eq!(broker[VOTERS], "100@no-controller.invalid:1");
 }
 
 #[test]
@@ -213,6 +213,19 @@ fn external_mechanisms_are_removed_or_replaced() {
     }
     assert!(!broker.contains_key("listener.name.in.gssapi.sasl.jaas.config"));
     assert_eq!(omitted.matches("Kerberos or OAUTHBEARER").count(), 3, "{omitted}");
+}
+
+#[test]
+fn each_custom_principal_builder_gets_a_listener() {
+    let (broker, _) = rewrite_broker(
+        "listeners=PLAINTEXT://:9092,SSL://:9192\nprincipal.builder.class=a.A\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT\n\
+         listener.name.ssl.principal.builder.class=a.B",
+    );
+    let class = |name: &str| &broker[&format!("listener.name.rehearsal_{name}.principal.builder.class")];
+    assert_eq!([class("builder_0"), class("builder_1")], ["a.A", "a.B"]);
+    assert_eq!(class("broker"), principals::DEFAULT_BUILDER);
+    assert!(broker[LISTENERS].contains("REHEARSAL_BUILDER_1://127.0.0.1:"));
 }
 
 #[test]

@@ -40,6 +40,8 @@ pub(crate) enum Step {
     Kafka { kafka: String, release: Option<String> },
     /// Starts a controller with the configuration file `serve` and registers a broker with it.
     Serve { serve: String, broker: i32 },
+    /// Appends lines to files, by path.
+    Append { append: BTreeMap<String, Vec<String>> },
     /// Writes znodes.
     Set { set: BTreeMap<String, Value> },
     /// Checks that znodes exist.

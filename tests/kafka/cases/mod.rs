@@ -10,14 +10,24 @@ use std::fs;
 
 /// Defines one test per case. A case's directory has the test's name, with dashes for underscores.
 macro_rules! cases {
-    ($($name:ident,)*) => {
-        const CASES: &[&str] = &[$(stringify!($name)),*];
+    ($($name:ident,)* [soak] $($slow:ident,)*) => {
+        const CASES: &[&str] = &[$(stringify!($name),)* $(stringify!($slow),)*];
         $(
             #[test]
             fn $name() {
                 runner::run(&stringify!($name).replace('_', "-"));
             }
         )*
+        mod soak {
+            $(
+                #[test]
+                #[ignore = "starts many JVMs: ./test soak cases"]
+                fn $slow() {
+                    let _guard = kraft_bridge_harness::cluster_lock();
+                    super::runner::run(&stringify!($slow).replace('_', "-"));
+                }
+            )*
+        }
     };
 }
 
@@ -31,12 +41,17 @@ cases! {
     hortonworks_listener_name,
     jaas_client_by_plain_module,
     old_config_with_stores_elsewhere,
+    principal_builder_without_serde,
     quota_under_unescaped_name,
     registration_restored_from_backup,
+    reporter_missing_in_new_release,
     topic_id_dropped_by_tool,
     topic_id_reassigned,
     topic_recreated_over_its_log,
     zookeeper_log_dir_without_logs,
+    [soak]
+    plugins_built_for_old_release,
+    principal_builder_with_own_format,
 }
 
 #[test]

@@ -29,8 +29,7 @@ pub(crate) fn run(name: &str) {
     let fixture = Fixture {
         dir: tempfile::tempdir().unwrap(),
         chroot: Chroot::create(name),
-        port: free_port().unwrap(),
-        second_port: free_port().unwrap(),
+        ports: std::array::from_fn(|_| free_port().unwrap()),
     };
     let dir = fixture.dir.path();
     fixture.create_files(&Path::new(CASES_DIR).join(name));
@@ -68,7 +67,13 @@ pub(crate) fn run(name: &str) {
                 let log = dir.join("serve.log");
                 controllers.push(Process::start("serve", command, &log).unwrap());
                 let cluster_id = znodes["/cluster/id"]["id"].as_str().unwrap();
-                register_broker(fixture.port, NodeId(broker), cluster_id);
+                register_broker(fixture.ports[0], NodeId(broker), cluster_id);
+            }
+            Step::Append { append } => {
+                for (path, lines) in append {
+                    let text = fs::read_to_string(dir.join(&path)).unwrap();
+                    fs::write(dir.join(path), text + &lines.join("\n")).unwrap();
+                }
             }
             Step::Set { set } => fixture.chroot.set(&set),
             Step::Stays { stays } => {
@@ -89,8 +94,7 @@ struct Fixture {
     /// The working directory of every command.
     dir: TempDir,
     chroot: Chroot,
-    port: u16,
-    second_port: u16,
+    ports: [u16; 3],
 }
 
 impl Fixture {
@@ -117,8 +121,9 @@ impl Fixture {
     fn substitute(&self, text: &str) -> String {
         let text = text
             .replace("@ZK@", &self.chroot.connect)
-            .replace("@PORT@", &self.port.to_string())
-            .replace("@PORT2@", &self.second_port.to_string())
+            .replace("@PORT@", &self.ports[0].to_string())
+            .replace("@PORT2@", &self.ports[1].to_string())
+            .replace("@PORT3@", &self.ports[2].to_string())
             .replace("@DIR@", self.dir.path().to_str().unwrap());
         if !text.contains("@KAFKA@") {
             return text;

@@ -55,6 +55,7 @@ fn assert_all_pass(cluster: &HookedCluster) {
     for expected in [
         "EXTERNAL of nodes 1, 2 accepts TLS for its host and SCRAM-SHA-512 as broker",
         "INTERNAL of nodes 1, 2 accepts SCRAM-SHA-512 as broker",
+        "nodes 1, 2 forwarded a request with Kafka's principal builder",
         "a new topic gets 4 partitions, 2 replicas",
     ] {
         assert!(text.contains(expected), "{expected}");
@@ -69,9 +70,10 @@ fn assert_missing_class_fails(cluster: &HookedCluster) {
         "create.topic.policy.class.name=com.example.Missing",
     );
     let report = rehearse(cluster);
-    let [quorum] = failures(&report, ["quorum"]);
-    assert_eq!(quorum["file"], json!(file(cluster, 3000)));
-    assert!(quorum["log"].to_string().contains("com.example.Missing"));
+    for check in failures(&report, ["files", "plugins", "quorum"]) {
+        assert_eq!(check["file"], json!(file(cluster, 3000)));
+        assert!(check["log"].to_string().contains("com.example.Missing"));
+    }
     assert!(scratch(cluster).join("logs/3000.log").exists());
     assert!(!scratch(cluster).join("work").exists());
 }
