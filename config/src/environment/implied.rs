@@ -13,6 +13,8 @@ const SECRETS: &str = "/etc/kafka/secrets";
 /// The config provider that stands for reading a `*_CREDENTIALS` file, so that no password is copied.
 const SECRETS_PROVIDER: &str = "secrets";
 const BITNAMI_CERTIFICATES: &str = "/opt/bitnami/kafka/config/certs";
+/// The JAAS file whose presence keeps the Bitnami image from deriving login modules.
+pub const BITNAMI_JAAS_FILE: &str = "/opt/bitnami/kafka/config/kafka_jaas.conf";
 const USE_PROPERTIES: &str =
     "pass a copy of the container's /opt/bitnami/kafka/config/server.properties instead";
 
@@ -99,9 +101,12 @@ pub(super) fn bitnami(variables: &Values, values: &mut Values) -> Result<(), Str
     if protocols
         .clone()
         .any(|(_, protocol)| protocol.starts_with("SASL"))
+        || named.contains("SASL_")
     {
         set_default(values, ENABLED_MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
     }
+    let has_jaas_file =
+        non_empty(variables, "KAFKA_OPTS").is_some_and(|options| options.contains(BITNAMI_JAAS_FILE));
     for (listener, protocol) in protocols {
         if let Some(value) = non_empty(variables, &format!("KAFKA_TLS_{listener}_CLIENT_AUTH")) {
             set(
@@ -110,7 +115,7 @@ pub(super) fn bitnami(variables: &Values, values: &mut Values) -> Result<(), Str
                 value,
             );
         }
-        if protocol.starts_with("SASL") {
+        if protocol.starts_with("SASL") && !has_jaas_file {
             bitnami_sasl(variables, values, listener);
         }
     }
@@ -142,9 +147,9 @@ fn bitnami_tls(variables: &Values, values: &mut Values) {
 fn bitnami_sasl(variables: &Values, values: &mut Values, listener: &str) {
     let variable = |name: &str, default| non_empty(variables, &format!("KAFKA_{name}")).unwrap_or(default);
     let has_role = |key, default| non_empty(values, key).unwrap_or(default) == listener;
-    let list = |name, default| variable(name, default).split([',', ';']);
-    let mut users: Vec<_> = list("CLIENT_USERS", "user")
-        .zip(list("CLIENT_PASSWORDS", "bitnami"))
+    let list = |alias, name, default| variable(alias, variable(name, default)).split([',', ';']);
+    let mut users: Vec<_> = list("BROKER_USER", "CLIENT_USERS", "user")
+        .zip(list("BROKER_PASSWORD", "CLIENT_PASSWORDS", "bitnami"))
         .collect();
     let (mechanisms, own) = if has_role("controller.listener.names", "CONTROLLER") {
         users.clear();

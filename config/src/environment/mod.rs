@@ -7,6 +7,7 @@
 //!
 //! Source: the start scripts of `apache/kafka`, `confluentinc/cp-kafka` and `bitnami/kafka` 3.6.
 
+mod aliases;
 mod implied;
 mod syntax;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::properties;
 
+pub use self::implied::BITNAMI_JAAS_FILE;
 pub use self::syntax::{Assignment, Line, lines};
 
 /// The variables of Kafka's scripts and of the images, without `KAFKA_`. `*` stands for any text.
@@ -42,7 +44,7 @@ const CLIENT_SOCKET: &str = "zookeeper.clientCnxnSocket";
 pub enum Image {
     /// `KAFKA_*`, as in the Apache and Confluent images.
     Apache,
-    /// `KAFKA_CFG_*`.
+    /// `KAFKA_CFG_*`, and `KAFKA_*` for some keys.
     Bitnami,
 }
 
@@ -57,13 +59,16 @@ impl Image {
         let keys = others.iter().filter(|name| name.contains('.')).count();
         let is_bitnami = variables
             .iter()
-            .any(|name| name.starts_with(Image::Bitnami.prefix()));
+            .any(|name| name.starts_with(Image::Bitnami.prefix()))
+            || others.iter().any(|name| name.starts_with("BITNAMI_"));
         (variables.len() > keys).then_some(if is_bitnami { Image::Bitnami } else { Image::Apache })
     }
 
     /// Returns the key that a variable sets; `None` if the variable is not a Kafka config.
     pub fn key(self, variable: &str) -> Option<String> {
-        let name = variable.strip_prefix(self.prefix())?;
+        let name = variable
+            .strip_prefix(self.prefix())
+            .or_else(|| aliases::target(variable))?;
         let dotted = name.to_lowercase().replace('_', ".");
         let key = match self {
             Image::Apache if NOT_CONFIGS.iter().any(|pattern| matches(pattern, name)) => return None,
@@ -106,7 +111,11 @@ impl Image {
     /// A description of the problem and its fix, which contains no values.
     pub(crate) fn decode(self, content: &[u8]) -> Result<BTreeMap<String, String>, String> {
         let (mut variables, mut values) = (BTreeMap::new(), BTreeMap::new());
-        for assignment in lines(content)?.into_iter().filter_map(|line| line.assignment) {
+        let mut assignments = Vec::from_iter(lines(content)?.into_iter().filter_map(|line| line.assignment));
+        if self == Image::Bitnami {
+            assignments.sort_by_key(|assignment| aliases::precedence(&assignment.name));
+        }
+        for assignment in assignments {
             let Assignment { name, value, .. } = assignment;
             if let Some(key) = self.key(&name) {
                 if assignment.is_expanded {

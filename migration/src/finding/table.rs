@@ -882,6 +882,11 @@ codes! {
         summary: "settings that no file sets have another default in the new release",
         impact: "the new defaults apply",
         fix: "to keep an old default, set it in each node's final file";
+    VariableIgnored = "variable-ignored", Warning,
+        summary: "an environment file for the Bitnami image has variables that only other images read",
+        impact: "they have no effect. Any other image would not start with the generated files",
+        fix: "if the broker runs another image, remove the KAFKA_CFG_* and BITNAMI_* variables, and run \
+            `kraft-bridge plan` again";
     TopologyMismatch = "topology-mismatch", Blocker(ByCode),
         summary: "a node's id, roles, quorum, address or migration mode differs from the plan",
         impact: "the node would not join the cluster at this step",

@@ -42,7 +42,7 @@ const RENAMED: [(&str, &str); 2] = [
 ];
 
 /// Returns the release line of a target release.
-pub(super) fn line(release: Release) -> ReleaseLine {
+pub(crate) fn line(release: Release) -> ReleaseLine {
     release_line(release.name()).expect("a release is named after its line")
 }
 
@@ -55,14 +55,14 @@ pub(super) fn source_lines(source: ReleaseLine) -> Vec<ReleaseLine> {
 }
 
 /// Returns the definitions of a config in all releases, oldest first.
-pub(super) fn history(name: &str) -> &'static [BrokerConfig] {
+pub(crate) fn history(name: &str) -> &'static [BrokerConfig] {
     let all = broker_config_history();
     let rest = &all[all.partition_point(|config| config.name < name)..];
     &rest[..rest.partition_point(|config| config.name == name)]
 }
 
 /// Returns the definition of a config in one release.
-pub(super) fn definition(name: &str, line: ReleaseLine) -> Option<&'static BrokerConfig> {
+pub(crate) fn definition(name: &str, line: ReleaseLine) -> Option<&'static BrokerConfig> {
     history(name)
         .iter()
         .find(|config| config.releases.contains(&line))
@@ -83,20 +83,20 @@ pub(super) fn names(line: ReleaseLine) -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns whether Kafka reads a key that it does not declare.
-pub(super) fn is_undeclared(name: &str) -> bool {
+pub(crate) fn is_undeclared(name: &str) -> bool {
     let matches = |known: &&str| name == *known || known.ends_with('.') && name.starts_with(known);
     UNDECLARED.iter().any(matches)
 }
 
 /// A key of the form `listener.name.LISTENER.MECHANISM.NAME`, in which both prefixes are optional.
-pub(super) struct Key<'a> {
+pub(crate) struct Key<'a> {
     pub(super) listener: Option<&'a str>,
     pub(super) mechanism: Option<&'a str>,
-    pub(super) name: &'a str,
+    pub(crate) name: &'a str,
 }
 
 impl<'a> Key<'a> {
-    pub(super) fn parse(key: &'a str) -> Key<'a> {
+    pub(crate) fn parse(key: &'a str) -> Key<'a> {
         let parts = key
             .strip_prefix("listener.name.")
             .and_then(|rest| rest.split_once('.'));
@@ -119,7 +119,7 @@ pub(super) fn is_per_mechanism(name: &str) -> bool {
 }
 
 /// Returns the trimmed, non-empty elements of a comma-separated value.
-pub(super) fn list(value: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn list(value: &str) -> impl Iterator<Item = &str> {
     value
         .split(',')
         .map(str::trim)

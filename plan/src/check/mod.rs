@@ -17,7 +17,7 @@ mod connections;
 mod context;
 mod controller_sasl;
 mod controllers;
-mod definitions;
+pub(crate) mod definitions;
 mod dynamic_listeners;
 mod file;
 mod hazards;

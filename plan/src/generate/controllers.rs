@@ -12,6 +12,13 @@ use crate::{Node, Stage};
 pub(super) const MIGRATION_ENABLE: &str = "zookeeper.metadata.migration.enable";
 /// The keys for reading and writing ZooKeeper. One that ends in a dot is a prefix.
 const ZOOKEEPER_KEYS: [&str; 3] = ["authorizer.zookeeper.url", "password.encoder.", "zookeeper."];
+/// The prefixes of the variables from which the Bitnami image derives a broker listener's login modules.
+const BITNAMI_USERS: [&str; 4] = [
+    "KAFKA_BROKER_PASSWORD",
+    "KAFKA_BROKER_USER",
+    "KAFKA_CLIENT_",
+    "KAFKA_INTER_BROKER_",
+];
 
 /// Returns a controller's file, with the form and the settings of `broker`.
 pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, stage: Stage) -> Document {
@@ -103,7 +110,7 @@ fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Propertie
         }
     }
     if protocol.starts_with("SASL") {
-        copy_bitnami_variables(document, broker, &["KAFKA_CLIENT_", "KAFKA_INTER_BROKER_"]);
+        copy_bitnami_variables(document, broker, &BITNAMI_USERS);
         document.set(INTER_BROKER_MECHANISM, broker.mechanism());
         for (key, value) in clients::sasl_settings(broker, file, &listener) {
             document.set(

@@ -11,6 +11,7 @@ mod broker;
 mod clients;
 mod controllers;
 mod findings;
+mod images;
 mod quorum;
 mod releases;
 mod revert;
@@ -166,13 +167,7 @@ impl<'a> Generator<'a> {
                     Some(_) => stages::broker(&context, broker, node, stage),
                     None => controllers::controller(&context, broker, node, stage),
                 };
-                if let Some(key) = document.ineffective_key() {
-                    return Err(broker.file.error(format!(
-                        "node {} needs {key}, which the container image cannot set from a variable; pass a \
-                         copy of the container's server.properties instead",
-                        node.id
-                    )));
-                }
+                images::check(&document, node.id, broker)?;
                 configs.insert((node.id, stage), document);
             }
         }

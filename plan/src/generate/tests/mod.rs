@@ -1,5 +1,6 @@
 mod brokers;
 mod controllers;
+mod images;
 mod inputs;
 
 use std::fs;
