@@ -14,6 +14,7 @@ mod controller_keys;
 mod directory;
 pub mod document;
 pub mod generate;
+mod lists;
 mod manifest;
 mod revert_target;
 mod runbook;

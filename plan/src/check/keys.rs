@@ -16,9 +16,11 @@ use super::context::Context;
 use super::definitions::{self, Key, list, suggestion};
 use super::file::File;
 use crate::controller_keys::SUPER_USERS;
+use crate::lists;
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut findings = duplicates(file);
+    findings.extend(dynamic_lists(file, context));
     let mut removed = Vec::new();
     for (key, value) in file.properties.with_prefix("") {
         let name = Key::parse(key).name;
@@ -163,7 +165,8 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
                 definitions::definition(name, file.line())?,
                 value,
                 listener.is_some(),
-            )?,
+            )
+            .or_else(|| lists::expected(key, value, file.release).map(str::to_owned))?,
         };
         format!(
             "Kafka {} rejects {}; expected {expected}",
@@ -172,6 +175,29 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
         )
     };
     Some(file.at(Code::InvalidValue, key, problem))
+}
+
+/// Reports a broker's dynamic configs that are lists which the file's release rejects.
+fn dynamic_lists(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let scopes = context.cluster.broker_configs.iter();
+    for (broker, configs) in scopes.filter(|(broker, _)| broker.is_none_or(|id| id == file.id)) {
+        let entity = broker.map_or("<default>".to_owned(), |id| id.to_string());
+        findings.extend(configs.iter().filter_map(|(key, value)| {
+            let expected = lists::expected(key, value, file.release)?;
+            let problem = format!(
+                "Kafka {} rejects {}; expected {expected}",
+                file.release,
+                entry(key, value)
+            );
+            let finding = Code::InvalidValue.at(format!("/config/brokers/{entity}"), problem);
+            Some(finding.with_advice(
+                "the brokers would not apply this dynamic config",
+                "correct it with `kafka-configs.sh --alter --entity-type brokers`",
+            ))
+        }));
+    }
+    findings
 }
 
 /// Returns `key=value`, unless the value may be or contain a secret.
@@ -273,7 +299,10 @@ fn is_continued(line: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::broker_findings;
+    use kraft_bridge_metadata::release::Release;
+    use kraft_bridge_migration::legacy::LegacyCluster;
+
+    use super::super::testing::{broker_findings, new};
     use super::*;
 
     #[test]
@@ -303,6 +332,34 @@ mod tests {
         assert_eq!(
             found.iter().map(|finding| finding.code).collect_vec(),
             [Code::RemovedKey]
+        );
+    }
+
+    #[test]
+    fn empty_list_elements_are_invalid_from_kafka_4_2() {
+        let file = new("log.dirs=/a,,/b\nlog.dir=\nssl.cipher.suites=\nsuper.users=User:a,");
+        let mut cluster = LegacyCluster::default();
+        cluster
+            .broker_configs
+            .entry(None)
+            .or_default()
+            .insert("metric.reporters".to_owned(), "a.B,".to_owned());
+        let invalid = |release| {
+            let found = crate::check::broker(&file, None, &cluster, release).into_iter();
+            found
+                .filter(|finding| finding.code == Code::InvalidValue)
+                .map(|finding| finding.path)
+                .collect_vec()
+        };
+
+        assert_eq!(invalid(Release::V4_1), [""; 0]);
+        assert_eq!(
+            invalid(Release::V4_2),
+            [
+                "/config/brokers/<default>",
+                "no-such.properties: log.dir",
+                "no-such.properties: log.dirs"
+            ]
         );
     }
 

@@ -10,6 +10,7 @@ use super::broker::Broker;
 use super::quorum::Quorum;
 use super::translate::is_listed;
 use crate::document::Document;
+use crate::lists;
 
 pub(super) const JAAS: &str = "sasl.jaas.config";
 const CLIENT_AUTH: &str = "ssl.client.auth";
@@ -74,6 +75,7 @@ fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
         document.set(key, value);
     }
     copy_providers(&mut document, broker);
+    lists::remove_empty(&mut document);
     document
 }
 

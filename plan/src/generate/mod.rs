@@ -40,7 +40,7 @@ pub use self::releases::{ReportedVersions, Version};
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
-use crate::{Manifest, Method, Node, Stage};
+use crate::{Manifest, Method, Node, Stage, lists};
 
 /// The choices of the operator. Each field is an option of `kraft-bridge plan`.
 #[derive(Clone, Debug)]
@@ -163,10 +163,13 @@ impl<'a> Generator<'a> {
         for node in &context.manifest.nodes {
             let broker = self.template(node.id, &node.host);
             for stage in context.manifest.stages(node) {
-                let document = match node.broker {
+                let mut document = match node.broker {
                     Some(_) => stages::broker(&context, broker, node, stage),
                     None => controllers::controller(&context, broker, node, stage),
                 };
+                if stage != Stage::Original {
+                    lists::remove_empty(&mut document);
+                }
                 images::check(&document, node.id, broker)?;
                 configs.insert((node.id, stage), document);
             }
