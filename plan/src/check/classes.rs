@@ -1,12 +1,13 @@
 //! Plugin classes that the release does not have. `fixtures/configs/make` generates the table from Kafka's jars.
 
-use kraft_bridge_config::{AUTHORIZER_CLASS, login_module_class};
+use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, login_module_class};
 use kraft_bridge_controller::{ReleaseLine, release_line};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
+use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;
-use super::definitions::{Key, list, suggestion};
+use super::definitions::{Key, history, is_undeclared, list, suggestion};
 use super::file::File;
 
 /// The endings of keys whose values are classes.
@@ -41,10 +42,31 @@ pub fn named(key: &str, value: &str) -> Vec<String> {
 
 /// Returns whether a file names a class that is not Kafka's, which may read keys of its own.
 pub(super) fn has_plugin(file: &File<'_>) -> bool {
-    let mut classes = file
-        .properties
-        .with_prefix("")
-        .flat_map(|(key, value)| named(key, value));
+    names_plugin(&file.properties)
+}
+
+/// Returns the entries of a broker's file that a controller lacks, and that its plugins may read.
+pub(crate) fn missing_plugin_entries<'a>(
+    controller: &Properties,
+    broker: &'a Properties,
+) -> Vec<(&'a str, &'a str)> {
+    if !names_plugin(controller) {
+        return Vec::new();
+    }
+    let is_kafka_key = |key: &str| {
+        !history(key).is_empty()
+            || is_undeclared(key)
+            || key.starts_with("listener.name.")
+            || key.starts_with("zookeeper.")
+    };
+    let entries = broker.with_prefix("");
+    entries
+        .filter(|(key, _)| !is_kafka_key(key) && controller.get(key).is_none())
+        .collect()
+}
+
+fn names_plugin(file: &Properties) -> bool {
+    let mut classes = file.with_prefix("").flat_map(|(key, value)| named(key, value));
     classes.any(|class| !is_jdk(&class) && table().all(|(known, ..)| known != class))
 }
 
@@ -53,7 +75,7 @@ fn is_jdk(class: &str) -> bool {
 }
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
-    let mut findings = Vec::new();
+    let mut findings = Vec::from_iter(missing_plugin_keys(file, context));
     for (key, value) in file.properties.with_prefix("") {
         let classes = named(key, value);
         findings.extend(
@@ -63,6 +85,24 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         );
     }
     findings
+}
+
+/// Reports a controller that has a plugin, but not the plugin keys of any broker.
+fn missing_plugin_keys(file: &File<'_>, context: &Context<'_>) -> Option<Finding> {
+    if file.is_broker || file.is_kraft_bridge {
+        return None;
+    }
+    let originals = context.originals.iter();
+    let missing = originals.map(|old| missing_plugin_entries(&file.properties, &old.properties));
+    let keys = Vec::from_iter(missing.min_by_key(Vec::len)?.into_iter().map(|(key, _)| key));
+    let problem = format!(
+        "the controller's plugins may need {}, which only the brokers set",
+        short_list(&keys)
+    );
+    Some(
+        file.at(Code::SettingChanged, keys.first()?, problem)
+            .with_severity(Severity::Warning),
+    )
 }
 
 fn finding(file: &File<'_>, context: &Context<'_>, key: &str, class: &str) -> Option<Finding> {
@@ -94,8 +134,29 @@ fn finding(file: &File<'_>, context: &Context<'_>, key: &str, class: &str) -> Op
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::broker_findings;
+    use kraft_bridge_metadata::release::Release;
+    use kraft_bridge_migration::legacy::LegacyCluster;
+
+    use super::super::testing::{broker_findings, new, old};
     use super::*;
+
+    #[test]
+    fn controller_without_the_keys_of_its_plugin_is_reported() {
+        let policy = "create.topic.policy.class.name=a.Policy";
+        let complete = format!("{policy}\npolicy.limit=3");
+        for (lines, is_reported) in [(policy, true), (&complete, false), ("", false)] {
+            let (old, cluster) = (old(&complete), LegacyCluster::default());
+
+            let found = crate::check::controllers(&[new(lines)], &[], Some(&old), &cluster, Release::NEWEST);
+
+            assert_eq!(
+                found
+                    .iter()
+                    .any(|finding| finding.problem.contains("may need policy.limit,")),
+                is_reported
+            );
+        }
+    }
 
     #[test]
     fn class_of_the_old_file_is_removed_custom_or_available() {

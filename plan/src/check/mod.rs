@@ -11,7 +11,7 @@
 //! `migrate` and `prepare-broker`. The path of a finding about a key is `FILE: KEY`.
 
 mod addresses;
-mod classes;
+pub(crate) mod classes;
 mod cluster;
 mod connections;
 mod context;

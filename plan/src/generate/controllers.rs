@@ -6,6 +6,7 @@ use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 use super::broker::{Broker, INTER_BROKER, INTER_BROKER_MECHANISM};
 use super::translate::{self, CONTROL_PLANE, LISTENERS, SECURITY_MAP};
 use super::{Context, clients};
+use crate::check::classes::missing_plugin_entries;
 use crate::document::Document;
 use crate::{Node, Stage};
 
@@ -49,6 +50,9 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     context.shared.add_to(&mut document, node.id, runs_kafka);
     quorum.add_super_users(&mut document, broker);
     quorum.disable_unused_acls(&mut document);
+    if runs_kafka {
+        add_plugin_settings(&mut document, &file);
+    }
     if stage == Stage::Migration {
         document.heading(
             "Only until the migration is finalized: the connections to ZooKeeper and to the brokers",
@@ -77,6 +81,18 @@ fn log_dir(context: &Context<'_>, node: &Node) -> String {
         directory.replace("{id}", &id)
     } else {
         format!("{}/{id}", directory.trim_end_matches('/'))
+    }
+}
+
+/// Copies the security providers, and the keys that the document's plugins may read. `file` has the broker's settings.
+fn add_plugin_settings(document: &mut Document, file: &Properties) {
+    document.heading("The brokers' settings for plugins");
+    let key = "security.providers";
+    if let Some(providers) = file.non_empty(key) {
+        document.set(key, providers);
+    }
+    for (key, value) in missing_plugin_entries(document.values(), file) {
+        document.set(key, value);
     }
 }
 

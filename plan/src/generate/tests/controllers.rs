@@ -262,3 +262,20 @@ fn controller_gets_the_stores_of_the_broker_on_its_host() {
         ["controller 8 has the values of broker 1 for ssl.keystore.location, ssl.truststore.location"]
     );
 }
+
+#[test]
+fn controller_with_a_plugin_gets_the_keys_that_kafka_does_not_define() {
+    for (key, expected) in [
+        ("authorizer.class.name", "plugin.url=u"),
+        ("create.topic.policy.class.name", "plugin.url=u"),
+        ("security.providers", "plugin.url=u"),
+        ("ssl.engine.factory.class", "plugin.url=u"),
+        ("replica.selector.class", "plugin.url"),
+    ] {
+        let file = format!("{SECURED}{key}=a.Plugin\nplugin.url=u\nnum.io.threads=4");
+
+        Setup::new(&[&file])
+            .generate()
+            .assert(3000, Final, &[expected, "num.io.threads"]);
+    }
+}
