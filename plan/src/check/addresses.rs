@@ -27,6 +27,29 @@ pub(super) fn parse(value: &str) -> Addresses {
         .collect()
 }
 
+/// Returns the host in `host:port`, without brackets.
+pub(super) fn host(address: &str) -> &str {
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
+    host.trim_matches(['[', ']'])
+}
+
+/// Returns the address that a combined node binds to be reached at `endpoint`. If the broker only advertises that
+/// host, as behind NAT, this has the host that the advertised listener binds.
+pub(crate) fn bound_address(file: &Properties, endpoint: &Endpoint) -> Endpoint {
+    let excluded = names(file, "controller.listener.names");
+    let [bound, advertised] =
+        [LISTENERS, ADVERTISED].map(|key| without(parse(file.get(key).unwrap_or_default()), &excluded));
+    let has_host = |(_, address): &&(String, String)| host(address) == endpoint.host;
+    let listener = bound.iter().chain(&advertised).find(has_host);
+    let address = listener.and_then(|(listener, _)| bound.iter().find(|(name, _)| name == listener));
+    Endpoint {
+        host: address
+            .map_or(&*endpoint.host, |(_, address)| host(address))
+            .to_owned(),
+        port: endpoint.port,
+    }
+}
+
 /// Returns the security protocol of a listener, given the value of `listener.security.protocol.map`.
 pub(super) fn protocol(map: Option<&str>, listener: &str) -> String {
     let mut entries = list(map.unwrap_or_default()).filter_map(|entry| entry.split_once(':'));

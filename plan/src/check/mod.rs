@@ -10,9 +10,10 @@
 //! [`plan`] runs all of them. [`controllers`] and [`broker`] run those that apply to the files given to
 //! `migrate` and `prepare-broker`. The path of a finding about a key is `FILE: KEY`.
 
-mod addresses;
+pub(crate) mod addresses;
 pub(crate) mod classes;
 mod cluster;
+mod combined;
 mod connections;
 mod context;
 mod controller_sasl;
@@ -90,6 +91,11 @@ pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>
     findings.extend(settings::disagreements(&originals, cluster));
     findings.extend(topology::differing_controllers(&files, &context));
     findings.extend(topology::findings(manifest, &files, local_hosts));
+    findings.extend(
+        files
+            .iter()
+            .filter_map(|file| combined::finding(manifest, file, cluster)),
+    );
     // `connections` reports only the added super users that are not the principal of a node.
     findings.retain(|finding| finding.code != Code::SuperUsersAdded);
     findings.extend(connections::of_plan(plan, &files, &context));

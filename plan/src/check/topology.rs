@@ -192,7 +192,8 @@ fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<
 /// Checks that a controller listens on, and advertises, the address that its peers connect to.
 fn controller_address(config: &KafkaConfig, endpoint: &Endpoint) -> Vec<Problem> {
     let port = endpoint.port;
-    let wildcards = [
+    let bindable = [
+        addresses::bound_address(&config.properties, endpoint).to_string(),
         format!(":{port}"),
         format!("0.0.0.0:{port}"),
         format!("[::]:{port}"),
@@ -204,7 +205,7 @@ fn controller_address(config: &KafkaConfig, endpoint: &Endpoint) -> Vec<Problem>
             .iter()
             .filter(|(name, _)| *name == config.listeners.controller_names[0])
         {
-            if *address != endpoint.to_string() && !(key == LISTENERS && wildcards.contains(address)) {
+            if *address != endpoint.to_string() && !(key == LISTENERS && bindable.contains(address)) {
                 problems.push((
                     key,
                     format!("{key} has {name}://{address}, but the other nodes connect to {endpoint}"),

@@ -2,12 +2,14 @@
 
 use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_config::listener_prefix;
+use kraft_bridge_metadata::release::Release;
 
 use super::broker::Broker;
 use super::controllers::MIGRATION_ENABLE;
 use super::releases::{PROTOCOL_VERSION, Version};
-use super::translate::{self, LISTENERS, MESSAGE_FORMAT, PRINCIPAL_BUILDER, SECURITY_MAP};
+use super::translate::{self, ADVERTISED, LISTENERS, MESSAGE_FORMAT, PRINCIPAL_BUILDER, SECURITY_MAP};
 use super::{Context, controllers};
+use crate::check::addresses::bound_address;
 use crate::document::Document;
 use crate::{Node, Stage};
 
@@ -107,7 +109,12 @@ fn add_controller_role(document: &mut Document, context: &Context<'_>, broker: &
     if document.values().non_empty(LISTENERS).is_none() {
         document.set(LISTENERS, DEFAULT_LISTENER);
     }
-    document.push(LISTENERS, ',', &format!("{}://{endpoint}", quorum.listener));
+    let bound = bound_address(document.values(), endpoint);
+    document.push(LISTENERS, ',', &format!("{}://{bound}", quorum.listener));
+    // Older releases reject an advertised controller listener.
+    if bound != *endpoint && context.options.release >= Release::V3_9 {
+        document.push(ADVERTISED, ',', &format!("{}://{endpoint}", quorum.listener));
+    }
     quorum.accept_credentials(document);
     // A custom builder might not return the principal that is in `super.users`.
     if document.values().non_empty(PRINCIPAL_BUILDER).is_some() {

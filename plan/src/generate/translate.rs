@@ -19,7 +19,7 @@ pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
 pub(super) const CONTROL_PLANE: &str = "control.plane.listener.name";
 pub(super) const MESSAGE_FORMAT: &str = "log.message.format.version";
 pub(super) const PRINCIPAL_BUILDER: &str = "principal.builder.class";
-const ADVERTISED: &str = "advertised.listeners";
+pub(super) const ADVERTISED: &str = "advertised.listeners";
 const OLD_PRINCIPAL_BUILDER: &str = "org.apache.kafka.common.security.auth.DefaultPrincipalBuilder";
 const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 

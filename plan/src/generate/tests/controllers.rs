@@ -279,3 +279,19 @@ fn controller_with_a_plugin_gets_the_keys_that_kafka_does_not_define() {
             .assert(3000, Final, &[expected, "num.io.threads"]);
     }
 }
+
+#[test]
+fn combined_node_does_not_bind_a_host_that_it_only_advertises() {
+    let file = format!("{PLAIN}advertised.listeners=PLAINTEXT://public:9092");
+
+    let generated = Setup::new(&[&file]).controllers(&[(1, "public:9093")]).generate();
+
+    generated.assert(
+        1,
+        Final,
+        &[
+            "listeners=PLAINTEXT://b1:9092,CONTROLLER://b1:9093",
+            "advertised.listeners=PLAINTEXT://public:9092,CONTROLLER://public:9093",
+        ],
+    );
+}
