@@ -182,6 +182,8 @@ pub(super) fn normalized(name: &str, value: &str, factor: i64) -> String {
         .fold(value.to_owned(), |value, (old, new)| value.replace(old, new));
     let normalized = match history(name).last().map(|config| config.config_type) {
         Some(ConfigType::Boolean) => Some(value.to_lowercase()),
+        // In Kafka 3.9, -1 stands for the size of the common pool, which is 10 by default.
+        _ if name.ends_with(".thread.pool.size") && value == "-1" => Some("10".to_owned()),
         Some(ConfigType::Short | ConfigType::Int | ConfigType::Long) => {
             value.parse::<i64>().ok().map(|number| {
                 // -1 means unlimited in every unit.

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties};
+use itertools::Itertools;
+use kraft_bridge_config::legacy::listener_protocols;
+use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -10,7 +12,7 @@ use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
-use super::broker::{Broker, BrokerFile};
+use super::broker::{Broker, BrokerFile, INTER_BROKER};
 use super::releases::{BrokerRelease, PROTOCOL_VERSION, Version};
 use crate::document::Document;
 
@@ -110,10 +112,33 @@ pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFil
     if original.resolved.get(AUTHORIZER_CLASS) == Some(removed_authorizer) {
         document.set(AUTHORIZER_CLASS, authorizer);
     }
+    rename_protocols(document);
     for (old, new) in RENAMED {
         if let Some(value) = file.get(old) {
             document.replace(old, new, file.get(new).unwrap_or(value));
         }
+    }
+}
+
+/// Replaces the names of security protocols that only Kafka 2.x or Hortonworks Data Platform accepts.
+fn rename_protocols(document: &mut Document) {
+    let (file, key) = (document.values().clone(), "security.inter.broker.protocol");
+    document.heading("Apache Kafka's names of the security protocols");
+    if let Some(name) = file.get(key)
+        && protocol_for_listener_name(name).is_some_and(|protocol| protocol != name)
+    {
+        document.replace(key, INTER_BROKER, &name.to_uppercase());
+    }
+    let mut values = [LISTENERS, SECURITY_MAP]
+        .into_iter()
+        .filter_map(|key| file.get(key));
+    if values.any(|value| value.contains("PLAINTEXTSASL"))
+        && let Ok(protocols) = listener_protocols(&file)
+    {
+        let mut entries = protocols
+            .iter()
+            .map(|(name, protocol)| format!("{name}:{protocol}"));
+        document.set(SECURITY_MAP, &entries.join(","));
     }
 }
 
@@ -177,8 +202,20 @@ pub(super) fn for_release(document: &mut Document, release: Release) {
             document.set(key, value);
         }
     }
+    // In Kafka 3.9, -1 stands for the size of the common pool.
+    for pool in ["copier", "expiration"] {
+        let key = format!("remote.log.manager.{pool}.thread.pool.size");
+        if file.get(&key) == Some("-1") {
+            document.set(
+                &key,
+                file.get("remote.log.manager.thread.pool.size").unwrap_or("10"),
+            );
+        }
+    }
     // Kafka 3 adds the JMX reporter to the list, while Kafka 4 only has it as the default.
-    let had_jmx = file.get("auto.include.jmx.reporter") != Some("false");
+    let had_jmx = file
+        .get("auto.include.jmx.reporter")
+        .is_none_or(|value| !value.eq_ignore_ascii_case("false"));
     if had_jmx
         && file
             .get("metric.reporters")

@@ -273,3 +273,21 @@ fn bitnami_environment_sets_credentials_with_its_own_variables() {
     );
     assert!(unnamed.error().contains("cannot set from a variable"));
 }
+
+#[test]
+fn hortonworks_protocol_becomes_a_listener_name() {
+    let file =
+        format!("{PLAIN}listeners=PLAINTEXTSASL://b1:6667\nsecurity.inter.broker.protocol=PLAINTEXTSASL");
+
+    let generated = Setup::new(&[&file]).online().release("1.1").generate();
+
+    generated.assert(
+        1,
+        Upgrade,
+        &[
+            "security.inter.broker.protocol",
+            "inter.broker.listener.name=PLAINTEXTSASL",
+            "listener.security.protocol.map=PLAINTEXTSASL:SASL_PLAINTEXT",
+        ],
+    );
+}
