@@ -30,3 +30,7 @@ pub(crate) const TIERED_LIMITS: [&str; 5] = [
     "log.cleanup.policy", "log.local.retention.bytes", "log.local.retention.ms", "log.retention.bytes",
     "log.retention.ms",
 ];
+/// The time without a heartbeat after which the controllers fence a broker.
+pub(crate) const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
+/// The counterpart of [`SESSION_TIMEOUT`] in ZooKeeper mode.
+pub(crate) const ZOOKEEPER_SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";

@@ -49,7 +49,8 @@ const FILE_CHECKS: [(&str, &[Code]); 6] = [
         Code::OauthHandlerRemoved, Code::RemovedKey, Code::UnknownKey,
     ]),
     ("effective settings", &[
-        Code::BrokersDisagree, Code::DefaultChanged, Code::DynamicListenerConfigs, Code::DynamicThreads, Code::ListenerKeysIgnored,
+        Code::BehaviourChanged, Code::BrokersDisagree, Code::DefaultChanged,
+        Code::DynamicListenerConfigs, Code::DynamicThreads, Code::ListenerKeysIgnored,
         Code::RemoteStorageDisabled, Code::RetentionReduced, Code::SettingChanged, Code::StaticQuotaIgnored,
     ]),
     ("ids, voters and addresses", &[

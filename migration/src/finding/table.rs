@@ -882,6 +882,12 @@ codes! {
         summary: "settings that no file sets have another default in the new release",
         impact: "the new defaults apply",
         fix: "to keep an old default, set it in each node's final file";
+    BehaviourChanged = "behaviour-changed", Warning,
+        summary: "the new release or KRaft mode applies an unchanged setting differently",
+        impact: "clients or brokers would behave differently after the migration",
+        fix: "change the setting that the finding names, if the old behaviour is required",
+        note: "this covers `min.insync.replicas` (Kafka 3.7), the expiration of producer ids (3.4), \
+            `offsets.topic.replication.factor` (0.11), and the session timeout of brokers";
     VariableIgnored = "variable-ignored", Warning,
         summary: "an environment file for the Bitnami image has variables that only other images read",
         impact: "they have no effect. Any other image would not start with the generated files",

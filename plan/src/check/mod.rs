@@ -11,6 +11,7 @@
 //! `migrate` and `prepare-broker`. The path of a finding about a key is `FILE: KEY`.
 
 pub(crate) mod addresses;
+mod behaviour;
 pub(crate) mod classes;
 mod cluster;
 mod combined;
@@ -96,6 +97,7 @@ pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>
             .iter()
             .filter_map(|file| combined::finding(manifest, file, cluster)),
     );
+    findings.extend(behaviour::findings(&files, &context));
     // `connections` reports only the added super users that are not the principal of a node.
     findings.retain(|finding| finding.code != Code::SuperUsersAdded);
     findings.extend(connections::of_plan(plan, &files, &context));

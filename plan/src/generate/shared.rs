@@ -8,11 +8,18 @@ use kraft_bridge_protocol::NodeId;
 use super::broker::Broker;
 use super::releases::Releases;
 use super::translate;
-use crate::controller_keys::{AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
+use crate::controller_keys::{
+    AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SESSION_TIMEOUT, TIERED_LIMITS,
+    ZOOKEEPER_SESSION_TIMEOUT,
+};
 use crate::document::Document;
 
 /// The keys that `log.retention.ms` overrides.
 const RETENTION_SYNONYMS: [&str; 2] = ["log.retention.minutes", "log.retention.hours"];
+/// Kafka's default of [`SESSION_TIMEOUT`].
+const SESSION_MILLIS_DEFAULT: u32 = 9000;
+/// The longest session that ZooKeeper grants with the usual `tickTime`, whatever a broker requests.
+const SESSION_MILLIS_MAX: u32 = 40_000;
 
 /// Returns the keys to copy, in the order in which they are written.
 fn keys() -> Vec<&'static str> {
@@ -30,6 +37,8 @@ fn keys() -> Vec<&'static str> {
 /// Each broker's effective values of [`keys`], which may be config provider references.
 pub(super) struct SharedSettings {
     brokers: BTreeMap<NodeId, BTreeMap<&'static str, String>>,
+    /// The value of [`SESSION_TIMEOUT`]; `None` for the default.
+    session_millis: Option<u32>,
 }
 
 impl SharedSettings {
@@ -58,6 +67,7 @@ impl SharedSettings {
         };
         SharedSettings {
             brokers: brokers.iter().map(values).collect(),
+            session_millis: brokers.iter().filter_map(session_millis).max(),
         }
     }
 
@@ -74,5 +84,17 @@ impl SharedSettings {
                 document.set(key, value);
             }
         }
+        if let Some(millis) = self.session_millis {
+            document.set(SESSION_TIMEOUT, &millis.to_string());
+        }
     }
+}
+
+/// Returns the session timeout that a broker is configured for, if it is longer than the controllers' default.
+fn session_millis(broker: &Broker) -> Option<u32> {
+    let millis = |key| broker.resolved.get(key)?.parse::<u32>().ok();
+    let granted = millis(ZOOKEEPER_SESSION_TIMEOUT).map(|millis| millis.min(SESSION_MILLIS_MAX));
+    granted
+        .max(millis(SESSION_TIMEOUT))
+        .filter(|millis| *millis > SESSION_MILLIS_DEFAULT)
 }

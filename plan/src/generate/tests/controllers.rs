@@ -295,3 +295,21 @@ fn combined_node_does_not_bind_a_host_that_it_only_advertises() {
         ],
     );
 }
+
+#[test]
+fn controllers_get_the_longest_zookeeper_session() {
+    for (millis, expected) in [(6000, None), (30_000, Some("30000")), (600_000, Some("40000"))] {
+        let second = format!("{PLAIN}broker.id=2\nzookeeper.session.timeout.ms={millis}");
+
+        let generated = Setup::new(&[PLAIN, &second])
+            .controllers(&[(1, "b1:9093"), (7, "c1:9093")])
+            .generate();
+
+        for node in [1, 7] {
+            assert_eq!(
+                generated.file(node, Final).get("broker.session.timeout.ms"),
+                expected
+            );
+        }
+    }
+}
