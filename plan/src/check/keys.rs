@@ -32,7 +32,9 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         findings.extend(invalid_value(file, key, value));
         if is_removed(file, name) && (context.had_key(key) || context.originals.is_empty()) {
             removed.push(key);
-        } else if let Some(problem) = unknown(file, key).filter(|_| !context.had_key(key)) {
+        } else if !context.had_key(key)
+            && let Some(problem) = unknown(file, key)
+        {
             let finding = file.at(Code::UnknownKey, key, problem);
             // Without an old file, a plugin's key looks like a mistake.
             let severity = if context.originals.is_empty() {

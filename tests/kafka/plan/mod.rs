@@ -4,6 +4,7 @@
 //! `./test soak plan` covers the online method, rollback, other releases and the other executors.
 
 pub(crate) mod migration;
+mod own_output;
 mod soak;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;

@@ -1,0 +1,127 @@
+//! Kafka's `KafkaConfig` accepts the files of random brokers, and every file that is generated from them.
+
+#[path = "../../../plan/tests/own_output/random/mod.rs"]
+#[expect(dead_code, reason = "the fast tier checks the findings")]
+mod random;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use itertools::Itertools;
+use kraft_bridge_config::Properties;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+use kraft_bridge_harness::{Product, libs};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_plan::{Form, Stage};
+use kraft_bridge_protocol::properties::escape;
+
+use self::random::RandomPlan;
+
+#[test]
+fn kafka_accepts_generated_files() {
+    check(64, &["1.1.1", "2.8.2", KAFKA_3_9], &[KAFKA_3_9, KAFKA_NEWEST]);
+}
+
+mod soak {
+    use super::*;
+
+    #[test]
+    #[ignore = "installs every target release"]
+    fn every_release_accepts_generated_files() {
+        let targets = [
+            "3.6.2",
+            "3.7.2",
+            "3.8.1",
+            KAFKA_3_9,
+            "4.0.2",
+            "4.1.1",
+            "4.2.0",
+            "4.3.1",
+            KAFKA_NEWEST,
+        ];
+        check(300, &["0.11.0.3", "1.1.1", "2.8.2", "3.6.2", KAFKA_3_9], &targets);
+    }
+}
+
+/// Sorts the files of `seeds` plans into a directory for each Kafka version that reads them, and validates those.
+fn check(seeds: u64, sources: &[&'static str], targets: &[&str]) {
+    let directory = tempfile::tempdir().unwrap();
+    let release = |version: &&str| version.rsplit_once('.').unwrap().0.parse::<Release>().unwrap();
+    let releases = targets.iter().map(release).collect_vec();
+    let mut versions = BTreeSet::new();
+    for seed in 0..seeds {
+        let random =
+            RandomPlan::write(&directory.path().join(seed.to_string()), seed, sources, &releases).unwrap();
+        let manifest = &random.plan.manifest;
+        let target = *targets
+            .iter()
+            .find(|version| release(version) == manifest.release)
+            .unwrap();
+        for node in &manifest.nodes {
+            for stage in manifest.stages(node) {
+                let version = match stage {
+                    Stage::Original => random.source,
+                    Stage::Final => target,
+                    // Only kraft-bridge reads the file of a migrating controller.
+                    _ if node.broker.is_none() => continue,
+                    _ if manifest.upgrades_brokers => KAFKA_3_9,
+                    _ => random.source,
+                };
+                let files = directory.path().join(version);
+                if versions.insert(version) {
+                    fs::create_dir(&files).unwrap();
+                }
+                let content = as_properties(&random.plan.config(node, stage), node.form);
+                fs::write(
+                    files.join(format!("seed-{seed}-node-{}-{stage:?}", node.id)),
+                    content,
+                )
+                .unwrap();
+            }
+        }
+    }
+    let rejected = versions
+        .into_iter()
+        .flat_map(|version| rejections(version, &directory.path().join(version)))
+        .join("\n");
+    assert!(rejected.is_empty(), "{rejected}");
+}
+
+fn as_properties(path: &Path, form: Form) -> String {
+    if form == Form::Properties {
+        return fs::read_to_string(path).unwrap();
+    }
+    let file = Properties::load(path).unwrap();
+    file.with_prefix("")
+        .map(|(key, value)| format!("{key}={}", escape(value)))
+        .join("\n")
+}
+
+/// Validates all files in `directory` in one JVM.
+fn rejections(version: &str, directory: &Path) -> Vec<String> {
+    let output = Command::new("java")
+        .args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp"])
+        .arg(libs(Product::Kafka, version).unwrap().join("*"))
+        .arg("tests/kafka/plan/Validate.java")
+        .arg(directory)
+        .output()
+        .unwrap();
+    let stdout = String::from_utf8(output.stdout).unwrap();
+    let mut results = stdout
+        .lines()
+        .filter(|line| line.starts_with("seed-"))
+        .collect_vec();
+    assert_eq!(
+        results.len(),
+        fs::read_dir(directory).unwrap().count(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    results.retain(|line| !line.ends_with("\tok"));
+    results
+        .iter()
+        .map(|line| format!("Kafka {version}: {line}"))
+        .collect()
+}
