@@ -157,6 +157,19 @@ pub(super) fn keep_defaults(
             document.set(key, value);
         }
     }
+    let (key, added) = ("producer.id.expiration.ms", Version(3, 4, 0));
+    if (Version(0, 11, 0)..added).contains(&source) && added <= target && document.values().get(key).is_none()
+    {
+        let millis = document
+            .values()
+            .get("transactional.id.expiration.ms")
+            .unwrap_or("604800000")
+            .to_owned();
+        document.heading(format!(
+            "Before Kafka {added}, transactional.id.expiration.ms applied"
+        ));
+        document.set(key, &millis);
+    }
 }
 
 /// Writes the broker's dynamic configs that must also be static.

@@ -259,6 +259,10 @@ fn is_default(setting: &Setting<'_>, value: &Value, source: ReleaseLine, target:
     if source < (0, 10) && setting.name() == "log.cleaner.enable" {
         return true;
     }
+    // `behaviour` compares this setting with the one that applied before.
+    if source < (3, 4) && setting.name() == "producer.id.expiration.ms" {
+        return true;
+    }
     let mut lines = definitions::source_lines(source);
     lines.retain(|line| setting.exists(*line));
     lines.is_empty()

@@ -291,3 +291,25 @@ fn hortonworks_protocol_becomes_a_listener_name() {
         ],
     );
 }
+
+#[test]
+fn producer_ids_expire_as_in_the_source_release() {
+    let custom = "transactional.id.expiration.ms=5";
+    for (release, line, expected) in [
+        ("0.11", "", Some("604800000")),
+        ("3.3", custom, Some("5")),
+        ("3.4", custom, None),
+    ] {
+        let generated = Setup::new(&[&format!("{PLAIN}{line}")])
+            .online()
+            .release(release)
+            .generate();
+
+        for stage in [Upgrade, Rollback, Final] {
+            assert_eq!(
+                generated.file(1, stage).get("producer.id.expiration.ms"),
+                expected
+            );
+        }
+    }
+}
