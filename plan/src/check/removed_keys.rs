@@ -65,7 +65,7 @@ fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
 fn missing_quotas<'a>(old: &'a Properties, cluster: &'a LegacyCluster) -> impl Iterator<Item = String> + 'a {
     let defaults = cluster.quotas.get(&QuotaEntity::Client(QuotaName::Default));
     QUOTAS.into_iter().filter_map(move |(key, quota)| {
-        let rate = old.non_empty(key)?;
+        let rate = old.non_empty(key).filter(|rate| rate.parse() != Ok(i64::MAX))?;
         let is_replaced = defaults.is_some_and(|quotas| quotas.contains_key(quota));
         (!is_replaced).then(|| format!("{key}={rate} is ignored, and clients have no default {quota}"))
     })
