@@ -42,7 +42,16 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     if quorum.uses_tls() {
         copy_bitnami_variables(&mut document, broker, &["KAFKA_CERTIFICATE_", "KAFKA_TLS_T"]);
         for (key, value) in clients::tls_settings(&file, &broker.listener) {
-            document.set(&key, &value);
+            // The listener's own key overrides a value that the container image derives.
+            if document
+                .values()
+                .get(&key)
+                .is_some_and(|derived| derived != value)
+            {
+                document.set(&(listener_prefix(&quorum.listener) + &key), &value);
+            } else {
+                document.set(&key, &value);
+            }
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use kraft_bridge_config::legacy::listener_protocols;
+use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols};
 use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
@@ -103,6 +103,14 @@ pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFil
         document.heading("Kafka 3.0 removed the keys that set these addresses");
         for (key, value) in listeners_for_old_keys(file) {
             document.set(key, &value);
+        }
+        // A container image would derive the key from the advertised port.
+        if document.values().get(LISTENERS).is_some()
+            && [LISTENERS, "host.name", "port"]
+                .iter()
+                .all(|key| file.non_empty(key).is_none())
+        {
+            document.set(LISTENERS, DEFAULT_LISTENER);
         }
     }
     let is_removed_class =

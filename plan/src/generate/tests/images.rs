@@ -56,3 +56,20 @@ fn bitnami_listener_keeps_the_users_of_its_jaas_file() {
         &["listener.name.sasl_plaintext.plain.sasl.jaas.config"],
     );
 }
+
+#[test]
+fn advertised_port_does_not_become_the_bound_port() {
+    let file =
+        "KAFKA_BROKER_ID=1\nKAFKA_LOG_DIRS=/data\nKAFKA_ADVERTISED_HOST_NAME=b1\nKAFKA_ADVERTISED_PORT=32000";
+
+    let generated = Setup::new(&[file]).release("2.8").generate();
+
+    generated.assert(
+        1,
+        Final,
+        &[
+            "listeners=PLAINTEXT://:9092",
+            "advertised.listeners=PLAINTEXT://b1:32000",
+        ],
+    );
+}
