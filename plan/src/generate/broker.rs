@@ -201,11 +201,14 @@ pub(super) fn identify(
 
 /// Returns the advertised addresses, including those that `host.name` and `port` set.
 fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigError> {
+    if !translate::may_use_old_addresses(file) {
+        return advertised_endpoints(file);
+    }
     let replacements = translate::listeners_for_old_keys(file);
     advertised_endpoints(&file.with_overrides(replacements.iter().map(|(key, value)| (*key, value.as_str()))))
 }
 
-fn inter_broker_listener(file: &Properties) -> String {
+pub(super) fn inter_broker_listener(file: &Properties) -> String {
     let name = file
         .non_empty(INTER_BROKER)
         .or(file.non_empty("security.inter.broker.protocol"));

@@ -12,7 +12,7 @@ use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
-use super::broker::{Broker, BrokerFile, INTER_BROKER};
+use super::broker::{Broker, BrokerFile, INTER_BROKER, inter_broker_listener};
 use super::releases::{BrokerRelease, PROTOCOL_VERSION, Version};
 use crate::document::Document;
 
@@ -99,20 +99,7 @@ pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
 /// Replaces the keys and classes of `original` that Kafka 3.x has removed or renamed since `source`.
 pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFile, source: Version) {
     let file = original.document.values();
-    if source < Version(3, 0, 0) {
-        document.heading("Kafka 3.0 removed the keys that set these addresses");
-        for (key, value) in listeners_for_old_keys(file) {
-            document.set(key, &value);
-        }
-        // A container image would derive the key from the advertised port.
-        if document.values().get(LISTENERS).is_some()
-            && [LISTENERS, "host.name", "port"]
-                .iter()
-                .all(|key| file.non_empty(key).is_none())
-        {
-            document.set(LISTENERS, DEFAULT_LISTENER);
-        }
-    }
+    replace_old_addresses(document, file, source);
     let is_removed_class =
         |key: &str| key.ends_with(PRINCIPAL_BUILDER) && file.get(key) == Some(OLD_PRINCIPAL_BUILDER);
     document.remove(|key| REMOVED_IN_3.contains(&key) || is_removed_class(key));
@@ -126,6 +113,26 @@ pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFil
             document.replace(old, new, file.get(new).unwrap_or(value));
         }
     }
+}
+
+/// Sets the addresses that a broker has with `host.name`, `port` and their `advertised.` variants in `file`.
+fn replace_old_addresses(document: &mut Document, file: &Properties, source: Version) {
+    let is_read = source < Version(3, 0, 0) && may_use_old_addresses(file);
+    let listeners = file.non_empty(LISTENERS).unwrap_or(DEFAULT_LISTENER);
+    let replacements = listeners_for_old_keys(file);
+    document.heading("Kafka 3.0 removed the keys that set these addresses");
+    // A container image would derive the key from the advertised port.
+    if document.image().is_some() && !replacements.is_empty() {
+        document.set(LISTENERS, listeners);
+    }
+    for (key, value) in replacements {
+        document.set(key, if is_read { &value } else { listeners });
+    }
+}
+
+/// Returns false if a broker could not run with the listener that `advertised.host.name` or `port` describes.
+pub(super) fn may_use_old_addresses(file: &Properties) -> bool {
+    inter_broker_listener(file) == "PLAINTEXT"
 }
 
 /// Replaces the names of security protocols that only Kafka 2.x or Hortonworks Data Platform accepts.

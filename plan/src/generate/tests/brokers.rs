@@ -313,3 +313,13 @@ fn producer_ids_expire_as_in_the_source_release() {
         }
     }
 }
+
+#[test]
+fn address_keys_that_the_broker_ignores_change_nothing() {
+    let file = format!("{SECURED}advertised.host.name=ignored");
+    for release in ["3.9", "unknown"] {
+        let generated = Setup::new(&[&file]).release(release).generate();
+
+        generated.assert(1, Final, &["advertised.listeners=INTERNAL://b1:9092"]);
+    }
+}
