@@ -32,15 +32,21 @@ macro_rules! cases {
 }
 
 cases! {
+    bitnami_sasl_without_protocol_map,
+    bitnami_variable_without_cfg,
     broker_file_authorizer,
     cleanup_delete_unmigrated,
     cleanup_offsets_in_use,
     confluent_observers,
     confluent_tiered_topic,
+    controller_with_broker_id_elsewhere,
     empty_migration_znode,
     hortonworks_listener_name,
     jaas_client_by_plain_module,
+    list_with_trailing_comma,
+    long_zookeeper_session,
     old_config_with_stores_elsewhere,
+    plugin_keys_on_controllers,
     principal_builder_without_serde,
     quota_under_unescaped_name,
     registration_restored_from_backup,
