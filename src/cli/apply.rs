@@ -126,6 +126,11 @@ impl ExecutorArgs {
         self.options(executor, is_confirmed)
     }
 
+    /// Returns the given options as they are written on a command line, each with a leading space.
+    pub(super) fn arguments(&self) -> String {
+        self.given().arguments()
+    }
+
     fn given(&self) -> ExecutorOptions {
         ExecutorOptions {
             hook: self.hook.clone(),
@@ -194,9 +199,9 @@ impl<T: Serialize + fmt::Display> Preview<T> {
         self.problem.is_none() && !self.steps.is_empty()
     }
 
-    /// Adds the given executor to the next command, because a dry run does not save it.
-    pub(super) fn with_executor(mut self, executor: &ExecutorArgs) -> Preview<T> {
-        self.command += &executor.given().arguments();
+    /// Adds options to the next command, because a dry run does not save them.
+    pub(super) fn with_arguments(mut self, arguments: &str) -> Preview<T> {
+        self.command += arguments;
         self
     }
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use itertools::Itertools;
 use kraft_bridge_plan::Plan;
+use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_raft::storage::atomic_file;
 
 use crate::Acceptance;
@@ -15,7 +16,7 @@ pub(super) struct PlanArgs {
     /// The directory that `plan` wrote.
     plan: PathBuf,
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key. The plan
-    /// remembers it; can be repeated.
+    /// remembers it, except in a dry run; can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
     accept: Vec<String>,
 }
@@ -26,15 +27,33 @@ impl PlanArgs {
     /// # Errors
     ///
     /// Fails if `plan.json` cannot be read or written.
-    pub(super) fn load(self) -> anyhow::Result<Plan> {
-        let mut plan = Plan::load(&self.plan)?;
+    pub(super) fn load(&self) -> anyhow::Result<Plan> {
+        let plan = self.read()?;
         if !self.accept.is_empty() {
-            let accepted = plan.manifest.accepted.drain(..).chain(self.accept);
-            plan.manifest.accepted = accepted.sorted().dedup().collect();
             let manifest = serde_json::to_string_pretty(&plan.manifest)? + "\n";
             atomic_file::replace(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
         }
         Ok(plan)
+    }
+
+    /// Loads the plan, and adds the accepted blockers in memory only.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `plan.json` cannot be read.
+    pub(super) fn read(&self) -> anyhow::Result<Plan> {
+        let mut plan = Plan::load(&self.plan)?;
+        let accepted = plan.manifest.accepted.iter().chain(&self.accept);
+        plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
+        Ok(plan)
+    }
+
+    /// Returns the options as they are written on a command line, each with a leading space.
+    pub(super) fn arguments(&self) -> String {
+        let accepted = self.accept.iter();
+        accepted
+            .map(|code| format!(" --accept {}", shell_quoted(code)))
+            .join("")
     }
 }
 

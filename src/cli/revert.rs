@@ -49,7 +49,11 @@ pub(crate) struct Revert {
 
 impl Revert {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let plan = self.plan.load()?;
+        let plan = if self.apply {
+            self.plan.load()?
+        } else {
+            self.plan.read()?
+        };
         let entries = journal::read(&plan)?;
         let undo = Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default());
         match undo.err() {
@@ -72,7 +76,9 @@ impl Revert {
             return self.executor.resume(&plan, Goal::Revert(release), self.yes, out);
         }
         let has_written = position.revert.is_some_and(|state| state.has_written);
-        preview(&plan, release, has_written, &self.executor, out)?.print(out)
+        preview(&plan, release, has_written, &self.executor, out)?
+            .with_arguments(&self.plan.arguments())
+            .print(out)
     }
 }
 
@@ -84,7 +90,7 @@ fn preview(
     executor: &ExecutorArgs,
     out: &mut Output,
 ) -> anyhow::Result<Preview<RevertChecks>> {
-    let preview = Preview::new(plan, Goal::Revert(release))?.with_executor(executor);
+    let preview = Preview::new(plan, Goal::Revert(release))?.with_arguments(&executor.arguments());
     if !preview.is_pending() || has_written {
         return Ok(preview);
     }

@@ -135,3 +135,22 @@ fn controller_is_exported_stamped_and_set_aside() {
     task("set-aside");
     assert_eq!(names(&log_dir), [".kraft-bridge-aside.attempt-1"]);
 }
+
+#[test]
+fn only_apply_saves_an_accepted_blocker() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    pass_point_of_no_return(&plan);
+    let options = [
+        "--accept",
+        "revert-unclean-election",
+        "--hook",
+        "missing",
+        "--apply",
+    ];
+    for (options, is_saved) in [(&options[..4], false), (&options[..], true)] {
+        run("revert", &plan, options);
+        let manifest = fs::read_to_string(plan.join("plan.json")).unwrap();
+        assert_eq!(manifest.contains(options[1]), is_saved);
+    }
+}
