@@ -22,7 +22,8 @@ use crate::output::{Diagnostic, Output, Terminal};
 /// rollback. Any other answer than `yes` pauses the migration there. After a pause, a failure or a crash, run the
 /// command again to resume, or run `rollback PLAN`.
 ///
-/// Without --hook or --ansible, it prints each node to stop or start, and waits until you have done so.
+/// The executor defaults to that of the last run. Without one, the command prints each node to stop or start, and
+/// waits until you have done so.
 ///
 /// Exit status: 0 if the migration is complete, 1 if it is paused or a step failed, 2 if it could not start.
 #[derive(Debug, Args)]
@@ -52,6 +53,9 @@ pub(super) struct ExecutorArgs {
     /// Control the nodes with the built-in Ansible role and this inventory.
     #[arg(long, value_name = "INVENTORY", conflicts_with_all = ["hook", "node_hook"])]
     ansible: Option<PathBuf>,
+    /// Stop and start the nodes by hand, although the last run had --hook or --ansible.
+    #[arg(long, conflicts_with_all = ["hook", "ansible"])]
+    manual: bool,
     /// Maximum wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "30m")]
     timeout: Duration,
@@ -77,9 +81,8 @@ pub(super) struct Preview<T> {
 
 impl Apply {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let plan = self.plan.load()?;
-        let options = self.executor.options(self.executor.given(), self.yes)?;
-        drive(&plan, Goal::Migrate, &options, out)
+        self.executor
+            .resume(&self.plan.load()?, Goal::Migrate, self.yes, out)
     }
 }
 
@@ -88,13 +91,13 @@ impl ExecutorArgs {
     pub(super) fn reject_for_quorum(&self) -> anyhow::Result<()> {
         anyhow::ensure!(
             !self.is_given(),
-            "--hook, --node-hook and --ansible require a plan, not a quorum"
+            "--hook, --node-hook, --ansible and --manual require a plan, not a quorum"
         );
         Ok(())
     }
 
     fn is_given(&self) -> bool {
-        self.given() != ExecutorOptions::default()
+        self.manual || self.given() != ExecutorOptions::default()
     }
 
     /// Continues a plan with the given executor, or else with that of its last run.
@@ -109,7 +112,11 @@ impl ExecutorArgs {
         is_confirmed: bool,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
-        drive(plan, goal, &self.or_last_used(plan, is_confirmed)?, out)
+        let ending = apply::run(plan, goal, &self.or_last_used(plan, is_confirmed)?, out)?;
+        Ok(Outcome::from_success(!matches!(
+            ending,
+            Ending::Paused | Ending::Failed { .. }
+        )))
     }
 
     /// Returns the options of a run with the given executor, or else with that of the plan's last run.
@@ -123,12 +130,17 @@ impl ExecutorArgs {
         } else {
             ExecutorOptions::last_used(plan)?
         };
-        self.options(executor, is_confirmed)
+        Ok(ApplyOptions {
+            executor: executor.resolve()?,
+            is_confirmed,
+            timeout: self.timeout,
+            hook_timeout: self.hook_timeout,
+        })
     }
 
     /// Returns the given options as they are written on a command line, each with a leading space.
     pub(super) fn arguments(&self) -> String {
-        self.given().arguments()
+        self.given().arguments() + if self.manual { " --manual" } else { "" }
     }
 
     fn given(&self) -> ExecutorOptions {
@@ -138,23 +150,6 @@ impl ExecutorArgs {
             ansible: self.ansible.clone(),
         }
     }
-
-    fn options(&self, executor: ExecutorOptions, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
-        Ok(ApplyOptions {
-            executor: executor.resolve()?,
-            is_confirmed,
-            timeout: self.timeout,
-            hook_timeout: self.hook_timeout,
-        })
-    }
-}
-
-fn drive(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Output) -> anyhow::Result<Outcome> {
-    let ending = apply::run(plan, goal, options, out)?;
-    Ok(Outcome::from_success(!matches!(
-        ending,
-        Ending::Paused | Ending::Failed { .. }
-    )))
 }
 
 impl<T: Serialize + fmt::Display> Preview<T> {

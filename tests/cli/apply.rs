@@ -76,6 +76,17 @@ fn no_hook_runs_while_the_cluster_cannot_be_observed() {
 }
 
 #[test]
+fn apply_reuses_the_executor_of_the_last_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    run("apply", &plan, &["--hook", "/bin/true", "--timeout", "1s"]);
+
+    let (code, text) = run("apply", &plan, &["--timeout", "1s"]);
+
+    assert!(code == 1 && text.contains("--hook /bin/true"), "{text}");
+}
+
+#[test]
 fn plan_that_was_not_applied_cannot_be_finalized_or_verified() {
     let dir = tempfile::tempdir().unwrap();
     let plan = offline_plan(dir.path());

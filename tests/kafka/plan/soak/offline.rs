@@ -122,7 +122,7 @@ fn configure_events(cluster: &HookedCluster, arguments: &str) -> String {
 
 /// Runs `apply` without an executor, follows its instructions, and confirms.
 fn apply_as_operator(cluster: &HookedCluster) {
-    let mut command = cluster.command("apply plan --json");
+    let mut command = cluster.command("apply plan --manual --json");
     let mut apply = command
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
