@@ -4,12 +4,13 @@ use std::fmt;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_migration::finding::{Finding, Notice};
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::span;
 use serde::Serialize;
 
+use super::findings::Findings;
 use crate::output::{FindingsText, LineWriter, Terminal};
 
 /// Columns before the text of a step, as in `[ 3/12] `.
@@ -29,7 +30,7 @@ pub(super) enum Event {
     },
     /// The question at the last point of rollback, or before the outage of a revert.
     Question(String),
-    /// The findings of a revert's checks.
+    /// The findings of checks. Before the question, those of all steps so far.
     Findings(Vec<Notice>),
     #[serde(untagged)]
     Progress(Progress),
@@ -41,17 +42,36 @@ pub(super) struct Console {
     pub(super) lines: LineWriter,
     /// True if `--yes` answers the question.
     pub(super) is_confirmed: bool,
+    pub(super) findings: Findings,
 }
 
 impl Console {
+    /// Adds findings to the current step. They are printed before the next stop or start or at the end of the run,
+    /// and with the confirmation. A blocker fails the current action.
+    pub(super) fn note(&mut self, findings: &[Finding]) {
+        self.findings
+            .add(None, findings.iter().cloned().map(Notice::from));
+    }
+
+    /// Prints the findings that this run has not printed yet.
+    pub(super) fn print_new_findings(&mut self) -> io::Result<()> {
+        let findings = self.findings.take_new();
+        self.print(&Event::Findings(findings))
+    }
+
     /// Prints an event immediately.
     pub(super) fn print(&mut self, event: &Event) -> io::Result<()> {
+        if matches!(event, Event::Findings(findings) if findings.is_empty()) {
+            return Ok(());
+        }
         self.lines.line(event)?;
         self.lines.flush()
     }
 
-    /// Prints the question, and returns true if the answer is `yes`.
+    /// Prints all findings and the question, and returns true if the answer is `yes`.
     pub(super) fn confirm(&mut self, question: String) -> io::Result<bool> {
+        let findings = self.findings.take_all();
+        self.print(&Event::Findings(findings))?;
         if self.is_confirmed {
             return Ok(true);
         }
@@ -82,7 +102,7 @@ impl fmt::Display for Event {
             }
             Event::Instruction { text, .. } => ("to do:".to_owned(), text.clone()),
             Event::Findings(findings) => {
-                let text = FindingsText::from_notices(findings).offering_accept().to_string();
+                let text = FindingsText::for_run(findings).to_string();
                 return writeln!(f, "\n{}", text.trim_end());
             }
             Event::Question(question) => (String::new(), question.clone()),

@@ -10,7 +10,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use super::executor::quoted;
-use super::{files, operations};
+use super::{Findings, files, operations};
 use crate::journal;
 use crate::observe::Observer;
 
@@ -30,7 +30,7 @@ pub(super) fn record(plan: &Plan, launches: &[Launch]) -> anyhow::Result<()> {
 ///
 /// Fails if there are blockers, or if a node is running with an earlier version of its file: the edit would take
 /// effect, untested, at some later restart.
-pub(crate) fn check(plan: &Plan, observer: &mut Observer) -> anyhow::Result<()> {
+pub(crate) fn check(plan: &Plan, observer: &mut Observer, findings: &mut Findings) -> anyhow::Result<()> {
     let path = files::checked_digest(plan);
     let checked = if_exists(fs::read_to_string(&path)).map_err(FileError::at(&path, "read"))?;
     let digest = files::config_digest(plan)?;
@@ -55,7 +55,7 @@ pub(crate) fn check(plan: &Plan, observer: &mut Observer) -> anyhow::Result<()> 
             quoted(&file)
         );
     }
-    operations::preflight(plan).context("files of the plan were edited")
+    operations::preflight(plan, findings).context("files of the plan were edited")
 }
 
 fn config(plan: &Plan, launch: &Launch) -> anyhow::Result<PathBuf> {

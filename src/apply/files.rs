@@ -31,6 +31,11 @@ pub(super) fn tasks(plan: &Plan) -> PathBuf {
     plan.state().join("tasks")
 }
 
+/// Returns the file with the findings that the confirmation shows.
+pub(super) fn findings(plan: &Plan) -> PathBuf {
+    plan.state().join("findings.json")
+}
+
 /// Returns the latest parity report.
 pub(super) fn report(plan: &Plan) -> PathBuf {
     plan.state().join("parity-report.html")

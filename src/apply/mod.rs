@@ -12,6 +12,7 @@ mod console;
 pub(crate) mod edits;
 mod executor;
 mod files;
+mod findings;
 pub(crate) mod operations;
 mod process;
 mod revert;
@@ -35,6 +36,7 @@ use kraft_bridge_raft::storage::atomic_file::FileError;
 use self::console::{Console, Event};
 use self::executor::{Executor, Service, Verb};
 pub(crate) use self::executor::{ExecutorOptions, quoted};
+pub(crate) use self::findings::Findings;
 use self::revert::Revert;
 pub(crate) use self::revert::RevertChecks;
 use self::summary::Summary;
@@ -98,9 +100,10 @@ pub(crate) fn run(
     let mut driver = Driver::new(plan, journal, release, options, out)?;
     options.executor.save(plan)?;
     if goal == Goal::Migrate && !sequencer.remaining().is_empty() {
-        edits::check(plan, &mut driver.observer)?;
+        edits::check(plan, &mut driver.observer, &mut driver.console.findings)?;
     }
     let ending = driver.drive(&mut sequencer)?;
+    driver.console.print_new_findings()?;
     driver.console.lines.line(&Summary {
         ending: &ending,
         plan,
@@ -124,6 +127,7 @@ pub(crate) fn check_revert(
     out: &mut Output,
 ) -> anyhow::Result<RevertChecks> {
     let mut driver = Driver::new(plan, Journal::open(plan)?, Some(release), options, out)?;
+    driver.console.findings = Findings::default();
     in_revert(&mut driver.revert)?.check(&driver.executor, &mut driver.console)
 }
 
@@ -155,6 +159,7 @@ impl<'a> Driver<'a> {
             console: Console {
                 lines: out.lines(),
                 is_confirmed: options.is_confirmed,
+                findings: Findings::load(&files::findings(plan))?,
             },
             revert,
         };
@@ -193,15 +198,15 @@ impl<'a> Driver<'a> {
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
                     }
                     Effect::Execute(action) => {
-                        let result = self.execute(action).map_err(|error| plain_text(&error));
-                        input = Some(Input::Executed(result));
+                        let result = self.execute(action);
+                        input = Some(self.conclude(result)?);
                     }
                     Effect::Confirm(question) => {
                         let is_confirmed = self.console.confirm(question)?;
                         // The question can stay open for hours. A revert repeats its checks after it.
                         if is_confirmed && !self.console.is_confirmed && self.revert.is_none() {
                             self.has_paused = true;
-                            edits::check(self.plan, &mut self.observer)?;
+                            edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
                         }
                         input = Some(Input::Answered(is_confirmed));
                     }
@@ -213,6 +218,14 @@ impl<'a> Driver<'a> {
                 }
             }
         }
+    }
+
+    /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.
+    fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Input> {
+        self.console.findings.save(&files::findings(self.plan))?;
+        let blockers = self.console.findings.take_problem();
+        let problem = result.err().map(|error| plain_text(&error)).or(blockers);
+        Ok(Input::Executed(problem.map_or(Ok(()), Err)))
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<()> {
@@ -259,10 +272,12 @@ impl<'a> Driver<'a> {
                 }
                 Ok(())
             }
-            Action::Cluster(operation) => match operations::run(self.plan, operation)? {
-                Some(warning) => self.report(Progress::Warning(warning)),
-                None => Ok(()),
-            },
+            Action::Cluster(operation) => {
+                match operations::run(self.plan, operation, &mut self.console.findings)? {
+                    Some(warning) => self.report(Progress::Warning(warning)),
+                    None => Ok(()),
+                }
+            }
         }
     }
 
@@ -305,6 +320,7 @@ impl<'a> Driver<'a> {
             })
         };
         let services = launches.iter().map(service).collect::<anyhow::Result<Vec<_>>>()?;
+        self.console.print_new_findings()?;
         self.executor.control(verb, &services, &mut self.console)
     }
 
@@ -316,6 +332,9 @@ impl<'a> Driver<'a> {
     }
 
     fn report(&mut self, progress: Progress) -> anyhow::Result<()> {
+        if let Progress::Started { number, title, .. } = &progress {
+            self.console.findings.begin_step(*number, title);
+        }
         Ok(self.console.print(&Event::Progress(progress))?)
     }
 }

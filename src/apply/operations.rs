@@ -19,7 +19,7 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
-use super::files;
+use super::{Findings, files};
 use crate::accept::parse_accepted;
 use crate::admin::{QuorumUri, send_migration_request, upgrade_features};
 use crate::report::{ReportDocument, write_page};
@@ -32,11 +32,15 @@ use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal};
 /// # Errors
 ///
 /// Fails with the blockers or differences that were found, or if the cluster cannot be reached.
-pub(crate) fn run(plan: &Plan, operation: Operation) -> anyhow::Result<Option<String>> {
+pub(crate) fn run(
+    plan: &Plan,
+    operation: Operation,
+    findings: &mut Findings,
+) -> anyhow::Result<Option<String>> {
     match operation {
         Operation::VerifyMetadata => return verify(plan, false),
         Operation::VerifyData => return verify(plan, true),
-        Operation::Preflight => preflight(plan)?,
+        Operation::Preflight => preflight(plan, findings)?,
         Operation::Capture => {
             files::recreate(&files::offsets(plan))?;
             capture(plan, &plan.capture())?;
@@ -44,7 +48,7 @@ pub(crate) fn run(plan: &Plan, operation: Operation) -> anyhow::Result<Option<St
         Operation::CheckShadow => check_shadow(plan)?,
         Operation::CheckFinalize => {
             if confirmation_token(plan)?.is_some() {
-                preflight(plan)?;
+                preflight(plan, findings)?;
             }
         }
         Operation::Finalize => finalize(plan)?,
@@ -56,7 +60,7 @@ pub(crate) fn run(plan: &Plan, operation: Operation) -> anyhow::Result<Option<St
 }
 
 /// Checks the plan against the cluster, and records the files that passed.
-pub(super) fn preflight(plan: &Plan) -> anyhow::Result<()> {
+pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
     let digest = files::config_digest(plan)?;
     let report = check_plan(plan)?;
     ensure!(
@@ -64,6 +68,7 @@ pub(super) fn preflight(plan: &Plan) -> anyhow::Result<()> {
         "`preflight` found blockers:\n{}",
         strip_str(&report.to_string())
     );
+    findings.replace("preflight", report.for_review());
     Ok(atomic_file::replace(
         &files::checked_digest(plan),
         digest.as_bytes(),

@@ -71,6 +71,9 @@ pub(super) fn exchange<'a>(
     for exchange in &exchanges {
         let response = read_response(exchange)?;
         files::append(&files::node_log(plan, exchange.node), &response.log)?;
+        console
+            .findings
+            .add(Some(exchange.node.id), response.findings.iter().cloned());
         responses.push((exchange.node, response));
     }
     // The requests contain copies of the capture.

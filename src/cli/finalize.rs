@@ -10,7 +10,7 @@ use super::Outcome;
 use super::apply::{ExecutorArgs, Preview};
 use super::migration_args::{ActionOutput, MigrationArgs, send};
 use super::target::Target;
-use crate::apply::{edits, operations, plain_text, quoted};
+use crate::apply::{Findings, edits, operations, plain_text, quoted};
 use crate::journal;
 use crate::observe::Observer;
 use crate::output::Output;
@@ -96,9 +96,9 @@ fn preview(plan: &Plan) -> anyhow::Result<Preview<String>> {
         }
         Method::Offline => Operation::VerifyMetadata,
     };
-    let checked = edits::check(plan, &mut Observer::new(plan)?)
+    let checked = edits::check(plan, &mut Observer::new(plan)?, &mut Findings::default())
         .and_then(|()| operations::check_capture(plan))
-        .and_then(|()| operations::run(plan, check));
+        .and_then(|()| operations::run(plan, check, &mut Findings::default()));
     let problem = checked.err().map(|error| plain_text(&error));
     Ok(preview.checked(None, problem))
 }

@@ -30,6 +30,8 @@ pub(crate) struct FindingsText<'a> {
     groups: BTreeMap<Group<'a>, Vec<(&'a str, &'a str)>>,
     /// True if the command takes `--accept`.
     offers_accept: bool,
+    /// True to show `not checked` in place of the severity of a check that had no result.
+    marks_not_checked: bool,
 }
 
 impl<'a> FindingsText<'a> {
@@ -53,11 +55,12 @@ impl<'a> FindingsText<'a> {
         text
     }
 
-    /// Names the `--accept` option of each blocker that has one.
-    pub(crate) fn offering_accept(self) -> FindingsText<'a> {
+    /// Groups the findings of a plan's run or dry run.
+    pub(crate) fn for_run(notices: &'a [Notice]) -> FindingsText<'a> {
         FindingsText {
             offers_accept: true,
-            ..self
+            marks_not_checked: true,
+            ..FindingsText::from_notices(notices)
         }
     }
 
@@ -88,7 +91,11 @@ impl fmt::Display for FindingsText<'_> {
             let has_note = Code::from_name(code).is_some_and(|code| !code.info().note.is_empty());
             let link =
                 (has_note && group.severity.0 > Severity::Info).then(|| format!("docs/findings.md#{code}"));
-            let diagnostic = describe(group, findings)
+            let mut diagnostic = describe(group, findings);
+            if self.marks_not_checked && is_not_checked(code) && group.severity.0 < Severity::Blocker {
+                diagnostic = diagnostic.title("not checked");
+            }
+            let diagnostic = diagnostic
                 .code(code)
                 .line("impact", impact)
                 .lines("fix", (!fix.is_empty()).then_some(fix))
@@ -98,6 +105,16 @@ impl fmt::Display for FindingsText<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns true for the code of a check that has neither passed nor failed.
+pub(crate) fn is_not_checked(code: &str) -> bool {
+    code.contains("not-checked")
+}
+
+/// Returns true if a confirmation must show the finding. Node tasks check what `not-checked-here` reports.
+pub(crate) fn needs_review(notice: &Notice) -> bool {
+    notice.severity > Severity::Info || (is_not_checked(&notice.code) && !notice.is(Code::NotCheckedHere))
 }
 
 /// Returns a diagnostic with the headline and the locations of a non-empty group.

@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_plan::Plan;
+use serde::de::DeserializeOwned;
 
 /// An invocation of `capture`, `format`, `prepare-broker`, `record-offsets` or `revert-broker`.
 #[derive(Debug)]
@@ -45,12 +46,12 @@ impl BuildingBlock {
         }
     }
 
-    /// Runs the command with `--json`, and returns its stdout even if it found blockers.
+    /// Runs the command with `--json`, and returns its output and whether it exited with 0.
     ///
     /// # Errors
     ///
     /// Fails with its stderr unless the command exits with 0 or 1.
-    pub(crate) fn report(mut self) -> anyhow::Result<Vec<u8>> {
+    pub(crate) fn report<T: DeserializeOwned>(mut self) -> anyhow::Result<(T, bool)> {
         let name = self.name;
         let output = self.command.arg("--json").output();
         let output = output.with_context(|| format!("cannot run `kraft-bridge {name}`"))?;
@@ -60,7 +61,9 @@ impl BuildingBlock {
             output.status,
             String::from_utf8_lossy(&output.stderr)
         );
-        Ok(output.stdout)
+        let report = serde_json::from_slice(&output.stdout)
+            .with_context(|| format!("cannot decode the output of `kraft-bridge {name}`"))?;
+        Ok((report, output.status.success()))
     }
 
     /// Runs the command and returns what it printed.

@@ -75,7 +75,7 @@ pub(crate) struct Response {
     pub(crate) offsets: Option<String>,
     /// In a revert: the content of a controller's export.
     pub(crate) export: Option<String>,
-    /// In a revert: the findings of `revert-broker`.
+    /// The findings that the run shows to the operator. A blocker fails the step.
     #[serde(default)]
     pub(crate) findings: Vec<Notice>,
     /// In a revert: the changes that `revert-broker` would make.

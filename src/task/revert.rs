@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -117,10 +117,9 @@ impl Runner<'_> {
 
     fn check_broker(&mut self, input: RevertInput, is_final: bool) -> anyhow::Result<()> {
         directories::check_access(&self.load(input.stage)?)?;
-        let report = self.revert_broker(input, is_final)?.report()?;
-        let output: BrokerOutput =
-            serde_json::from_slice(&report).context("cannot decode the output of `revert-broker`")?;
-        (self.response.findings, self.response.directories) = (output.findings, output.directories);
+        let (output, _) = self.revert_broker(input, is_final)?.report::<BrokerOutput>()?;
+        self.response.findings.extend(output.findings);
+        self.response.directories = output.directories;
         Ok(())
     }
 

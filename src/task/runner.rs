@@ -6,22 +6,24 @@ use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::FileError;
+use serde::Deserialize;
 
 use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
 use super::revert::RevertInput;
 use super::{BuildingBlock, Response, directories};
-use crate::accept::{accept, count_blockers, parse_accepted};
+use crate::accept::{accept, parse_accepted};
 use crate::broker_dir::JOURNAL;
 use crate::offline::log_dir_paths;
-use crate::output::FindingsText;
+use crate::output::{FindingsText, needs_review};
 use crate::workflows::migrate_in_plan;
+use crate::workflows::plan_check::EXPECTED;
 use crate::{MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
@@ -29,6 +31,12 @@ pub(super) struct Runner<'a> {
     pub(super) plan: &'a Plan,
     pub(super) node: &'a Node,
     pub(super) response: &'a mut Response,
+}
+
+/// The part of `prepare-broker --json` that a plan reports.
+#[derive(Deserialize)]
+struct PrepareOutput {
+    findings: Vec<Notice>,
 }
 
 impl<'a> Runner<'a> {
@@ -43,10 +51,10 @@ impl<'a> Runner<'a> {
             Task::Prepare => self.prepare(),
             Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
             Task::CheckPrepared | Task::CheckRestart => {
-                self.execute(self.prepare_broker(Stage::Final)?.flag("--check"))
+                self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--check"))
             }
             Task::Format => self.format(),
-            Task::CheckKraft => self.execute(self.prepare_broker(Stage::Kraft)?.flag("--online")),
+            Task::CheckKraft => self.run_prepare_broker(self.prepare_broker(Stage::Kraft)?.flag("--online")),
             Task::Undo => self.undo(),
             Task::FindProcess => self.find_process(),
             Task::Revert(task) => self.revert(task, revert.context("the request has no release")?),
@@ -62,7 +70,7 @@ impl<'a> Runner<'a> {
         self.require_no_blockers(findings)?;
         self.check_controller_port()?;
         if self.node.broker.is_some() {
-            self.execute(self.prepare_broker(Stage::Final)?)?;
+            self.run_prepare_broker(self.prepare_broker(Stage::Final)?)?;
         } else {
             directories::require_unused(&config)?;
         }
@@ -89,7 +97,7 @@ impl<'a> Runner<'a> {
     fn prepare(&mut self) -> anyhow::Result<()> {
         // The broker comes first, so that its undo journal has the original meta.properties.
         if self.node.broker.is_some() {
-            self.execute(self.prepare_broker(Stage::Final)?.flag("--apply"))?;
+            self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--apply"))?;
             self.record_offsets()?;
         }
         if self.node.controller.is_some() {
@@ -128,7 +136,10 @@ impl<'a> Runner<'a> {
             old_config: Some(self.old_config()),
             ..Source::new(self.plan.capture().to_string_lossy())
         };
-        let output = migrate_in_plan(&source, own, &options)?;
+        let mut output = migrate_in_plan(&source, own, &options)?;
+        output
+            .findings
+            .retain(|finding| finding.severity == Severity::Blocker || !EXPECTED.contains(&finding.code));
         self.require_no_blockers(output.findings)?;
         self.response.digest = output.records.map(|records| records.digest);
         Ok(())
@@ -209,6 +220,18 @@ impl<'a> Runner<'a> {
         Ok(accepted.fold(command, |command, code| command.option("--accept", code)))
     }
 
+    fn run_prepare_broker(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
+        let (output, is_success) = command.report::<PrepareOutput>()?;
+        self.report(output.findings)?;
+        // Only `--check` fails without a blocker.
+        ensure!(
+            is_success,
+            "the broker is not prepared, because its directories have changed; do not start it in KRaft mode. \
+             Restore them, or roll back"
+        );
+        Ok(())
+    }
+
     pub(super) fn execute(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
         self.response.log += &command.run()?;
         Ok(())
@@ -218,9 +241,20 @@ impl<'a> Runner<'a> {
         findings.sort();
         findings.dedup();
         accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
-        let text = FindingsText::new(&findings).to_string();
-        ensure!(count_blockers(&findings) == 0, "blockers were found:\n{text}");
+        self.report(findings.into_iter().map(Notice::from).collect())
+    }
+
+    /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
+    fn report(&mut self, findings: Vec<Notice>) -> anyhow::Result<()> {
+        let text = FindingsText::for_run(&findings).to_string();
+        let is_clear = findings
+            .iter()
+            .all(|finding| finding.severity < Severity::Blocker);
+        ensure!(is_clear, "blockers were found:\n{text}");
         self.response.log += &text;
+        self.response
+            .findings
+            .extend(findings.into_iter().filter(needs_review));
         Ok(())
     }
 

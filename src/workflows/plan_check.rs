@@ -6,7 +6,7 @@ use std::fmt;
 use std::net::UdpSocket;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_plan::{Method, Plan, check};
 use kraft_bridge_protocol::NodeId;
@@ -18,10 +18,10 @@ use super::preflight::{certificates, report};
 use super::source::{CapturedCluster, Source, SourceLocation};
 use crate::accept::{Acceptance, accept, count_blockers, parse_accepted};
 use crate::admin::BrokerClient;
-use crate::output::{Diagnostic, FindingsText, Terminal};
+use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
 /// Findings about the cluster that are expected, or whose advice the plan's files already follow.
-const EXPECTED: [Code; 6] = [
+pub(crate) const EXPECTED: [Code; 6] = [
     Code::AuthorizerRequired,
     Code::BrokersRunning,
     Code::CaptureNotConsistent,
@@ -40,6 +40,9 @@ const CAUSED_BY_APPLY: [Code; 4] = [
 const METADATA: &str = "cluster metadata";
 const MATCH: &str = "plan matches the cluster";
 const CONNECTIONS: &str = "connections to the brokers";
+/// The reasons to skip a check that leave nothing unchecked in `apply`.
+const NO_BROKERS: &str = "no broker runs in ZooKeeper mode";
+const ON_OTHER_HOSTS: &str = "`apply` checks the other hosts' files";
 /// The checks of the files, each with the codes that it reports. All other codes belong to the last.
 #[rustfmt::skip]
 const FILE_CHECKS: [(&str, &[Code]); 6] = [
@@ -136,7 +139,7 @@ pub(crate) fn check_plan_with(
             Some("the brokers may be older than Kafka 1.0"),
         ),
         (true, false) => (CONNECTIONS, connection_findings(plan, &running), None),
-        (true, true) => (CONNECTIONS, Vec::new(), Some("no broker runs in ZooKeeper mode")),
+        (true, true) => (CONNECTIONS, Vec::new(), Some(NO_BROKERS)),
         (false, _) => (CONNECTIONS, Vec::new(), Some("the source is not a live cluster")),
     });
     Ok(PlanReport::new(groups, &accepted))
@@ -232,7 +235,7 @@ impl PlanReport {
                     .iter()
                     .filter(|finding| finding.severity == Severity::Warning)
                     .count(),
-                not_checked: skipped.or(is_elsewhere.then_some("`apply` checks the other hosts' files")),
+                not_checked: skipped.or(is_elsewhere.then_some(ON_OTHER_HOSTS)),
             });
             all.extend(findings);
         }
@@ -265,6 +268,18 @@ impl PlanReport {
     /// Returns true if there are no blockers.
     pub(crate) fn is_clear(&self) -> bool {
         self.blockers == 0
+    }
+
+    /// Returns the warnings and the skipped checks, for the confirmation of `apply`.
+    pub(crate) fn for_review(&self) -> Vec<Notice> {
+        let skipped = self.checks.iter().filter_map(|check| {
+            let reason = check
+                .not_checked
+                .filter(|reason| ![NO_BROKERS, ON_OTHER_HOSTS].contains(reason))?;
+            Some(Code::ConnectionNotChecked.at(check.name, reason))
+        });
+        let findings = self.findings.iter().cloned().chain(skipped);
+        findings.map(Notice::from).filter(needs_review).collect()
     }
 
     /// Returns the verdict, which is not part of the report's text.

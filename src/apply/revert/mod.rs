@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use itertools::Itertools;
-use kraft_bridge_migration::finding::{Notice, Severity};
+use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
@@ -25,7 +25,7 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::atomic_file::{self, sync_parent};
 use serde::Serialize;
 
-use super::console::{Console, Event};
+use super::console::Console;
 use super::executor::Executor;
 use super::{files, operations, tasks};
 use crate::accept::{accept, parse_accepted};
@@ -42,8 +42,6 @@ pub(super) struct Revert<'a> {
     release: ZkRelease,
     /// The stage of the file that each node was last started with in KRaft mode, if it is not the final one.
     stages: BTreeMap<NodeId, Stage>,
-    /// The findings that this run has printed.
-    shown: BTreeSet<Notice>,
 }
 
 /// The result of the checks before the outage.
@@ -60,6 +58,8 @@ pub(crate) struct RevertChecks {
     /// The files that they start with.
     configs: Vec<PathBuf>,
     findings: Vec<Notice>,
+    #[serde(skip)]
+    problem: Option<String>,
 }
 
 /// Returns the backup of ZooKeeper from before the revert.
@@ -76,7 +76,6 @@ impl<'a> Revert<'a> {
             plan,
             release,
             stages: unfinished.map(|launch| (launch.node, launch.stage)).collect(),
-            shown: BTreeSet::new(),
         };
         if position.revert.is_none_or(|state| !state.has_written) {
             revert.write_configs()?;
@@ -110,8 +109,7 @@ impl<'a> Revert<'a> {
             console,
         )?;
         let directories = responses.iter().flat_map(|(_, response)| &response.directories);
-        let mut findings = merge(&responses);
-        findings.extend(metadata.findings.into_iter().map(Notice::from));
+        console.note(&metadata.findings);
         Ok(RevertChecks {
             metadata: metadata.summary,
             converted_segments: directories
@@ -121,7 +119,8 @@ impl<'a> Revert<'a> {
             files_set_aside: directories.map(|changes| changes.files_set_aside).sum(),
             program: manifest.revert_program(self.release).to_string(),
             configs: self.configs(),
-            findings,
+            findings: console.findings.take_all(),
+            problem: console.findings.take_problem(),
         })
     }
 
@@ -132,8 +131,7 @@ impl<'a> Revert<'a> {
         executor: &Executor<'_>,
         console: &mut Console,
     ) -> anyhow::Result<()> {
-        let responses = self.send(task, nodes, executor, console)?;
-        self.report(merge(&responses), console)
+        self.send(task, nodes, executor, console).map(drop)
     }
 
     pub(super) fn operate(
@@ -161,17 +159,8 @@ impl<'a> Revert<'a> {
                 findings
             }
         };
-        self.report(findings.into_iter().map(Notice::from).collect(), console)
-    }
-
-    /// Prints the findings that are new in this run. Fails if there are blockers.
-    fn report(&mut self, mut findings: Vec<Notice>, console: &mut Console) -> anyhow::Result<()> {
-        let problem = blockers(&findings);
-        findings.retain(|finding| self.shown.insert(finding.clone()));
-        if !findings.is_empty() {
-            console.print(&Event::Findings(findings))?;
-        }
-        problem.map_or(Ok(()), |problem| Err(anyhow::Error::msg(problem)))
+        console.note(&findings);
+        Ok(())
     }
 
     fn revert_metadata(&self, mode: Mode, is_final: bool) -> anyhow::Result<MetadataOutput> {
@@ -260,42 +249,10 @@ fn store_exports(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::R
     Ok(())
 }
 
-/// Returns each of the brokers' findings once. One about a file names the brokers, whose hosts use the same paths.
-fn merge(responses: &[(&Node, Response)]) -> Vec<Notice> {
-    let mut brokers = BTreeMap::<Notice, BTreeSet<NodeId>>::new();
-    for (node, response) in responses {
-        for finding in &response.findings {
-            brokers.entry(finding.clone()).or_default().insert(node.id);
-        }
-    }
-    let locate = |(mut finding, ids): (Notice, BTreeSet<NodeId>)| {
-        if finding.path.starts_with('/') {
-            let noun = if ids.len() == 1 { "broker" } else { "brokers" };
-            finding.problem = format!("{noun} {}: {}", short_list(ids), finding.problem);
-        }
-        finding
-    };
-    brokers.into_iter().map(locate).collect()
-}
-
-/// Returns the message for the blockers among `findings`; `None` if there are none.
-fn blockers(findings: &[Notice]) -> Option<String> {
-    let count = findings
-        .iter()
-        .filter(|finding| finding.severity == Severity::Blocker)
-        .count();
-    (count > 0).then(|| {
-        format!(
-            "the checks found {}; see the errors above",
-            counted(count, "blocker", "blockers")
-        )
-    })
-}
-
 impl RevertChecks {
     /// Returns the reason why the revert cannot run; `None` if it can.
     pub(crate) fn problem(&self) -> Option<String> {
-        blockers(&self.findings)
+        self.problem.clone()
     }
 }
 
@@ -315,32 +272,9 @@ impl fmt::Display for RevertChecks {
         write!(
             f,
             "{}{}\n{}",
-            FindingsText::from_notices(&self.findings).offering_accept(),
+            FindingsText::for_run(&self.findings),
             self.metadata,
             Terminal::stdout().fields(start)
         )
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use kraft_bridge_migration::finding::Code;
-
-    use super::*;
-    use crate::apply::tasks::tests::node;
-
-    #[test]
-    fn finding_of_several_brokers_is_reported_once() {
-        let response = || Response {
-            findings: vec![
-                Code::RevertCompression.at("/data/orders-0", "zstd").into(),
-                Code::RevertTransaction.at("transactional-id/a", "open").into(),
-            ],
-            ..Response::default()
-        };
-        let (first, second) = (node(1, true), node(2, true));
-        let merged = merge(&[(&first, response()), (&second, response())]);
-        let problems = merged.iter().map(|finding| finding.problem.as_str()).sorted();
-        assert_eq!(problems.collect_vec(), ["brokers 1, 2: zstd", "open"]);
     }
 }

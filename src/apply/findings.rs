@@ -1,0 +1,179 @@
+//! The findings of a goal's steps. They outlive a run, so that a later run's confirmation shows all of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use anyhow::Context;
+use kraft_bridge_migration::finding::{Notice, Severity};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+
+/// A finding and the node that reported it; `None` for this host.
+type Reported = (Notice, Option<NodeId>);
+
+/// The latest findings of each step or check.
+#[derive(Debug, Default)]
+pub(crate) struct Findings {
+    /// The findings by the title of their step, or by the name of a check that several steps run.
+    by_source: BTreeMap<String, BTreeSet<Reported>>,
+    /// The title of the current step.
+    step: String,
+    /// The findings that this run has added, each with whether it was printed.
+    added: BTreeMap<Reported, bool>,
+    /// The blockers since the last [`Findings::take_problem`].
+    blockers: BTreeSet<Notice>,
+}
+
+impl Findings {
+    /// Reads the findings of earlier runs, if there were any.
+    pub(super) fn load(path: &Path) -> anyhow::Result<Findings> {
+        let bytes = if_exists(fs::read(path)).map_err(FileError::at(path, "read"))?;
+        let by_source = serde_json::from_slice(bytes.as_deref().unwrap_or(b"{}"))
+            .with_context(|| format!("{} is invalid; restore or delete it", path.display()))?;
+        Ok(Findings {
+            by_source,
+            ..Findings::default()
+        })
+    }
+
+    pub(super) fn save(&self, path: &Path) -> anyhow::Result<()> {
+        Ok(atomic_file::replace(path, &serde_json::to_vec(&self.by_source)?)?)
+    }
+
+    /// Drops the earlier findings of a step that runs again. The first step drops those of the previous goal.
+    pub(super) fn begin_step(&mut self, number: usize, title: &str) {
+        self.by_source.retain(|source, _| number > 1 && source != title);
+        self.step = title.to_owned();
+    }
+
+    /// Adds findings to the current step.
+    pub(super) fn add(&mut self, node: Option<NodeId>, notices: impl IntoIterator<Item = Notice>) {
+        for notice in notices {
+            self.insert(self.step.clone(), (notice, node));
+        }
+    }
+
+    /// Replaces the findings of a check, whichever step ran it before.
+    pub(super) fn replace(&mut self, check: &str, notices: impl IntoIterator<Item = impl Into<Notice>>) {
+        self.by_source.remove(check);
+        for notice in notices {
+            self.insert(check.to_owned(), (notice.into(), None));
+        }
+    }
+
+    fn insert(&mut self, source: String, reported: Reported) {
+        self.added.entry(reported.clone()).or_default();
+        if reported.0.severity == Severity::Blocker {
+            self.blockers.insert(reported.0);
+        } else {
+            self.by_source.entry(source).or_default().insert(reported);
+        }
+    }
+
+    /// Returns the message for the blockers that were added since the last call; `None` if there are none.
+    pub(super) fn take_problem(&mut self) -> Option<String> {
+        let count = std::mem::take(&mut self.blockers).len();
+        let blockers = counted(count, "blocker", "blockers");
+        (count > 0).then(|| format!("the checks found {blockers}; see the errors above"))
+    }
+
+    /// Returns the findings of this run that have not been printed.
+    pub(super) fn take_new(&mut self) -> Vec<Notice> {
+        merge(self.take_unprinted())
+    }
+
+    /// Returns the findings of all steps so far.
+    pub(super) fn take_all(&mut self) -> Vec<Notice> {
+        let mut all = self.take_unprinted();
+        all.retain(|(notice, _)| self.blockers.contains(notice));
+        all.extend(self.by_source.values().flatten().cloned());
+        merge(all)
+    }
+
+    fn take_unprinted(&mut self) -> Vec<Reported> {
+        let added = self.added.iter_mut();
+        added
+            .filter_map(|(reported, is_printed)| {
+                (!std::mem::replace(is_printed, true)).then(|| reported.clone())
+            })
+            .collect()
+    }
+}
+
+/// Returns each finding once. One about a file of the nodes names them, because their hosts use the same paths.
+fn merge(reported: Vec<Reported>) -> Vec<Notice> {
+    let mut nodes = BTreeMap::<Notice, BTreeSet<Option<NodeId>>>::new();
+    for (notice, node) in reported {
+        nodes.entry(notice).or_default().insert(node);
+    }
+    let locate = |(mut notice, ids): (Notice, BTreeSet<Option<NodeId>>)| {
+        if notice.path.starts_with('/') && !ids.contains(&None) {
+            let noun = if ids.len() == 1 { "node" } else { "nodes" };
+            notice.problem = format!("{noun} {}: {}", short_list(ids.iter().flatten()), notice.problem);
+        }
+        notice
+    };
+    nodes.into_iter().map(locate).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use itertools::Itertools;
+    use kraft_bridge_migration::finding::Code;
+
+    use super::*;
+
+    fn warning(path: &str, problem: &str) -> Notice {
+        Code::OldFormatCompacted.at(path, problem).into()
+    }
+
+    fn problems(notices: Vec<Notice>) -> Vec<String> {
+        notices
+            .into_iter()
+            .map(|notice| notice.problem)
+            .sorted()
+            .collect()
+    }
+
+    #[test]
+    fn finding_of_several_nodes_is_printed_once() {
+        let mut findings = Findings::default();
+        for id in [1, 2] {
+            findings.add(
+                Some(NodeId(id)),
+                [warning("/data/a-0", "v0"), warning("topic/a", "v1")],
+            );
+        }
+        assert_eq!(problems(findings.take_new()), ["nodes 1, 2: v0", "v1"]);
+        assert!(findings.take_new().is_empty());
+        assert_eq!(findings.take_all().len(), 2);
+    }
+
+    #[test]
+    fn resumed_run_keeps_the_findings_of_steps_that_it_skips() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("findings.json");
+        let mut first = Findings::load(&path).unwrap();
+        for (number, title) in [(1, "prepare"), (2, "verify")] {
+            first.begin_step(number, title);
+            first.add(None, [warning("a", title)]);
+        }
+        first.save(&path).unwrap();
+
+        let mut second = Findings::load(&path).unwrap();
+        second.begin_step(2, "verify");
+        assert_eq!(problems(second.take_all()), ["prepare"]);
+        second.begin_step(1, "export");
+        assert!(second.take_all().is_empty());
+    }
+
+    #[test]
+    fn blocker_fails_only_the_action_that_found_it() {
+        let mut findings = Findings::default();
+        findings.add(None, [Code::RevertCompression.at("a", "zstd").into()]);
+        assert!(findings.take_problem().unwrap().contains("1 blocker"));
+        assert_eq!(findings.take_problem(), None);
+    }
+}
