@@ -30,7 +30,7 @@ pub(super) fn record(plan: &Plan, launches: &[Launch]) -> anyhow::Result<()> {
 ///
 /// Fails if there are blockers, or if a node is running with an earlier version of its file: the edit would take
 /// effect, untested, at some later restart.
-pub(crate) fn check(plan: &Plan, observer: &mut Observer, findings: &mut Findings) -> anyhow::Result<()> {
+pub(super) fn check(plan: &Plan, observer: &mut Observer, findings: &mut Findings) -> anyhow::Result<()> {
     let path = files::checked_digest(plan);
     let checked = if_exists(fs::read_to_string(&path)).map_err(FileError::at(&path, "read"))?;
     let digest = files::config_digest(plan)?;

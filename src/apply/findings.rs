@@ -15,7 +15,7 @@ type Reported = (Notice, Option<NodeId>);
 
 /// The latest findings of each step or check.
 #[derive(Debug, Default)]
-pub(crate) struct Findings {
+pub(super) struct Findings {
     /// The findings by the title of their step, or by the name of a check that several steps run.
     by_source: BTreeMap<String, BTreeSet<Reported>>,
     /// The title of the current step.

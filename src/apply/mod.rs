@@ -9,7 +9,8 @@
 //! ```
 
 mod console;
-pub(crate) mod edits;
+mod dry_run;
+mod edits;
 mod executor;
 mod files;
 mod findings;
@@ -23,7 +24,6 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
     self, Action, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation, Sequencer, Task,
@@ -34,11 +34,11 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use self::console::{Console, Event};
+pub(crate) use self::dry_run::{DryRun, dry_run};
 use self::executor::{Executor, Service, Verb};
 pub(crate) use self::executor::{ExecutorOptions, quoted};
-pub(crate) use self::findings::Findings;
-use self::revert::Revert;
-pub(crate) use self::revert::RevertChecks;
+use self::findings::Findings;
+use self::revert::{Revert, RevertChanges};
 use self::summary::Summary;
 use crate::journal::{Journal, open_for_append};
 use crate::observe::Observer;
@@ -65,6 +65,8 @@ struct Driver<'a> {
     console: Console,
     /// `None` unless the goal is a revert or its undo.
     revert: Option<Revert<'a>>,
+    /// The result so far; `None` unless this is a dry run, which prints no progress.
+    dry_run: Option<DryRun>,
     /// True if the cluster can have been unobserved for a while: between two runs, or during the question.
     has_paused: bool,
     /// True once this run has checked that all brokers are prepared.
@@ -83,26 +85,9 @@ pub(crate) fn run(
     options: &ApplyOptions,
     out: &mut Output,
 ) -> anyhow::Result<Ending> {
-    let journal = Journal::open(plan)?;
-    let timeout = (!options.executor.is_manual()).then_some(options.timeout);
-    let mut sequencer = Sequencer::new(
-        &plan.manifest,
-        journal.entries(),
-        goal,
-        sequencer::Options { timeout },
-    )?;
-    let release = match goal {
-        Goal::Revert(release) => Some(release),
-        _ => sequencer::position(&plan.manifest, journal.entries())?
-            .revert
-            .map(|state| state.release),
-    };
-    let mut driver = Driver::new(plan, journal, release, options, out)?;
+    let (mut driver, sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
-    if goal == Goal::Migrate && !sequencer.remaining().is_empty() {
-        edits::check(plan, &mut driver.observer, &mut driver.console.findings)?;
-    }
-    let ending = driver.drive(&mut sequencer)?;
+    let ending = driver.drive(goal, sequencer)?;
     driver.console.print_new_findings()?;
     driver.console.lines.line(&Summary {
         ending: &ending,
@@ -115,41 +100,38 @@ pub(crate) fn run(
     Ok(ending)
 }
 
-/// Runs the checks that precede the outage of a revert. Changes neither the cluster nor the journal.
-///
-/// # Errors
-///
-/// Fails if the plan is locked, or if ZooKeeper or a node's directories cannot be read.
-pub(crate) fn check_revert(
-    plan: &Plan,
-    release: ZkRelease,
-    options: &ApplyOptions,
-    out: &mut Output,
-) -> anyhow::Result<RevertChecks> {
-    let mut driver = Driver::new(plan, Journal::open(plan)?, Some(release), options, out)?;
-    driver.console.findings = Findings::default();
-    in_revert(&mut driver.revert)?.check(&driver.executor, &mut driver.console)
-}
-
 fn in_revert<'r, 'a>(revert: &'r mut Option<Revert<'a>>) -> anyhow::Result<&'r mut Revert<'a>> {
     revert.as_mut().context("internal error: the run is not a revert")
 }
 
 impl<'a> Driver<'a> {
-    /// Creates a driver once the hooks of earlier runs have exited. `release` is that of a revert.
+    /// Locks the plan, and returns the driver with the sequencer that continues its journal.
     fn new(
         plan: &'a Plan,
-        journal: Journal,
-        release: Option<ZkRelease>,
+        goal: Goal,
         options: &'a ApplyOptions,
         out: &mut Output,
-    ) -> anyhow::Result<Driver<'a>> {
+    ) -> anyhow::Result<(Driver<'a>, Sequencer)> {
+        let journal = Journal::open(plan)?;
+        let timeout = (!options.executor.is_manual()).then_some(options.timeout);
+        let sequencer = Sequencer::new(
+            &plan.manifest,
+            journal.entries(),
+            goal,
+            sequencer::Options { timeout },
+        )?;
+        let release = match goal {
+            Goal::Revert(release) => Some(release),
+            _ => sequencer::position(&plan.manifest, journal.entries())?
+                .revert
+                .map(|state| state.release),
+        };
         let logs = files::logs(plan);
         fs::create_dir_all(&logs).map_err(FileError::at(&logs, "create"))?;
         let revert = release
             .map(|release| Revert::new(plan, journal.entries(), release))
             .transpose()?;
-        let mut driver = Driver {
+        let driver = Driver {
             plan,
             has_paused: !journal.entries().is_empty(),
             has_checked_brokers: false,
@@ -162,9 +144,9 @@ impl<'a> Driver<'a> {
                 findings: Findings::load(&files::findings(plan))?,
             },
             revert,
+            dry_run: None,
         };
-        driver.wait_for_orphans()?;
-        Ok(driver)
+        Ok((driver, sequencer))
     }
 
     fn wait_for_orphans(&mut self) -> anyhow::Result<()> {
@@ -178,7 +160,11 @@ impl<'a> Driver<'a> {
         self.executor.supervisor.wait_for_orphans()
     }
 
-    fn drive(&mut self, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
+    fn drive(&mut self, goal: Goal, mut sequencer: Sequencer) -> anyhow::Result<Ending> {
+        self.wait_for_orphans()?;
+        if goal == Goal::Migrate && !sequencer.remaining().is_empty() {
+            edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
+        }
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
         let mut input = Some(Input::Begin);
@@ -199,6 +185,10 @@ impl<'a> Driver<'a> {
                     }
                     Effect::Execute(action) => {
                         let result = self.execute(action);
+                        input = Some(self.conclude(result)?);
+                    }
+                    Effect::CheckAction(action) => {
+                        let result = self.check_action(&action);
                         input = Some(self.conclude(result)?);
                     }
                     Effect::Confirm(question) => {
@@ -223,7 +213,11 @@ impl<'a> Driver<'a> {
     /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.
     fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Input> {
         self.console.findings.save(&files::findings(self.plan))?;
-        let blockers = self.console.findings.take_problem();
+        // A dry run continues after blockers, to report all of them.
+        let blockers = match self.dry_run {
+            Some(_) => None,
+            None => self.console.findings.take_problem(),
+        };
         let problem = result.err().map(|error| plain_text(&error)).or(blockers);
         Ok(Input::Executed(problem.map_or(Ok(()), Err)))
     }
@@ -235,13 +229,7 @@ impl<'a> Driver<'a> {
         ) {
             open_for_append(&self.plan.started())?;
         }
-        let is_last_check = matches!(
-            action,
-            Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _)
-        );
-        if self.has_paused && is_last_check {
-            operations::check_capture(self.plan)?;
-        }
+        self.check_action(&action)?;
         match action {
             Action::Stop(nodes) => {
                 let running = sequencer::position(&self.plan.manifest, self.journal.entries())?.running;
@@ -249,12 +237,6 @@ impl<'a> Driver<'a> {
                 self.control(Verb::Stop, &launches)
             }
             Action::Start(launches) => {
-                self.check_restart(&launches)?;
-                if let Some(revert) = &self.revert
-                    && launches.iter().any(|launch| launch.stage == revert.stage())
-                {
-                    revert.check_configs()?;
-                }
                 edits::record(self.plan, &launches)?;
                 self.control(Verb::Start, &launches)
             }
@@ -278,6 +260,27 @@ impl<'a> Driver<'a> {
                     None => Ok(()),
                 }
             }
+        }
+    }
+
+    /// Checks the preconditions of an action that no observation shows.
+    fn check_action(&mut self, action: &Action) -> anyhow::Result<()> {
+        match action {
+            Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _)
+                if self.has_paused =>
+            {
+                operations::check_capture(self.plan)
+            }
+            Action::Start(launches) => {
+                self.check_restart(launches)?;
+                match &self.revert {
+                    Some(revert) if launches.iter().any(|launch| launch.stage == revert.stage()) => {
+                        revert.check_configs()
+                    }
+                    _ => Ok(()),
+                }
+            }
+            _ => Ok(()),
         }
     }
 
@@ -335,11 +338,18 @@ impl<'a> Driver<'a> {
         if let Progress::Started { number, title, .. } = &progress {
             self.console.findings.begin_step(*number, title);
         }
-        Ok(self.console.print(&Event::Progress(progress))?)
+        match (&mut self.dry_run, progress) {
+            (None, progress) => self.console.print(&Event::Progress(progress))?,
+            (Some(result), Progress::Warning(text)) if !result.warnings.contains(&text) => {
+                result.warnings.push(text)
+            }
+            (Some(_), _) => {}
+        }
+        Ok(())
     }
 }
 
 /// Returns an error's message without the colors of the reports that it quotes.
-pub(crate) fn plain_text(error: &anyhow::Error) -> String {
+fn plain_text(error: &anyhow::Error) -> String {
     anstream::adapter::strip_str(&error_message(error)).to_string()
 }

@@ -32,7 +32,7 @@ use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal};
 /// # Errors
 ///
 /// Fails with the blockers or differences that were found, or if the cluster cannot be reached.
-pub(crate) fn run(
+pub(super) fn run(
     plan: &Plan,
     operation: Operation,
     findings: &mut Findings,

@@ -173,6 +173,7 @@ impl fmt::Display for Summary<'_> {
                     ),
                 )
             }
+            Ending::Checked => Diagnostic::ok("nothing was changed"),
             Ending::Paused => self.paused(),
             Ending::Failed {
                 step,

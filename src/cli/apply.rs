@@ -1,20 +1,20 @@
 //! `kraft-bridge apply`, and the options that `finalize PLAN`, `rollback PLAN` and `revert` share with it.
 
-use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{self, Ending, Goal, Sequencer};
-use serde::Serialize;
+use kraft_bridge_plan::sequencer::{Ending, Goal};
 
 use super::Outcome;
 use super::plan_args::PlanArgs;
 use super::verify::duration;
-use crate::apply::{self, ApplyOptions, ExecutorOptions, quoted};
-use crate::journal;
-use crate::output::{Diagnostic, Output, Terminal};
+use crate::apply::{self, ApplyOptions, ExecutorOptions};
+use crate::output::Output;
+
+const TIMEOUT: &str = "30m";
+const HOOK_TIMEOUT: &str = "10m";
 
 /// Migrate the cluster as a plan describes.
 ///
@@ -57,26 +57,11 @@ pub(super) struct ExecutorArgs {
     #[arg(long, conflicts_with_all = ["hook", "ansible"])]
     manual: bool,
     /// Maximum wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
-    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "30m")]
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = TIMEOUT)]
     timeout: Duration,
     /// Maximum run time of a script, a playbook or a step on data directories.
-    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = HOOK_TIMEOUT)]
     hook_timeout: Duration,
-}
-
-/// The dry run of `finalize PLAN`, `rollback PLAN` or `revert`.
-#[derive(Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Preview<T> {
-    /// The steps that `--apply` would run.
-    steps: Vec<String>,
-    /// The reason why they cannot run; `None` if they can.
-    problem: Option<String>,
-    /// The result of the checks.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    checks: Option<T>,
-    #[serde(skip)]
-    command: String,
 }
 
 impl Apply {
@@ -140,7 +125,16 @@ impl ExecutorArgs {
 
     /// Returns the given options as they are written on a command line, each with a leading space.
     pub(super) fn arguments(&self) -> String {
-        self.given().arguments() + if self.manual { " --manual" } else { "" }
+        let mut arguments = self.given().arguments() + if self.manual { " --manual" } else { "" };
+        for (name, value, default) in [
+            ("timeout", self.timeout, TIMEOUT),
+            ("hook-timeout", self.hook_timeout, HOOK_TIMEOUT),
+        ] {
+            if duration(default) != Ok(value) {
+                arguments += &format!(" --{name} {}s", value.as_secs().max(1));
+            }
+        }
+        arguments
     }
 
     fn given(&self) -> ExecutorOptions {
@@ -148,100 +142,6 @@ impl ExecutorArgs {
             hook: self.hook.clone(),
             node_hook: self.node_hook.clone(),
             ansible: self.ansible.clone(),
-        }
-    }
-}
-
-impl<T: Serialize + fmt::Display> Preview<T> {
-    /// Lists the steps from the plan's journal to `goal`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the journal cannot be read.
-    pub(super) fn new(plan: &Plan, goal: Goal) -> anyhow::Result<Preview<T>> {
-        let options = sequencer::Options { timeout: None };
-        let steps = match Sequencer::new(&plan.manifest, &journal::read(plan)?, goal, options) {
-            Ok(sequencer) => sequencer.remaining(),
-            Err(rejection) => return Ok(Preview::blocked(rejection.to_string())),
-        };
-        let path = quoted(&plan.path);
-        let command = match goal {
-            Goal::Migrate => format!("kraft-bridge finalize {path} --apply"),
-            Goal::RollBack => format!("kraft-bridge rollback {path} --apply"),
-            Goal::Revert(release) => format!("kraft-bridge revert {path} --to {release} --apply"),
-            Goal::UndoRevert => format!("kraft-bridge revert {path} --undo"),
-        };
-        Ok(Preview {
-            steps,
-            problem: None,
-            checks: None,
-            command,
-        })
-    }
-
-    /// Creates a preview that has only a problem.
-    pub(super) fn blocked(problem: String) -> Preview<T> {
-        Preview {
-            steps: Vec::new(),
-            problem: Some(problem),
-            checks: None,
-            command: String::new(),
-        }
-    }
-
-    /// Returns true if there are steps, and nothing is known to block them.
-    pub(super) fn is_pending(&self) -> bool {
-        self.problem.is_none() && !self.steps.is_empty()
-    }
-
-    /// Adds options to the next command, because a dry run does not save them.
-    pub(super) fn with_arguments(mut self, arguments: &str) -> Preview<T> {
-        self.command += arguments;
-        self
-    }
-
-    /// Adds the result of checks.
-    pub(super) fn checked(self, checks: Option<T>, problem: Option<String>) -> Preview<T> {
-        Preview {
-            checks,
-            problem,
-            ..self
-        }
-    }
-
-    /// Prints the preview and returns the command's outcome.
-    ///
-    /// # Errors
-    ///
-    /// Fails if stdout cannot be written.
-    pub(super) fn print(&self, out: &mut Output) -> anyhow::Result<Outcome> {
-        out.print(self)?;
-        Ok(Outcome::from_success(self.problem.is_none()))
-    }
-}
-
-impl<T: fmt::Display> fmt::Display for Preview<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(checks) = &self.checks {
-            writeln!(f, "{checks}")?;
-        }
-        for (number, step) in (1..).zip(&self.steps) {
-            writeln!(f, "{number:3}. {}", Terminal::stdout().wrap(step, 5, 5))?;
-        }
-        if !self.steps.is_empty() {
-            writeln!(f)?;
-        }
-        match &self.problem {
-            Some(problem) => {
-                let mut lines = problem.lines();
-                Diagnostic::error(lines.next().unwrap_or_default())
-                    .lines("", lines)
-                    .fmt(f)
-            }
-            None if self.steps.is_empty() => Diagnostic::ok("there is nothing to do").fmt(f),
-            None => Diagnostic::ok("these steps can run; nothing was changed")
-                .line("next", format!("`{}`", self.command))
-                .fmt(f),
         }
     }
 }

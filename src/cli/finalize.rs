@@ -2,17 +2,17 @@
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use kraft_bridge_plan::sequencer::{Goal, Operation, position, require_no_revert};
-use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::{Goal, position, require_no_revert};
 use kraft_bridge_protocol::rpc::MigrationAction;
 
 use super::Outcome;
-use super::apply::{ExecutorArgs, Preview};
+use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::preview::Preview;
 use super::target::Target;
-use crate::apply::{Findings, edits, operations, plain_text, quoted};
+use crate::apply::quoted;
 use crate::journal;
-use crate::observe::Observer;
 use crate::output::Output;
 
 /// Finalize a migration, which rules out a rollback.
@@ -61,8 +61,8 @@ impl Finalize {
             Target::Plan(_) if self.confirm.is_some() => bail!("a plan takes no --confirm; use --yes"),
             Target::Plan(plan) => match unfinished_steps(&plan)? {
                 None if apply => self.executor.resume(&plan, Goal::Migrate, self.yes, out),
-                None => preview(&plan)?.print(out),
-                Some(problem) => Preview::<String>::blocked(problem).print(out),
+                None => Preview::new(&plan, Goal::Migrate, &self.executor, out)?.print(out),
+                Some(problem) => Preview::blocked(problem).print(out),
             },
         }
     }
@@ -81,24 +81,4 @@ fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
         let plan = quoted(&plan.path);
         format!("the migration has not reached the last point of rollback; `kraft-bridge status {plan}` shows the next command")
     }))
-}
-
-fn preview(plan: &Plan) -> anyhow::Result<Preview<String>> {
-    let preview = Preview::new(plan, Goal::Migrate)?;
-    if !preview.is_pending() || position(&plan.manifest, &journal::read(plan)?)?.is_past_rollback {
-        return Ok(preview);
-    }
-    let check = match plan.manifest.method {
-        Method::Online => Operation::CheckFinalize,
-        // A quorum that needs combined nodes is not running yet.
-        Method::Offline if plan.manifest.controllers().any(|node| node.broker.is_some()) => {
-            Operation::Preflight
-        }
-        Method::Offline => Operation::VerifyMetadata,
-    };
-    let checked = edits::check(plan, &mut Observer::new(plan)?, &mut Findings::default())
-        .and_then(|()| operations::check_capture(plan))
-        .and_then(|()| operations::run(plan, check, &mut Findings::default()));
-    let problem = checked.err().map(|error| plain_text(&error));
-    Ok(preview.checked(None, problem))
 }

@@ -28,6 +28,7 @@ mod plan;
 mod plan_args;
 mod preflight;
 mod prepare_broker;
+mod preview;
 mod quorum;
 mod random_uuid;
 mod record_offsets;

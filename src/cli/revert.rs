@@ -2,13 +2,12 @@
 
 use clap::Args;
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position};
 
 use super::Outcome;
-use super::apply::{ExecutorArgs, Preview};
+use super::apply::ExecutorArgs;
 use super::plan_args::PlanArgs;
-use crate::apply::{self, RevertChecks};
+use super::preview::Preview;
 use crate::journal;
 use crate::output::Output;
 
@@ -57,11 +56,11 @@ impl Revert {
         let entries = journal::read(&plan)?;
         let undo = Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default());
         match undo.err() {
-            Some(Rejection::NothingToUndo) if self.undo => return Preview::<String>::default().print(out),
+            Some(Rejection::NothingToUndo) if self.undo => return Preview::default().print(out),
             _ if self.undo => return self.executor.resume(&plan, Goal::UndoRevert, self.yes, out),
             // This precedes the choice of the release, whose errors would mislead.
             Some(rejection @ Rejection::BeforeRevert) if !self.apply => {
-                return Preview::<String>::blocked(rejection.to_string()).print(out);
+                return Preview::blocked(rejection.to_string()).print(out);
             }
             Some(rejection @ Rejection::BeforeRevert) => return Err(rejection.into()),
             _ => {}
@@ -75,26 +74,8 @@ impl Revert {
         if self.apply {
             return self.executor.resume(&plan, Goal::Revert(release), self.yes, out);
         }
-        let has_written = position.revert.is_some_and(|state| state.has_written);
-        preview(&plan, release, has_written, &self.executor, out)?
-            .with_arguments(&self.plan.arguments())
-            .print(out)
+        let mut preview = Preview::new(&plan, Goal::Revert(release), &self.executor, out)?;
+        preview.command += &self.plan.arguments();
+        preview.print(out)
     }
-}
-
-/// Lists the steps, and runs the checks unless the revert is past them.
-fn preview(
-    plan: &Plan,
-    release: ZkRelease,
-    has_written: bool,
-    executor: &ExecutorArgs,
-    out: &mut Output,
-) -> anyhow::Result<Preview<RevertChecks>> {
-    let preview = Preview::new(plan, Goal::Revert(release))?.with_arguments(&executor.arguments());
-    if !preview.is_pending() || has_written {
-        return Ok(preview);
-    }
-    let checks = apply::check_revert(plan, release, &executor.or_last_used(plan, false)?, out)?;
-    let problem = checks.problem();
-    Ok(preview.checked(Some(checks), problem))
 }

@@ -29,7 +29,7 @@ pub(crate) struct TreeSummary {
     zookeeper: String,
     /// The number of Kafka's znodes that the chroot had.
     replaced_znodes: usize,
-    backup: PathBuf,
+    pub(crate) backup: PathBuf,
     topics: usize,
     partitions: usize,
     configs: usize,

@@ -6,9 +6,10 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::apply::{offline_plan, request, run, run_task};
-use crate::support::names;
+use crate::support::{names, tree};
 
 const OUTLINE: &str = "to Kafka 4.4, brokers 1 2 3, controllers 3000 3001 3002";
+const REVERT_TO_3_9: &str = "revert --to 3.9 --hook /bin/true --node-hook /bin/false --timeout 1s";
 
 /// Appends a run to the journal: its beginning, the steps that it finished, and one action.
 fn append(plan: &Path, goal: Value, finished: &[Value], action: Value) {
@@ -91,25 +92,42 @@ fn revert_in_progress_fixes_the_release_and_blocks_other_commands() {
 }
 
 #[test]
-fn dry_run_writes_the_files_of_a_newer_release_and_keeps_edits() {
+fn dry_run_leaves_only_logs_in_the_plan() {
     let dir = tempfile::tempdir().unwrap();
     let plan = offline_plan(dir.path());
     pass_point_of_no_return(&plan);
-    let journal = fs::read(plan.join("state/journal.jsonl")).unwrap();
-    let line = "revert --to 3.9 --node-hook /bin/false";
+    let before = tree(&plan);
+
+    assert_run(&plan, REVERT_TO_3_9, 1, "plan/state/logs/node-");
+
+    let mut after = tree(&plan);
+    after.retain(|name, _| !name.starts_with("state/logs") && name != Path::new("state/lock"));
+    assert_eq!(after, before);
+}
+
+#[test]
+fn revert_writes_the_files_of_a_newer_release_and_keeps_edits() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    pass_point_of_no_return(&plan);
+    let line = &format!("{REVERT_TO_3_9} --apply");
     let file = plan.join("nodes/2/revert-3.9.properties");
 
-    assert_run(&plan, line, 2, "run-task` failed");
+    assert_run(&plan, line, 1, "run-task` failed");
     let edited = fs::read_to_string(&file).unwrap() + "num.io.threads=3\n";
     fs::write(&file, &edited).unwrap();
-    assert_run(&plan, line, 2, "run-task` failed");
+    assert_run(&plan, line, 1, "run-task` failed");
     assert_eq!(fs::read_to_string(&file).unwrap(), edited);
 
     let file = fs::File::options().write(true).open(file).unwrap();
     file.set_modified(std::time::UNIX_EPOCH).unwrap();
     assert_run(&plan, line, 2, "original.properties was edited");
-    assert_eq!(fs::read(plan.join("state/journal.jsonl")).unwrap(), journal);
-    assert!(!plan.join("state/executor.json").exists());
+    assert_run(
+        &plan,
+        REVERT_TO_3_9,
+        2,
+        "plan/nodes/2/original.properties was edited",
+    );
 }
 
 #[test]

@@ -39,7 +39,7 @@ pub enum Input {
     Observed(Observation),
     /// The result of [`Effect::FindProcesses`]: the nodes whose processes run.
     Found(Result<Vec<NodeId>, String>),
-    /// The result of [`Effect::Execute`].
+    /// The result of [`Effect::Execute`], or of an effect that checks.
     Executed(Result<(), String>),
     /// The result of [`Effect::Confirm`].
     Answered(bool),
@@ -60,6 +60,8 @@ pub enum Effect {
     FindProcesses(Vec<NodeId>),
     /// Execute an action.
     Execute(Action),
+    /// In a dry run: check the preconditions of the first change, without executing it.
+    CheckAction(Action),
     /// Show this question to the operator.
     Confirm(String),
     /// Wait.
@@ -111,6 +113,8 @@ pub enum Ending {
     },
     /// The revert is undone.
     RevertUndone,
+    /// A dry run has passed its checks and gates.
+    Checked,
     /// The operator did not confirm the point of no return, or the outage of a revert.
     Paused,
     /// A gate timed out, an action failed, or the cluster does not match the journal.

@@ -111,6 +111,11 @@ impl History {
         self.steps.get(self.next).copied()
     }
 
+    /// Returns the unfinished steps.
+    pub(super) fn remaining(&self) -> &[Step] {
+        &self.steps[self.next..]
+    }
+
     pub(super) fn process(&self, node: NodeId) -> Process {
         self.processes.get(&node).copied().unwrap_or(Process::Stopped)
     }

@@ -26,6 +26,8 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// The time that a wait lasts before processes are looked up, so that a slow connection costs no node task.
 const LOOKUP_DELAY: Duration = Duration::from_secs(2);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
+/// The longest time that a dry run waits at a gate, which is enough for an election or a new connection.
+const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The effect whose result is the next input.
 #[derive(Debug)]
@@ -34,6 +36,7 @@ enum Pending {
     Observe(Scope),
     FindProcesses(Vec<NodeId>),
     Execute(Action),
+    CheckAction,
     Confirm,
     Sleep(Scope),
     Exit,
@@ -44,6 +47,7 @@ enum Pending {
 pub struct Sequencer {
     manifest: Manifest,
     options: Options,
+    is_dry_run: bool,
     /// Includes the beginning of this run, even while that is not recorded.
     history: History,
     /// False until the cluster was found to match. A run that is rejected leaves the goal unchanged.
@@ -91,6 +95,7 @@ impl Sequencer {
         Ok(Sequencer {
             manifest: manifest.clone(),
             options,
+            is_dry_run: false,
             history,
             has_begun: false,
             is_complete,
@@ -107,9 +112,16 @@ impl Sequencer {
         })
     }
 
+    /// Makes this a dry run. It records nothing, passes the confirmation, and ends before its first change.
+    pub fn dry_run(mut self) -> Sequencer {
+        self.is_dry_run = true;
+        self.options.timeout = self.options.timeout.into_iter().chain([DRY_RUN_TIMEOUT]).min();
+        self
+    }
+
     /// Returns the titles of the steps that remain.
     pub fn remaining(&self) -> Vec<String> {
-        let steps = &self.history.steps[self.history.next..];
+        let steps = self.history.remaining();
         steps.iter().map(|step| step.title(&self.manifest)).collect()
     }
 
@@ -128,6 +140,8 @@ impl Sequencer {
             (Pending::FindProcesses(_), Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
+            (Pending::CheckAction, Input::Executed(Ok(()))) => self.exit(),
+            (Pending::CheckAction, Input::Executed(Err(problem))) => self.fail(problem),
             (Pending::Confirm, Input::Answered(true)) => self.finish_and_observe(),
             (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
@@ -163,7 +177,17 @@ impl Sequencer {
             self.announce(step);
             match self.situation(observation).decide(step) {
                 Err(wait) => return self.wait(wait, scope),
+                Ok(Decision::Execute(action, warnings)) if self.is_dry_run && !action.is_check() => {
+                    if self.pass_later_gates(observation, scope) {
+                        self.warn(warnings);
+                        self.pending = Pending::CheckAction;
+                        self.effects.push(Effect::CheckAction(action));
+                    }
+                    return;
+                }
                 Ok(Decision::Execute(action, warnings)) => return self.execute(action, warnings),
+                Ok(Decision::Confirm(_)) if !self.pass_later_gates(observation, scope) => return,
+                Ok(Decision::Confirm(_)) if self.is_dry_run => self.finish(Event::Finished { step }),
                 Ok(Decision::Confirm(question)) => {
                     self.pending = Pending::Confirm;
                     return self.effects.push(Effect::Confirm(question));
@@ -179,6 +203,17 @@ impl Sequencer {
             }
         }
         self.exit();
+    }
+
+    /// Reports the warnings of the later steps. Returns false, and waits, if one of their gates is closed.
+    fn pass_later_gates(&mut self, observation: &Observation, scope: Scope) -> bool {
+        let gates = self.situation(observation).later_gates();
+        let is_open = gates.is_ok();
+        match gates {
+            Ok(warnings) => self.warn(warnings),
+            Err(wait) => self.wait(wait, scope),
+        }
+        is_open
     }
 
     fn situation<'a>(&'a self, observation: &'a Observation) -> Situation<'a> {
@@ -227,10 +262,14 @@ impl Sequencer {
         }
     }
 
-    fn execute(&mut self, action: Action, warnings: Vec<String>) {
+    fn warn(&mut self, warnings: Vec<String>) {
         for warning in warnings {
             self.report(Progress::Warning(warning));
         }
+    }
+
+    fn execute(&mut self, action: Action, warnings: Vec<String>) {
+        self.warn(warnings);
         self.record(Event::Executing {
             action: action.clone(),
         });
@@ -354,7 +393,9 @@ impl Sequencer {
             event,
         };
         self.history.apply(&self.manifest, &entry);
-        self.effects.push(Effect::Record(entry));
+        if !self.is_dry_run {
+            self.effects.push(Effect::Record(entry));
+        }
     }
 
     fn report(&mut self, progress: Progress) {
@@ -373,6 +414,7 @@ impl Sequencer {
     fn exit(&mut self) {
         let downtime_ms = self.history.attempt.downtime_ms;
         self.effects.push(Effect::Exit(match self.history.goal {
+            _ if self.is_dry_run => Ending::Checked,
             Goal::Migrate => Ending::Migrated { downtime_ms },
             Goal::RollBack => Ending::RolledBack,
             Goal::Revert(release) => Ending::Reverted { release },

@@ -15,6 +15,7 @@ mod effect;
 mod gates;
 mod history;
 mod journal;
+mod later_gates;
 mod machine;
 mod mismatch;
 mod observation;

@@ -75,7 +75,7 @@ impl Situation<'_> {
 
     /// Opens if stopping a broker takes no partition below `min.insync.replicas` that waiting could save.
     /// Returns a warning for the other partitions.
-    fn can_stop_broker(&self, broker: NodeId) -> Gate<Option<String>> {
+    pub(super) fn can_stop_broker(&self, broker: NodeId) -> Gate<Option<String>> {
         let health = self.health()?;
         if !health.brokers.contains_key(&broker) && (self.is_rollback() || !self.is_listening(broker)) {
             return self.degraded_warning(broker);
@@ -197,7 +197,7 @@ impl Situation<'_> {
         self.are_not_booting(&[node])
     }
 
-    fn is_restarted(&self, node: NodeId, setup: Setup) -> bool {
+    pub(super) fn is_restarted(&self, node: NodeId, setup: Setup) -> bool {
         self.history.has_launch(node, setup) && self.history.process(node) == Process::Ready
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Launch, Operation, RevertOperation, RevertTask, Task};
+use super::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
 use crate::{Manifest, Method, Node, Program, Stage};
 
 /// A step of a migration, a rollback, a revert or its undo.
@@ -250,6 +250,17 @@ impl Program {
             Program::KafkaNew => format!("Kafka {}", manifest.release),
             Program::KafkaRevert(release) => format!("Kafka {release}"),
             Program::KraftBridge => "kraft-bridge".to_owned(),
+        }
+    }
+}
+
+impl Action {
+    /// Returns true if the action changes nothing, so that a dry run executes it.
+    pub(super) fn is_check(&self) -> bool {
+        match *self {
+            Action::Stop(_) | Action::Start(_) => false,
+            Action::Run(task, _) => Step::Run(task, Group::All).is_check(),
+            Action::Cluster(operation) => Step::Cluster(operation).is_check(),
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use anyhow::{bail, ensure};
 use kraft_bridge_config::{AUTHORIZER_CLASS, Properties};
 use kraft_bridge_plan::generate::{BrokerFile, revert_config};
-use kraft_bridge_plan::{Node, Stage};
+use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use super::Revert;
@@ -25,10 +25,10 @@ const FIXED_KEYS: [&str; 7] = [
 ];
 
 impl Revert<'_> {
-    /// Returns the file of every broker.
-    pub(super) fn configs(&self) -> Vec<PathBuf> {
-        let brokers = self.plan.manifest.brokers();
-        brokers.map(|node| self.plan.config(node, self.stage())).collect()
+    /// Returns the file of every broker in `plan`.
+    pub(super) fn configs(&self, plan: &Plan) -> Vec<PathBuf> {
+        let brokers = plan.manifest.brokers();
+        brokers.map(|node| plan.config(node, self.stage())).collect()
     }
 
     /// Writes the missing files for a newer release than the source.

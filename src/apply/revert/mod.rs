@@ -1,4 +1,4 @@
-//! The tasks and operations of a revert, and its dry run.
+//! The tasks and operations of a revert.
 //!
 //! ```text
 //! state/revert-check/   the exports for the checks before the outage, replaced by every run
@@ -15,8 +15,6 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use itertools::Itertools;
-use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
@@ -30,10 +28,10 @@ use super::executor::Executor;
 use super::{files, operations, tasks};
 use crate::accept::{accept, parse_accepted};
 use crate::data_check::check_reverted;
-use crate::output::{FindingsText, Terminal};
+use crate::output::Terminal;
 use crate::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
 use crate::revert::{export_file, receipt_file, revert_metadata};
-use crate::task::revert::{RevertInput, accepted, exports};
+use crate::task::revert::{DirectoryChanges, RevertInput, accepted, exports};
 use crate::task::{Request, Response};
 
 /// One run of a plan's revert or its undo.
@@ -42,12 +40,15 @@ pub(super) struct Revert<'a> {
     release: ZkRelease,
     /// The stage of the file that each node was last started with in KRaft mode, if it is not the final one.
     stages: BTreeMap<NodeId, Stage>,
+    /// The tree and the changes to the directories, according to the checks before the outage.
+    tree: Option<TreeSummary>,
+    directories: Vec<DirectoryChanges>,
 }
 
-/// The result of the checks before the outage.
+/// The changes that a revert would make.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct RevertChecks {
+pub(crate) struct RevertChanges {
     metadata: TreeSummary,
     /// The number of segments that are converted on all brokers.
     converted_segments: usize,
@@ -57,9 +58,8 @@ pub(crate) struct RevertChecks {
     program: String,
     /// The files that they start with.
     configs: Vec<PathBuf>,
-    findings: Vec<Notice>,
-    #[serde(skip)]
-    problem: Option<String>,
+    /// False if `--apply` has yet to generate those files.
+    has_configs: bool,
 }
 
 /// Returns the backup of ZooKeeper from before the revert.
@@ -76,6 +76,8 @@ impl<'a> Revert<'a> {
             plan,
             release,
             stages: unfinished.map(|launch| (launch.node, launch.stage)).collect(),
+            tree: None,
+            directories: Vec::new(),
         };
         if position.revert.is_none_or(|state| !state.has_written) {
             revert.write_configs()?;
@@ -88,39 +90,21 @@ impl<'a> Revert<'a> {
         self.plan.manifest.revert_stage(self.release)
     }
 
-    /// Runs the checks that precede the outage, without stopping at the first blocker.
-    pub(super) fn check(
-        &self,
-        executor: &Executor<'_>,
-        console: &mut Console,
-    ) -> anyhow::Result<RevertChecks> {
-        let manifest = &self.plan.manifest;
-        self.send(
-            RevertTask::Export,
-            &manifest.controllers().collect_vec(),
-            executor,
-            console,
-        )?;
-        let metadata = self.revert_metadata(Mode::DryRun, false)?;
-        let responses = self.send(
-            RevertTask::Check,
-            &manifest.brokers().collect_vec(),
-            executor,
-            console,
-        )?;
-        let directories = responses.iter().flat_map(|(_, response)| &response.directories);
-        console.note(&metadata.findings);
-        Ok(RevertChecks {
-            metadata: metadata.summary,
+    /// Returns the changes that a revert of `plan` would make; `None` unless the checks have run.
+    pub(super) fn changes(self, plan: &Plan) -> Option<RevertChanges> {
+        let (configs, directories) = (self.configs(plan), self.directories.iter());
+        let mut metadata = self.tree.filter(|_| !self.directories.is_empty())?;
+        metadata.backup = backup(plan);
+        Some(RevertChanges {
+            metadata,
             converted_segments: directories
                 .clone()
                 .map(|changes| changes.converted_segments)
                 .sum(),
             files_set_aside: directories.map(|changes| changes.files_set_aside).sum(),
-            program: manifest.revert_program(self.release).to_string(),
-            configs: self.configs(),
-            findings: console.findings.take_all(),
-            problem: console.findings.take_problem(),
+            program: plan.manifest.revert_program(self.release).to_string(),
+            has_configs: configs.iter().all(|path| path.exists()),
+            configs,
         })
     }
 
@@ -131,7 +115,14 @@ impl<'a> Revert<'a> {
         executor: &Executor<'_>,
         console: &mut Console,
     ) -> anyhow::Result<()> {
-        self.send(task, nodes, executor, console).map(drop)
+        let responses = self.send(task, nodes, executor, console)?;
+        if task == RevertTask::Check {
+            self.directories = responses
+                .into_iter()
+                .flat_map(|(_, response)| response.directories)
+                .collect();
+        }
+        Ok(())
     }
 
     pub(super) fn operate(
@@ -140,7 +131,11 @@ impl<'a> Revert<'a> {
         console: &mut Console,
     ) -> anyhow::Result<()> {
         let findings = match operation {
-            RevertOperation::Check => self.revert_metadata(Mode::DryRun, false)?.findings,
+            RevertOperation::Check => {
+                let output = self.revert_metadata(Mode::DryRun, false)?;
+                self.tree = Some(output.summary);
+                output.findings
+            }
             RevertOperation::CheckFinal => {
                 CommittedMetadata::load(&exports(self.plan, true))?.require_stopped()?;
                 self.revert_metadata(Mode::DryRun, true)?.findings
@@ -167,7 +162,7 @@ impl<'a> Revert<'a> {
         let accepted: Result<_, String> = accepted(&self.plan.manifest).map(|text| text.parse()).collect();
         revert_metadata(&MetadataRevert {
             exports: exports(self.plan, is_final),
-            old_configs: self.configs(),
+            old_configs: self.configs(self.plan),
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
             release: self.release,
             accepted: accepted.map_err(anyhow::Error::msg).context("plan.json")?,
@@ -249,16 +244,12 @@ fn store_exports(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::R
     Ok(())
 }
 
-impl RevertChecks {
-    /// Returns the reason why the revert cannot run; `None` if it can.
-    pub(crate) fn problem(&self) -> Option<String> {
-        self.problem.clone()
-    }
-}
-
-impl fmt::Display for RevertChecks {
+impl fmt::Display for RevertChanges {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let configs = short_list(self.configs.iter().map(|path| path.display()));
+        let mut configs = short_list(self.configs.iter().map(|path| path.display()));
+        if !self.has_configs {
+            configs += "; `--apply` generates them from the plan's original files, so fix blockers there";
+        }
         let brokers = format!(
             "set {} aside, convert {}, and write meta.properties with version 0",
             counted(self.files_set_aside, "file", "files"),
@@ -269,12 +260,6 @@ impl fmt::Display for RevertChecks {
             ("program:", &self.program),
             ("files:", &configs),
         ];
-        write!(
-            f,
-            "{}{}\n{}",
-            FindingsText::for_run(&self.findings),
-            self.metadata,
-            Terminal::stdout().fields(start)
-        )
+        write!(f, "{}\n{}", self.metadata, Terminal::stdout().fields(start))
     }
 }

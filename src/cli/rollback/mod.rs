@@ -12,11 +12,13 @@ use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
-use self::output::{RehearsalOutput, RehearsedChanges};
+use self::output::RehearsalOutput;
+pub(super) use self::output::RehearsedChanges;
 use self::rehearsal::simulate_rollback;
 use super::Outcome;
-use super::apply::{ExecutorArgs, Preview};
+use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::preview::Preview;
 use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
 use super::target::Target;
@@ -63,7 +65,9 @@ impl Rollback {
             }
             Target::Plan(_) if self.source.is_some() => bail!("a plan names its own source; omit --from"),
             Target::Plan(plan) if apply => self.executor.resume(&plan, Goal::RollBack, false, out),
-            Target::Plan(plan) => preview(&plan)?.print(out),
+            Target::Plan(plan) => {
+                rehearse(&plan, Preview::new(&plan, Goal::RollBack, &self.executor, out)?)?.print(out)
+            }
         }
     }
 }
@@ -95,9 +99,8 @@ fn run_on_quorum(
     Ok(Outcome::from_blockers(&output.status.assessment.blockers))
 }
 
-/// Lists the steps, and rehearses the rollback if the controllers have taken over.
-fn preview(plan: &Plan) -> anyhow::Result<Preview<RehearsedChanges>> {
-    let preview = Preview::new(plan, Goal::RollBack)?;
+/// Adds the rehearsal to a dry run that has passed, if the controllers have taken over.
+fn rehearse(plan: &Plan, mut preview: Preview) -> anyhow::Result<Preview> {
     let running = position(&plan.manifest, &journal::read(plan)?)?.running;
     let is_registered = |id: &NodeId, launch: &Launch| {
         let is_broker = plan.manifest.brokers().any(|node| node.id == *id);
@@ -117,8 +120,7 @@ fn preview(plan: &Plan) -> anyhow::Result<Preview<RehearsedChanges>> {
     let blockers = blockers
         .filter(|blocker| blocker.code != BlockerCode::KraftModeBrokers)
         .join("\n");
-    Ok(preview.checked(
-        Some(RehearsedChanges(output)),
-        (!blockers.is_empty()).then_some(blockers),
-    ))
+    preview.result.problem = (!blockers.is_empty()).then_some(blockers);
+    preview.rehearsal = Some(RehearsedChanges(output));
+    Ok(preview)
 }

@@ -48,7 +48,7 @@ pub(super) struct RehearsalOutput {
 
 /// A rehearsal whose text leaves out the steps, because a plan has its own.
 #[derive(Serialize)]
-pub(super) struct RehearsedChanges(pub(super) RehearsalOutput);
+pub(in crate::cli) struct RehearsedChanges(pub(super) RehearsalOutput);
 
 /// A restart of a broker in another mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

@@ -297,7 +297,7 @@ impl Cluster {
             }
             Ending::Reverted { release } => self.is_reverted(*release),
             Ending::RevertUndone => self.is_undone(),
-            Ending::Paused | Ending::Failed { .. } => true,
+            Ending::Checked | Ending::Paused | Ending::Failed { .. } => true,
         };
         self.check(is_true, Violation::FalseSuccess);
     }

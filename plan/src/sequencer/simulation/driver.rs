@@ -70,6 +70,7 @@ pub(super) struct Driver {
     pub(super) answer: bool,
     /// True if stops and starts return at once, and an operator performs them later.
     pub(super) is_manual: bool,
+    pub(super) is_dry_run: bool,
     /// Actions that take effect later, in order.
     delayed: VecDeque<(i64, Action, Context)>,
     context: Context,
@@ -89,6 +90,7 @@ impl Driver {
             mutant: Mutant::default(),
             answer: true,
             is_manual: false,
+            is_dry_run: false,
             delayed: VecDeque::new(),
             context: Context::default(),
             has_injected_fault: false,
@@ -124,6 +126,9 @@ impl Driver {
     pub(super) fn run(&mut self, goal: Goal) -> Result<Option<Ending>, Rejection> {
         let timeout = (!self.is_manual).then_some(TIMEOUT);
         let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, Options { timeout })?;
+        if self.is_dry_run {
+            sequencer = sequencer.dry_run();
+        }
         self.has_injected_fault = false;
         self.context = Context {
             is_rollback: goal == Goal::RollBack,
@@ -176,6 +181,7 @@ impl Driver {
                 return Some(Input::Found(Ok(nodes)));
             }
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
+            Effect::CheckAction(_) => return Some(Input::Executed(Ok(()))),
             Effect::Confirm(question) => {
                 self.cluster.is_confirmed |= self.answer && question.contains("cannot be rolled back");
                 self.cluster.revert.is_confirmed |= self.answer && question.contains("Stop all nodes");

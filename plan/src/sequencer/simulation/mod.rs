@@ -6,6 +6,7 @@
 mod actions;
 mod cluster;
 mod driver;
+mod dry_runs;
 mod faults;
 mod mismatches;
 mod mutants;

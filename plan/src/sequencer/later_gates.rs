@@ -1,0 +1,75 @@
+//! The gates of the remaining steps, as far as the present cluster decides them.
+//!
+//! A run evaluates them before the confirmation, and a dry run before its first change. A node that the current
+//! step is about to start or restart anyway closes no gate.
+
+use kraft_bridge_protocol::NodeId;
+
+use super::Operation;
+use super::gates::{Gate, named};
+use super::history::Process;
+use super::situation::Situation;
+use super::step::{Condition, Group, Setup, Step, combined_nodes_needed};
+
+impl Situation<'_> {
+    /// Opens if no remaining step is known to wait for a repair. Returns the warnings of the restarts.
+    pub(super) fn later_gates(&self) -> Gate<Vec<String>> {
+        let steps = self.history.remaining();
+        if steps.contains(&Step::Await(Condition::Healthy)) {
+            self.are_started_controllers_ready(steps)?;
+        }
+        if steps.contains(&Step::Cluster(Operation::Rollback)) {
+            self.controllers()?;
+        }
+        let starts_brokers = |step: &Step| matches!(step, Step::StartBrokers(_) | Step::RestartBrokers(_));
+        if self.is_rollback() && steps.iter().any(starts_brokers) {
+            self.zookeeper_brokers()?;
+        }
+        match steps.iter().find(|step| starts_brokers(step)) {
+            Some(Step::RestartBrokers(setup)) => self.can_restart_brokers(*setup),
+            None if steps.contains(&Step::Await(Condition::Healthy)) && self.health().is_ok() => self
+                .are_live(Group::Brokers.ids(self.manifest))
+                .map(|()| Vec::new()),
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    fn are_started_controllers_ready(&self, steps: &[Step]) -> Gate {
+        let is_restart = |step: &Step| matches!(step, Step::RestartControllers(_));
+        if self.history.attempt.is_past_rollback && steps.iter().any(is_restart) {
+            return Ok(());
+        }
+        let mut started = Group::Controllers.ids(self.manifest);
+        started.retain(|&node| self.history.process(node) == Process::Ready);
+        if combined_nodes_needed(self.manifest) > 0 {
+            return self.are_listening("controller", &started);
+        }
+        started
+            .into_iter()
+            .try_for_each(|node| self.is_controller_ready(node))
+    }
+
+    fn can_restart_brokers(&self, setup: Setup) -> Gate<Vec<String>> {
+        self.health()?;
+        let is_current = self.history.step() == Some(Step::RestartBrokers(setup));
+        let is_started_first = |&broker: &NodeId| {
+            let is_pending = self.is_rollback() || (is_current && !self.is_restarted(broker, setup));
+            is_pending && self.are_live(vec![broker]).is_err()
+        };
+        let brokers = Group::Brokers.ids(self.manifest).into_iter();
+        let (down, others): (Vec<_>, Vec<_>) = brokers.partition(is_started_first);
+        self.are_live(others.clone())?;
+        if !down.is_empty() {
+            return Ok(vec![format!(
+                "the run starts {} first; the stops of the other brokers are not checked until then",
+                named("broker", &down)
+            )]);
+        }
+        let pending = others
+            .into_iter()
+            .filter(|&broker| !self.is_restarted(broker, setup));
+        pending
+            .filter_map(|broker| self.can_stop_broker(broker).transpose())
+            .collect()
+    }
+}

@@ -1,0 +1,112 @@
+//! Dry runs: they change nothing, run the checks of the real run, and predict its gates.
+
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::driver::Driver;
+use super::procedures::migrated;
+use crate::Method;
+use crate::sequencer::{Action, Effect, Ending, Goal};
+
+const METHODS: [Method; 2] = [Method::Offline, Method::Online];
+pub(super) const REVERT: Goal = Goal::Revert(ZkRelease::NEWEST);
+
+impl Driver {
+    /// Returns a copy whose runs are dry runs.
+    pub(super) fn dry(&self) -> Driver {
+        let mut driver = self.clone();
+        driver.is_dry_run = true;
+        driver
+    }
+
+    fn executed(&self) -> impl Iterator<Item = &Action> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Execute(action) => Some(action),
+            _ => None,
+        })
+    }
+}
+
+/// Kills a run of `goal` before and after each action, and compares the dry run of each recovery with its real run.
+fn compare_everywhere(base: &Driver, goal: Goal, recoveries: &[Goal]) {
+    let mut whole = base.clone();
+    whole.finish(goal);
+    let is_action = |index: &usize| matches!(whole.effects[*index], Effect::Execute(_));
+    let actions = (base.effects.len()..whole.effects.len()).filter(is_action);
+    // The effect after an action records its success.
+    for (index, &recovery) in itertools::iproduct!(actions.flat_map(|index| [index, index + 2]), recoveries) {
+        let mut real = base.clone();
+        real.kills.push(index);
+        assert_eq!(real.run(goal), Ok(None));
+        real.advance(60_000);
+        real.effects.clear();
+        let (mut dry, journal) = (real.dry(), real.journal.clone());
+        let case = format!("{goal:?} killed at {index}, then {recovery:?}");
+
+        let (predicted, actual) = (dry.run(recovery), real.run(recovery));
+
+        match (&predicted, &actual) {
+            (Ok(Some(Ending::Failed { .. })), Ok(Some(Ending::Failed { .. }))) | (Err(_), Err(_)) => {}
+            (Ok(Some(Ending::Checked)), Ok(Some(ending))) if !matches!(ending, Ending::Failed { .. }) => {}
+            _ => panic!("{case}: {predicted:?}, but {actual:?}"),
+        }
+        assert_eq!(dry.journal, journal, "{case}");
+        assert!(dry.executed().all(Action::is_check), "{case}");
+        for check in real.executed().take_while(|action| action.is_check()) {
+            assert!(dry.executed().any(|action| action == check), "{case}: {check:?}");
+        }
+    }
+}
+
+#[test]
+fn dry_run_agrees_with_the_real_run_from_every_point() {
+    for scenario in METHODS.map(Scenario::standard) {
+        compare_everywhere(
+            &Driver::new(&scenario, 1),
+            Goal::Migrate,
+            &[Goal::Migrate, Goal::RollBack],
+        );
+        compare_everywhere(&Driver::paused(&scenario), Goal::RollBack, &[Goal::RollBack]);
+        compare_everywhere(&migrated(&scenario), REVERT, &[REVERT]);
+    }
+}
+
+#[test]
+fn dead_node_fails_the_dry_run_and_prevents_the_confirmation() {
+    for (method, node) in [
+        (Method::Online, 2),
+        (Method::Online, 3001),
+        (Method::Offline, 3001),
+    ] {
+        let mut driver = Driver::paused(&Scenario::standard(method));
+        driver.cluster.kill(NodeId(node));
+        assert!(driver.dry().fail(Goal::Migrate).1);
+        assert!(driver.fail(Goal::Migrate).1);
+        assert!(!driver.transcript().contains("confirm"));
+    }
+}
+
+#[test]
+fn dry_run_evaluates_the_gates_of_later_stops() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Online));
+    driver
+        .cluster
+        .processes
+        .get_mut(&NodeId(1))
+        .unwrap()
+        .catches_up_at = i64::MAX;
+    driver.cluster.partitions[0].isr.retain(|&id| id != NodeId(1));
+    for goal in [Goal::Migrate, Goal::RollBack] {
+        let (problem, _) = driver.dry().fail(goal);
+        assert!(problem.contains("stopping broker 2 would take"), "{problem}");
+    }
+}
+
+#[test]
+fn dry_run_of_a_rollback_names_the_brokers_that_it_starts() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Online)).dry();
+    driver.cluster.kill(NodeId(2));
+    assert_eq!(driver.finish(Goal::RollBack), Ending::Checked);
+    assert!(format!("{:?}", driver.effects).contains("the run starts broker 2 first"));
+}

@@ -1,0 +1,121 @@
+//! A dry run: the real run up to its first change, on a temporary copy of the plan.
+//!
+//! The checks write exports, reports and generated files. Only their logs remain in the plan.
+
+use std::fs::{self, File};
+use std::os::unix::fs::symlink;
+use std::path::Path;
+
+use anyhow::Context;
+use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::{Ending, Goal};
+use kraft_bridge_raft::storage::atomic_file::{self, FileError, list_names};
+use serde::Serialize;
+
+use super::{ApplyOptions, Driver, RevertChanges, files, plain_text};
+use crate::journal::Journal;
+use crate::output::Output;
+
+/// The result of a dry run.
+#[derive(Default, Serialize)]
+pub(crate) struct DryRun {
+    /// The reason why `--apply` would stop; `None` if there is none.
+    pub(crate) problem: Option<String>,
+    /// The findings that the confirmation would show, and the blockers.
+    pub(crate) findings: Vec<Notice>,
+    /// The consequences of the stops.
+    pub(crate) warnings: Vec<String>,
+    /// The changes of a revert, if its checks ran.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) revert: Option<RevertChanges>,
+}
+
+/// Runs the checks and evaluates the gates of `goal`. Changes neither the cluster nor the plan.
+///
+/// # Errors
+///
+/// Fails if the plan is locked or cannot be copied, or if the run could not start.
+pub(crate) fn dry_run(
+    plan: &Plan,
+    goal: Goal,
+    options: &ApplyOptions,
+    out: &mut Output,
+) -> anyhow::Result<DryRun> {
+    let _lock = Journal::open(plan)?;
+    let copy = copy_plan(plan).context("cannot copy the plan for the dry run")?;
+    // Messages name the files that the operator can edit.
+    let restore = |text: &str| text.replace(&*copy.path.to_string_lossy(), &plan.path.to_string_lossy());
+    let result = drive(&copy, plan, goal, options, out);
+    fs::remove_dir_all(&copy.path).map_err(FileError::at(&copy.path, "remove"))?;
+    let mut result = result.map_err(|error| anyhow::Error::msg(restore(&plain_text(&error))))?;
+    let findings = result.findings.iter_mut();
+    let texts = findings.flat_map(|finding| [&mut finding.path, &mut finding.problem, &mut finding.action]);
+    for text in texts.chain(&mut result.problem).chain(&mut result.warnings) {
+        *text = restore(text);
+    }
+    result.findings.sort();
+    result.findings.dedup();
+    Ok(result)
+}
+
+fn drive(
+    copy: &Plan,
+    plan: &Plan,
+    goal: Goal,
+    options: &ApplyOptions,
+    out: &mut Output,
+) -> anyhow::Result<DryRun> {
+    let (mut driver, sequencer) = Driver::new(copy, goal, options, out)?;
+    driver.dry_run = Some(DryRun::default());
+    let problem = match driver.drive(goal, sequencer.dry_run()) {
+        Ok(Ending::Failed { step, problem, .. }) => {
+            Some(format!("the run would stop at this step: {step}\n{problem}"))
+        }
+        Ok(_) => None,
+        Err(error) => Some(plain_text(&error)),
+    };
+    let problem = problem.map(|problem| keep_report(copy, problem)).transpose()?;
+    Ok(DryRun {
+        findings: driver.console.findings.take_all(),
+        problem: problem.or(driver.console.findings.take_problem()),
+        revert: driver.revert.and_then(|revert| revert.changes(plan)),
+        ..driver.dry_run.unwrap_or_default()
+    })
+}
+
+/// Moves the parity report to the logs if `problem` refers to it, and returns the problem with the new path.
+fn keep_report(copy: &Plan, problem: String) -> anyhow::Result<String> {
+    let (report, kept) = (files::report(copy), files::logs(copy).join("dry-run-report.html"));
+    let changed = problem.replace(&*report.to_string_lossy(), &kept.to_string_lossy());
+    if changed != problem {
+        atomic_file::rename(&report, &kept)?;
+    }
+    Ok(changed)
+}
+
+/// Copies a plan into its own private directory, replacing the copy of a dry run that was killed.
+fn copy_plan(plan: &Plan) -> Result<Plan, FileError> {
+    let (path, logs) = (plan.state().join("dry-run"), files::logs(plan));
+    copy_directory(&plan.path, &path, &[&path, &logs])?;
+    let copy = Plan { path, ..plan.clone() };
+    let linked = fs::create_dir_all(&logs).and_then(|()| symlink(&logs, files::logs(&copy)));
+    linked.map_err(FileError::at(&logs, "link to"))?;
+    Ok(copy)
+}
+
+/// Copies a directory with the modification times of its files, which show the order of edits.
+fn copy_directory(from: &Path, to: &Path, skipped: &[&Path]) -> Result<(), FileError> {
+    files::recreate(to)?;
+    for name in list_names(from).map_err(FileError::at(from, "list"))? {
+        let (from, to) = (from.join(&name), to.join(&name));
+        if from.is_file() {
+            let copied = fs::copy(&from, &to)
+                .and_then(|_| File::open(&to)?.set_modified(from.metadata()?.modified()?));
+            copied.map_err(FileError::at(&from, "copy"))?;
+        } else if from.is_dir() && !skipped.contains(&from.as_path()) {
+            copy_directory(&from, &to, skipped)?;
+        }
+    }
+    Ok(())
+}
