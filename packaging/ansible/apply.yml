@@ -1,12 +1,13 @@
 ---
 # `kraft-bridge apply --ansible INVENTORY` runs this playbook once for each action, with these variables:
 #
-#   kraft_bridge_action          stop, start or run
+#   kraft_bridge_action          check, stop, start or run
 #   kraft_bridge_local_binary    the kraft-bridge binary on the control host
 #   kraft_bridge_zookeeper_jaas  the plan's JAAS file, or null
 #   kraft_bridge_nodes           the nodes of the action. Each has `id` and `host`, and
-#                                  for stop and start: `program`, and `config`, the file in the plan
-#                                  for run: the files `request` and `response`, and in the first task the `programs` to check
+#                                  for check, stop and start: `program`, and `config`, the file in the plan
+#                                  for run: the files `request` and `response`
+#                                  for check: the file `response`, which the role writes if it has checked the program
 #                                  with the program kafka-revert: `release`
 #
 # See docs/executors.md.

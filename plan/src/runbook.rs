@@ -202,7 +202,7 @@ fn describe_operation(operation: Operation) -> &'static str {
 
 fn describe_task(task: Task) -> &'static str {
     match task {
-        Task::Check | Task::CheckKraft | Task::FindProcess => "This changes nothing.",
+        Task::Check | Task::Recheck | Task::CheckKraft | Task::FindProcess => "This changes nothing.",
         Task::Prepare => "The written log is read back and verified, and each broker's offsets are recorded.",
         Task::CheckPrepared | Task::CheckRestart => "An unprepared broker would start with empty replicas.",
         Task::Format => "Their log directories must be empty.",

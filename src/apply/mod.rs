@@ -16,6 +16,7 @@ mod files;
 mod findings;
 pub(crate) mod operations;
 mod process;
+mod programs;
 mod revert;
 mod summary;
 mod tasks;
@@ -187,13 +188,17 @@ impl<'a> Driver<'a> {
                         let result = self.execute(action);
                         input = Some(self.conclude(result)?);
                     }
+                    Effect::CheckPrograms(programs) => {
+                        let result = self.check_programs(&programs);
+                        input = Some(self.conclude(result)?);
+                    }
                     Effect::CheckAction(action) => {
                         let result = self.check_action(&action);
                         input = Some(self.conclude(result)?);
                     }
                     Effect::Confirm(question) => {
                         let is_confirmed = self.console.confirm(question)?;
-                        // The question can stay open for hours. A revert repeats its checks after it.
+                        // The question can stay open for minutes. A revert repeats its checks after it.
                         if is_confirmed && !self.console.is_confirmed && self.revert.is_none() {
                             self.has_paused = true;
                             edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
@@ -313,6 +318,12 @@ impl<'a> Driver<'a> {
     }
 
     fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {
+        self.console.print_new_findings()?;
+        self.executor
+            .control(verb, &self.services(launches)?, &mut self.console)
+    }
+
+    fn services(&self, launches: &[Launch]) -> anyhow::Result<Vec<Service<'a>>> {
         let service = |launch: &Launch| {
             let node = self.node(launch.node)?;
             let (program, config) = (launch.program, self.plan.config(node, launch.stage));
@@ -322,9 +333,7 @@ impl<'a> Driver<'a> {
                 config,
             })
         };
-        let services = launches.iter().map(service).collect::<anyhow::Result<Vec<_>>>()?;
-        self.console.print_new_findings()?;
-        self.executor.control(verb, &services, &mut self.console)
+        launches.iter().map(service).collect()
     }
 
     fn node(&self, id: NodeId) -> anyhow::Result<&'a Node> {

@@ -1,13 +1,12 @@
 //! Sends a task to several nodes, and checks and stores their responses.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_plan::sequencer::{Task, programs};
-use kraft_bridge_plan::{Node, Plan, Program};
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 
@@ -17,8 +16,8 @@ use super::{files, operations};
 use crate::data_check::offsets_file;
 use crate::task::{Request, Response};
 
-/// Creates a node's request, and returns it with the programs that the executor is to check on the node's host.
-pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<(Request, BTreeSet<Program>)>;
+/// Creates a node's request.
+pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<Request>;
 
 /// Runs a task of a migration or a rollback on the nodes' hosts.
 ///
@@ -34,14 +33,7 @@ pub(super) fn run(
 ) -> anyhow::Result<()> {
     files::recreate(&files::tasks(plan))?;
     let capture = capture_for(plan, task)?;
-    let request = |node: &Node| {
-        // Later, checking the programs would extend the downtime, and could block a rollback.
-        let programs = (task == Task::Check).then(|| programs(&plan.manifest, node));
-        Ok((
-            Request::new(plan, task, node, capture.as_deref())?,
-            programs.unwrap_or_default(),
-        ))
-    };
+    let request = |node: &Node| Request::new(plan, task, node, capture.as_deref());
     let responses = exchange(plan, executor, nodes, &request, console)?;
     match task {
         Task::Check => check_owners(&responses),
@@ -95,12 +87,7 @@ pub(super) fn find_processes(
 ) -> anyhow::Result<Vec<NodeId>> {
     files::recreate(&files::tasks(plan))?;
     let nodes = ids.iter().filter_map(|&id| plan.manifest.node(id)).collect_vec();
-    let request = |node: &Node| {
-        Ok((
-            Request::new(plan, Task::FindProcess, node, None)?,
-            BTreeSet::new(),
-        ))
-    };
+    let request = |node: &Node| Request::new(plan, Task::FindProcess, node, None);
     let responses = exchange(plan, executor, &nodes, &request, console)
         .context("cannot check whether a node that does not respond is running")?;
     let running = responses
@@ -113,8 +100,9 @@ pub(super) fn find_processes(
 fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
     Ok(match task {
         Task::Prepare | Task::CheckPrepared | Task::CheckRestart => Some(plan.capture()),
+        Task::Recheck if plan.manifest.method == Method::Offline => None,
         // One read of ZooKeeper serves all nodes.
-        Task::Check | Task::CheckKraft => {
+        Task::Check | Task::Recheck | Task::CheckKraft => {
             let live = files::tasks(plan).join("live.capture");
             operations::capture(plan, &live)?;
             Some(live)
@@ -129,13 +117,12 @@ fn write_requests<'a>(
     request: RequestFactory<'_>,
 ) -> anyhow::Result<Vec<Exchange<'a>>> {
     let exchange = |node: &&'a Node| {
-        let (request, programs) = request(node)?;
+        let request = request(node)?;
         let path = directory.join(format!("request-{}.json", node.id));
         atomic_file::write_new(&path, &serde_json::to_vec(&request)?)?;
         Ok(Exchange {
             node,
             id: request.id,
-            programs,
             request: path,
             response: directory.join(format!("response-{}.json", node.id)),
         })
@@ -270,7 +257,6 @@ pub(super) mod tests {
         let exchange = Exchange {
             node: &node,
             id: "new".to_owned(),
-            programs: BTreeSet::new(),
             request: directory.path().join("request"),
             response: directory.path().join("response"),
         };

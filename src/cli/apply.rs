@@ -43,7 +43,8 @@ pub(crate) struct Apply {
 pub(super) struct ExecutorArgs {
     /// Run `SCRIPT stop|start NODE_ID` to control the nodes, with KRAFT_BRIDGE_HOST, KRAFT_BRIDGE_CONFIG and
     /// KRAFT_BRIDGE_PROGRAM (kafka-old, kafka-bridge, kafka-new, kraft-bridge, or kafka-revert with
-    /// KRAFT_BRIDGE_RELEASE) in the environment.
+    /// KRAFT_BRIDGE_RELEASE) in the environment. A script that contains `kraft-bridge-verbs: check` is also run
+    /// with `check`, and must fail if the program cannot start.
     #[arg(long, value_name = "SCRIPT")]
     hook: Option<PathBuf>,
     /// Run `SCRIPT NODE_ID COMMAND...` for steps on data directories; it must run the command on the node's host,

@@ -11,6 +11,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
 use kraft_bridge_plan::{Manifest, Plan, Stage};
 use kraft_bridge_raft::storage::DirLock;
@@ -120,7 +121,8 @@ impl Runner<'_> {
         let (output, _) = self.revert_broker(input, is_final)?.report::<BrokerOutput>()?;
         self.response.findings.extend(output.findings);
         self.response.directories = output.directories;
-        Ok(())
+        let stage = self.plan.manifest.revert_stage(input.release);
+        self.require_no_blockers(stores_on_host(self.plan, self.node, stage))
     }
 
     fn revert_broker(&self, input: RevertInput, is_final: bool) -> anyhow::Result<BuildingBlock> {

@@ -48,6 +48,7 @@ impl<'a> Runner<'a> {
     pub(super) fn run(mut self, task: Task, revert: Option<RevertInput>) -> anyhow::Result<()> {
         match task {
             Task::Check => self.check(),
+            Task::Recheck => self.recheck(),
             Task::Prepare => self.prepare(),
             Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
             Task::CheckPrepared | Task::CheckRestart => {
@@ -79,6 +80,20 @@ impl<'a> Runner<'a> {
             self.migrate(true)?;
         }
         Ok(())
+    }
+
+    fn recheck(&mut self) -> anyhow::Result<()> {
+        let config = self.load(Stage::Final)?;
+        self.require_no_blockers(on_host(&config))?;
+        directories::check_access(&config)?;
+        match (self.plan.manifest.method, self.node.broker.is_some()) {
+            (Method::Online, true) => {
+                self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--online"))
+            }
+            // `CheckPrepared` reads the directories just before the start.
+            (Method::Offline, true) => self.check_controller_port(),
+            (_, false) => Ok(()),
+        }
     }
 
     /// Fails if the controller's port is taken. Other errors are expected if NAT maps its address to this host.
@@ -237,7 +252,7 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    fn require_no_blockers(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
+    pub(super) fn require_no_blockers(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
         findings.sort();
         findings.dedup();
         accept(&mut findings, &parse_accepted(&self.plan.manifest)?);

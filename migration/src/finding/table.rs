@@ -929,6 +929,14 @@ codes! {
     NotCheckedHere = "not-checked-here", Info,
         summary: "a store or a config provider's value is not available on this host",
         impact: "not checked here; `apply` checks it on the host";
+    ProgramNotChecked = "program-not-checked", Warning,
+        summary: "the executor does not check whether a program can start",
+        impact: "if the program is missing or broken, its node stays down",
+        fix: "check it by hand, or add the verb `check` to the executor, as docs/executors.md describes";
+    FallbackCannotStart = "fallback-cannot-start", Warning,
+        summary: "a program that only a rollback, a revert or an undo needs cannot start",
+        impact: "this run does not need the program, but cannot be reversed without it",
+        fix: "install or repair the program";
     PlanForOtherCluster = "plan-for-other-cluster", Blocker(Never("the plan describes other brokers")),
         summary: "the cluster id differs from the plan's",
         impact: "the plan does not describe this cluster",

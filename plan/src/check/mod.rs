@@ -49,7 +49,7 @@ use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;
 use self::file::{File, config_finding, error_finding};
 pub use self::security::access_control_evidence;
-use crate::{Plan, Stage};
+use crate::{Node, Plan, Stage};
 
 /// Checks every file of a plan, and that the plan matches the cluster. Of the stores that the brokers already
 /// use, only those of nodes on `local_hosts` are opened: on another host, the same path is another file.
@@ -173,6 +173,22 @@ pub fn on_host(config: &KafkaConfig) -> Vec<Finding> {
     let mut findings = stores::findings(&file, &context);
     findings.extend(connections::of_controllers(&[file], &context));
     sorted(findings)
+}
+
+/// Checks that the stores and config providers in a broker's ZooKeeper-mode file are usable on this host.
+pub fn stores_on_host(plan: &Plan, node: &Node, stage: Stage) -> Vec<Finding> {
+    let cluster = LegacyCluster::default();
+    let context = Context::new(Scope::Host, &cluster, Vec::new());
+    match File::load(plan, node, stage) {
+        Ok(file) => sorted(stores::findings(
+            &File {
+                is_local: true,
+                ..file
+            },
+            &context,
+        )),
+        Err(invalid) => vec![invalid],
+    }
 }
 
 /// Runs the checks that need no other new file.

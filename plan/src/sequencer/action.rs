@@ -36,6 +36,8 @@ pub struct Launch {
 pub enum Task {
     /// Any node, while the old cluster runs: check its directories and key stores. Changes nothing.
     Check,
+    /// Any node, before the confirmation: repeat the parts of `Check` that still apply. Changes nothing.
+    Recheck,
     /// Offline, any stopped node: write a controller's metadata log from the capture, record a broker's offsets
     /// and prepare its directories.
     Prepare,

@@ -6,7 +6,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Entry, Observation, Scope};
+use super::{Action, Entry, Observation, Programs, Scope};
 
 /// The direction of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +60,8 @@ pub enum Effect {
     FindProcesses(Vec<NodeId>),
     /// Execute an action.
     Execute(Action),
+    /// Check that programs can start, without starting them.
+    CheckPrograms(Programs),
     /// In a dry run: check the preconditions of the first change, without executing it.
     CheckAction(Action),
     /// Show this question to the operator.

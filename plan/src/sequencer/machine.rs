@@ -28,6 +28,8 @@ const LOOKUP_DELAY: Duration = Duration::from_secs(2);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
 /// The longest time that a dry run waits at a gate, which is enough for an election or a new connection.
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time after which a confirmation rests on outdated checks.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_mins(10);
 
 /// The effect whose result is the next input.
 #[derive(Debug)]
@@ -36,6 +38,7 @@ enum Pending {
     Observe(Scope),
     FindProcesses(Vec<NodeId>),
     Execute(Action),
+    CheckPrograms,
     CheckAction,
     Confirm,
     Sleep(Scope),
@@ -58,6 +61,8 @@ pub struct Sequencer {
     was_interrupted: bool,
     /// True for a revert that can begin only if the controllers report that the migration is finalized.
     needs_finalized: bool,
+    /// The index of the step at which this run last checked the programs.
+    programs_checked_at: Option<usize>,
     pending: Pending,
     done: Done,
     now: Timestamp,
@@ -101,6 +106,7 @@ impl Sequencer {
             is_complete,
             was_interrupted,
             needs_finalized,
+            programs_checked_at: None,
             pending: Pending::Begin,
             done: Done::default(),
             now: Timestamp(0),
@@ -141,8 +147,14 @@ impl Sequencer {
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
             (Pending::CheckAction, Input::Executed(Ok(()))) => self.exit(),
-            (Pending::CheckAction, Input::Executed(Err(problem))) => self.fail(problem),
-            (Pending::Confirm, Input::Answered(true)) => self.finish_and_observe(),
+            (Pending::CheckPrograms, Input::Executed(Ok(()))) => {
+                self.note_progress();
+                self.observe(Scope::Nodes);
+            }
+            (Pending::CheckAction | Pending::CheckPrograms, Input::Executed(Err(problem))) => {
+                self.fail(problem)
+            }
+            (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
             (pending, _) => self.fail(format!(
@@ -175,6 +187,9 @@ impl Sequencer {
         }
         while let Some(step) = self.history.step() {
             self.announce(step);
+            if self.history.is_program_check_due(step, self.programs_checked_at) {
+                return self.check_programs();
+            }
             match self.situation(observation).decide(step) {
                 Err(wait) => return self.wait(wait, scope),
                 Ok(Decision::Execute(action, warnings)) if self.is_dry_run && !action.is_check() => {
@@ -227,7 +242,7 @@ impl Sequencer {
         }
     }
 
-    /// Records the beginning of this run, which `new` has already applied.
+    /// Records the beginning of this run, which continues at the first check since the last change.
     fn begin(&mut self) {
         let (goal, plan) = (self.history.goal, outline(&self.manifest));
         self.record(Event::Began { goal, plan });
@@ -275,6 +290,26 @@ impl Sequencer {
         });
         self.pending = Pending::Execute(action.clone());
         self.effects.push(Effect::Execute(action));
+    }
+
+    fn check_programs(&mut self) {
+        self.programs_checked_at = Some(self.history.next);
+        self.pending = Pending::CheckPrograms;
+        self.effects
+            .push(Effect::CheckPrograms(self.history.programs(&self.manifest)));
+    }
+
+    fn handle_confirmation(&mut self) {
+        if elapsed(self.pending_since, self.now) < CONFIRMATION_TIMEOUT {
+            return self.finish_and_observe();
+        }
+        let age = span(self.now.0.saturating_sub(self.pending_since.0));
+        self.report(Progress::Warning(format!(
+            "the checks are {age} old; repeating them and the question"
+        )));
+        (self.step_since, self.programs_checked_at) = (None, None);
+        self.begin();
+        self.observe(Scope::Nodes);
     }
 
     fn handle_success(&mut self, action: Action) {

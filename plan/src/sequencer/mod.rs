@@ -21,6 +21,7 @@ mod mismatch;
 mod observation;
 mod outage;
 mod processes;
+mod programs;
 mod revert;
 mod rolling;
 #[cfg(test)]
@@ -35,4 +36,4 @@ pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};
-pub use step::programs;
+pub use programs::Programs;

@@ -1,7 +1,5 @@
 //! The steps of both methods and of their rollbacks. The sequencer runs these lists, and the runbook prints them.
 
-use std::collections::BTreeSet;
-
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -146,21 +144,6 @@ pub(crate) fn migration_steps(manifest: &Manifest, has_raised_protocol: bool) ->
     steps
 }
 
-/// Returns the programs that a node runs in a migration or in its rollback.
-pub fn programs(manifest: &Manifest, node: &Node) -> BTreeSet<Program> {
-    let is_broker = node.broker.is_some();
-    let programs = migration_steps(manifest, false)
-        .into_iter()
-        .filter_map(|step| match step {
-            Step::StartBrokers(setup) | Step::RestartBrokers(setup) if is_broker => Some(setup.program),
-            Step::StartControllers(setup) | Step::RestartControllers(setup) if !is_broker => {
-                Some(setup.program)
-            }
-            _ => None,
-        });
-    programs.chain(is_broker.then_some(Program::KafkaOld)).collect()
-}
-
 fn offline_steps(manifest: &Manifest) -> Vec<Step> {
     let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
     // Starting a combined node starts a broker, which is the point of no return.
@@ -175,6 +158,7 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
             Step::StartControllers(Setup::final_controller(manifest)),
         ),
         (has_early_quorum, verify),
+        (true, Step::Run(Task::Recheck, Group::All)),
         (true, Step::Confirm),
         (true, Step::Run(Task::CheckPrepared, Group::Brokers)),
         (true, Step::StartBrokers(Setup::FINAL)),
@@ -199,6 +183,7 @@ fn online_steps(manifest: &Manifest) -> Vec<Step> {
         Step::RestartBrokers(Setup::online_broker(manifest, Stage::Kraft)),
         Step::Cluster(Operation::VerifyMetadata),
         Step::Cluster(Operation::CheckFinalize),
+        Step::Run(Task::Recheck, Group::All),
         Step::Confirm,
         Step::Cluster(Operation::Finalize),
         Step::RestartBrokers(Setup::FINAL),
@@ -283,7 +268,10 @@ impl Step {
                 | Step::Cluster(Operation::Revert(
                     RevertOperation::Check | RevertOperation::CheckFinal | RevertOperation::Verify
                 ))
-                | Step::Run(Task::Check | Task::CheckPrepared | Task::CheckKraft, _)
+                | Step::Run(
+                    Task::Check | Task::Recheck | Task::CheckPrepared | Task::CheckKraft,
+                    _
+                )
                 | Step::Cluster(Preflight | CheckShadow | VerifyMetadata | VerifyData | CheckFinalize)
         )
     }
@@ -314,7 +302,7 @@ impl Step {
                 Operation::Revert(operation) => operation.title(),
             },
             Step::Run(task, _) => match task {
-                Task::Check => "Check the directories and key stores of every node",
+                Task::Check | Task::Recheck => "Check the directories and key stores of every node",
                 Task::Prepare => "Write the metadata log and prepare the brokers",
                 Task::CheckPrepared | Task::CheckRestart => "Check that every broker is prepared",
                 Task::Format => "Format the controllers",

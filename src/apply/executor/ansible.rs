@@ -6,13 +6,13 @@ use std::process::{Command, Stdio};
 
 use anyhow::ensure;
 use itertools::Itertools;
-use kraft_bridge_plan::{Plan, Program};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde_json::{Value, json};
 
 use super::{Exchange, Service, Verb};
-use crate::apply::files::logs;
-use crate::apply::process::Job;
+use crate::apply::files::{logs, recreate, tasks};
+use crate::apply::process::{Job, Supervisor};
 
 macro_rules! embed {
     ($($name:literal),* $(,)?) => {
@@ -26,6 +26,7 @@ const FILES: &[(&str, &str)] = &embed![
     "apply.yml",
     "roles/kraft_bridge/defaults/main.yml",
     "roles/kraft_bridge/meta/main.yml",
+    "roles/kraft_bridge/tasks/check.yml",
     "roles/kraft_bridge/tasks/main.yml",
     "roles/kraft_bridge/tasks/run.yml",
     "roles/kraft_bridge/tasks/start.yml",
@@ -39,28 +40,47 @@ pub(super) fn control(
     verb: Verb,
     services: &[Service<'_>],
 ) -> anyhow::Result<Job> {
+    job(
+        plan,
+        inventory,
+        verb.name(),
+        services.iter().map(variables).collect(),
+    )
+}
+
+/// Checks that the services can start, and returns those for which the role wrote no response.
+pub(super) fn check<'s>(
+    plan: &Plan,
+    inventory: &Path,
+    supervisor: &Supervisor,
+    mut services: Vec<Service<'s>>,
+) -> anyhow::Result<Vec<Service<'s>>> {
+    let response =
+        |service: &Service<'_>| tasks(plan).join(format!("checked-{}-{}", service.node.id, service.program));
     let nodes = services.iter().map(|service| {
-        let (node, program) = (service.node, service.program);
-        json!({
-            "id": node.id, "host": node.host, "program": program.to_string(), "release": program.release(),
-            "config": service.config,
-        })
+        let mut variables = variables(service);
+        variables["response"] = json!(response(service));
+        variables
     });
-    job(plan, inventory, verb.name(), nodes.collect())
+    recreate(&tasks(plan))?;
+    supervisor.run(vec![job(plan, inventory, "check", nodes.collect())?])?;
+    services.retain(|service| !response(service).exists());
+    Ok(services)
+}
+
+fn variables(service: &Service<'_>) -> Value {
+    let (node, program) = (service.node, service.program);
+    json!({
+        "id": node.id, "host": node.host, "program": program.to_string(), "release": program.release(),
+        "config": service.config,
+    })
 }
 
 /// Returns the job that runs the task on each node.
 pub(super) fn deliver(plan: &Plan, inventory: &Path, exchanges: &[Exchange<'_>]) -> anyhow::Result<Job> {
     let nodes = exchanges.iter().map(|exchange| {
         let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
-        let mut variables =
-            json!({"id": node.id, "host": node.host, "request": request, "response": response});
-        if !exchange.programs.is_empty() {
-            let programs = exchange.programs.iter();
-            variables["programs"] = programs.clone().map(ToString::to_string).collect();
-            variables["release"] = json!(programs.copied().find_map(Program::release));
-        }
-        variables
+        json!({"id": node.id, "host": node.host, "request": request, "response": response})
     });
     job(plan, inventory, "run", nodes.collect())
 }

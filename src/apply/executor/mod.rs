@@ -5,7 +5,6 @@ mod hook;
 mod local;
 mod manual;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -53,8 +52,6 @@ pub(super) struct Exchange<'a> {
     pub(super) node: &'a Node,
     /// The id that the response must repeat.
     pub(super) id: String,
-    /// The programs that the node must be able to run. Only Ansible can check that.
-    pub(super) programs: BTreeSet<Program>,
     pub(super) request: PathBuf,
     pub(super) response: PathBuf,
 }
@@ -163,12 +160,25 @@ impl<'a> Executor<'a> {
         let jobs = match (&self.options.ansible, &self.options.hook) {
             (Some(inventory), _) => vec![ansible::control(self.plan, inventory, verb, services)?],
             (None, Some(script)) => {
-                let job = |service| hook::control(self.plan, script, verb, service);
+                let job = |service| hook::control(self.plan, script, verb.name(), service);
                 services.iter().map(job).collect()
             }
             (None, None) => return manual::control(self.plan, verb, services, console),
         };
         self.supervisor.run(jobs)
+    }
+
+    /// Fails if a service cannot start, and returns those that the executor cannot check. Starts nothing.
+    pub(super) fn check<'s>(&self, services: Vec<Service<'s>>) -> anyhow::Result<Vec<Service<'s>>> {
+        match (&self.options.ansible, &self.options.hook) {
+            (Some(inventory), _) if !services.is_empty() => {
+                ansible::check(self.plan, inventory, &self.supervisor, services)
+            }
+            (None, Some(script)) if hook::has_check(script)? => {
+                hook::check(self.plan, script, &self.supervisor, services).map(|()| Vec::new())
+            }
+            _ => Ok(services),
+        }
     }
 
     /// Delivers each request to its node, and returns when all responses have been written.

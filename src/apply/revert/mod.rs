@@ -10,7 +10,7 @@
 mod configs;
 mod stamps;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
@@ -181,14 +181,7 @@ impl<'a> Revert<'a> {
     ) -> anyhow::Result<Vec<(&'n Node, Response)>> {
         let plan = self.plan;
         let directory = exports(plan, !matches!(task, RevertTask::Export | RevertTask::Check));
-        // Later, checking the program would extend the outage, and could block an undo.
-        let program = (task == RevertTask::Check).then(|| plan.manifest.revert_program(self.release));
-        let request = |node: &Node| {
-            Ok((
-                self.request(task, node, &directory)?,
-                BTreeSet::from_iter(program),
-            ))
-        };
+        let request = |node: &Node| self.request(task, node, &directory);
         files::recreate(&files::tasks(plan))?;
         let responses = tasks::exchange(plan, executor, nodes, &request, console)?;
         match task {

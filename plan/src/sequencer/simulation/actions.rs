@@ -195,6 +195,7 @@ impl Cluster {
         let is_stopped = !self.processes.contains_key(&node);
         match task {
             Task::Check
+            | Task::Recheck
             | Task::CheckKraft
             | Task::CheckPrepared
             | Task::CheckRestart

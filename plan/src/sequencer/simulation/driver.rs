@@ -8,6 +8,7 @@ use kraft_bridge_protocol::Timestamp;
 use super::Scenario;
 use super::actions::{Context, Violation};
 use super::cluster::{Cluster, Process};
+use crate::Program;
 use crate::sequencer::situation::LATE_EFFECT_PERIOD;
 use crate::sequencer::{
     Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, RevertTask, Scope,
@@ -71,6 +72,9 @@ pub(super) struct Driver {
     /// True if stops and starts return at once, and an operator performs them later.
     pub(super) is_manual: bool,
     pub(super) is_dry_run: bool,
+    /// The time that the operator takes for the next answer.
+    pub(super) answer_delay_ms: i64,
+    pub(super) missing_program: Option<Program>,
     /// Actions that take effect later, in order.
     delayed: VecDeque<(i64, Action, Context)>,
     context: Context,
@@ -91,6 +95,8 @@ impl Driver {
             answer: true,
             is_manual: false,
             is_dry_run: false,
+            answer_delay_ms: 0,
+            missing_program: None,
             delayed: VecDeque::new(),
             context: Context::default(),
             has_injected_fault: false,
@@ -182,7 +188,16 @@ impl Driver {
             }
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
             Effect::CheckAction(_) => return Some(Input::Executed(Ok(()))),
+            Effect::CheckPrograms(programs) => {
+                let is_missing = programs
+                    .required
+                    .iter()
+                    .any(|launch| Some(launch.program) == self.missing_program);
+                let problem = is_missing.then(|| "a program is missing".to_owned());
+                return Some(Input::Executed(problem.map_or(Ok(()), Err)));
+            }
             Effect::Confirm(question) => {
+                self.cluster.now += std::mem::take(&mut self.answer_delay_ms);
                 self.cluster.is_confirmed |= self.answer && question.contains("cannot be rolled back");
                 self.cluster.revert.is_confirmed |= self.answer && question.contains("Stop all nodes");
                 return Some(Input::Answered(self.answer));

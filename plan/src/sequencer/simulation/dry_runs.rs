@@ -20,7 +20,7 @@ impl Driver {
         driver
     }
 
-    fn executed(&self) -> impl Iterator<Item = &Action> {
+    pub(super) fn executed(&self) -> impl Iterator<Item = &Action> {
         self.effects.iter().filter_map(|effect| match effect {
             Effect::Execute(action) => Some(action),
             _ => None,

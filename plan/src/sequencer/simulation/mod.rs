@@ -12,6 +12,7 @@ mod mismatches;
 mod mutants;
 mod procedures;
 mod processes;
+mod programs;
 mod revert;
 mod reverts;
 

@@ -75,8 +75,8 @@ pub(super) fn migrated(scenario: &Scenario) -> Driver {
 fn offline_migration_handles_all_nodes_together() {
     assert_eq!(
         migrated(&Scenario::standard(Method::Offline)).transcript(),
-        "Preflight, Check, stop 1 2 3, Capture, Prepare, start 3000 3001 3002, VerifyMetadata, confirm, \
-         CheckPrepared, start 1 2 3, VerifyData"
+        "Preflight, Check, stop 1 2 3, Capture, Prepare, start 3000 3001 3002, VerifyMetadata, Recheck, \
+         confirm, CheckPrepared, start 1 2 3, VerifyData"
     );
 }
 
@@ -97,8 +97,8 @@ fn brokers_start_in_reverse_order_with_unclean_election() {
 fn first_majority_of_combined_nodes_shares_no_unclean_partition() {
     assert_eq!(
         migrated(&Scenario::unclean(&[1, 2, 3], &[1, 2])).transcript(),
-        "Preflight, Check, stop 2, stop 1 3, Capture, Prepare, confirm, CheckPrepared, start 1 3, start 2, \
-         VerifyMetadata, VerifyData"
+        "Preflight, Check, stop 2, stop 1 3, Capture, Prepare, Recheck, confirm, CheckPrepared, start 1 3, \
+         start 2, VerifyMetadata, VerifyData"
     );
     let mut driver = Driver::new(&Scenario::unclean(&[1, 2, 3], &[1, 2, 3]), 1);
     let (problem, _) = driver.fail(Goal::Migrate);
@@ -158,7 +158,7 @@ fn resumed_run_repeats_the_checks_and_the_confirmation() {
 
     driver.kill_before = Some(|effect| *effect == Effect::Execute(Action::Cluster(Operation::Finalize)));
     driver.complete(Goal::Migrate).unwrap();
-    let checks = "VerifyMetadata, CheckFinalize, confirm";
+    let checks = "VerifyMetadata, CheckFinalize, Recheck, confirm";
     assert!(
         driver
             .transcript()

@@ -1,6 +1,7 @@
 //! The slow tests of whole migrations: `./test soak plan`.
 
 mod ansible;
+mod gates;
 mod interference;
 #[path = "../../../cli/mistakes/catalogue.rs"]
 mod mistakes;

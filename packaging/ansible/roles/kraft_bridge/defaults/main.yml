@@ -34,6 +34,9 @@ kraft_bridge_check_unit_paths: true
 kraft_bridge_start_command: ""
 kraft_bridge_stop_command: ""
 
+# A shell command that succeeds only if $KRAFT_BRIDGE_PROGRAM can start. It must change nothing.
+kraft_bridge_check_command: ""
+
 # Where kraft-bridge is installed, and whether the role copies the control host's binary there.
 kraft_bridge_binary: /usr/local/bin/kraft-bridge
 kraft_bridge_install_binary: true

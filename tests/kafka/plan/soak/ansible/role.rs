@@ -35,7 +35,7 @@ impl Fixture {
     /// Returns a node with the variables of every action.
     fn node(&self, id: u32, host: &str, program: &str) -> Value {
         let (secret, response) = (self.dir.join("secret"), self.dir.join(format!("response-{id}")));
-        json!({"id": id, "host": host, "program": program, "programs": [program],
+        json!({"id": id, "host": host, "program": program,
             "config": secret, "request": secret, "response": response})
     }
 
@@ -72,6 +72,7 @@ impl Fixture {
     /// Replaces Kafka by kraft-bridge on host `a`, through `control(action, program)`.
     fn assert_switches_units(&self, control: impl Fn(&str, &str)) {
         self.hosts.run("a", "echo original >/etc/kafka/server.properties");
+        control("check", "kafka-old");
         control("stop", "kafka-old");
         control("start", "kafka-old");
         self.hosts.assert_runs("a", Some("kafka"));
@@ -163,11 +164,16 @@ b kraft_bridge_stop_command='env >/tmp/stop-{{ kraft_bridge_node.id }}'"#;
 
 #[test]
 #[ignore = "soak test"]
-fn first_task_reports_mistakes_in_the_inventory() {
+fn check_reports_mistakes_in_the_inventory() {
     let fixture = Fixture::new("ansible-mistakes");
     let node = fixture.node(1, "a", "kafka-old");
     let assert_fails = |nodes: &[Value], inventory: &str, expected: &str| {
-        let output = fixture.play("run", nodes, inventory).expect_err(expected);
+        let action = if expected.starts_with("run-task") {
+            "run"
+        } else {
+            "check"
+        };
+        let output = fixture.play(action, nodes, inventory).expect_err(expected);
         assert!(output.contains(expected), "{expected:?} is not in:\n{output}");
         assert!(!fixture.dir.join("response-1").exists());
     };
@@ -181,6 +187,7 @@ fn first_task_reports_mistakes_in_the_inventory() {
         ("b kraft_bridge_node_ids=1", "The unit kafka is missing"),
         ("a kraft_bridge_units={}", "Node 1 cannot run kafka-old"),
         ("a kraft_bridge_start_command=true", "set both"),
+        ("a kraft_bridge_check_command=/bin/false", "failed for kafka-old"),
         ("a kraft_bridge_user=alice", "The user alice does not exist"),
         (
             &config_path("/opt/kafka.properties"),

@@ -1,0 +1,106 @@
+//! Dry runs and confirmations on a cluster that has changed since the first checks.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedOptions, cluster_lock};
+
+use crate::plan::migration::{APPLY, Migration};
+
+/// Has no verb `check`, takes every verb but `stop` for `start`, and shuts no node down cleanly.
+const OLD_HOOK: &str = "#!/bin/sh\n[ $1 = stop ] && exec ./hook kill $2\nexec ./hook start $2\n";
+
+fn assert_prints(migration: &Migration, arguments: &str, status: i32, expected: &str) {
+    assert!(
+        migration.run(arguments, status).contains(expected),
+        "expected {expected:?}"
+    );
+}
+
+/// Asserts that the commands fail while a file is missing, without stopping or starting a node.
+fn assert_required(migration: &Migration, file: &str, commands: &[&str]) {
+    let (path, away) = (
+        migration.cluster.dir.join(file),
+        migration.cluster.dir.join("away"),
+    );
+    let history = migration.history();
+    fs::rename(&path, &away).unwrap();
+    for command in commands {
+        assert_prints(
+            migration,
+            command,
+            1,
+            Path::new(file).file_name().unwrap().to_str().unwrap(),
+        );
+    }
+    fs::rename(away, path).unwrap();
+    assert_eq!(migration.history(), history);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn offline_dry_runs_and_confirmations_cover_the_next_steps() {
+    let _guard = cluster_lock();
+    let migration = Migration::start("plan-gates-offline", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
+    let old_hook = migration.cluster.dir.join("old-hook");
+    fs::write(&old_hook, OLD_HOOK).unwrap();
+    fs::set_permissions(&old_hook, fs::Permissions::from_mode(0o755)).unwrap();
+    migration.plan("offline", "");
+
+    assert_prints(
+        &migration,
+        "apply plan --hook ./old-hook",
+        1,
+        "not checked[program-not-checked]",
+    );
+    migration.assert_running(&[1], None);
+    assert_prints(&migration, APPLY, 1, "warning[unclean-shutdown]");
+    assert_required(
+        &migration,
+        "programs/kafka-new",
+        &["finalize plan", "apply plan --yes"],
+    );
+    assert_required(
+        &migration,
+        "programs/kafka-old",
+        &["rollback plan", "rollback plan --apply"],
+    );
+    assert_required(&migration, "data/broker-1/orders-0", &["finalize plan"]);
+    assert_prints(
+        &migration,
+        "finalize plan --timeout 4m",
+        0,
+        "--apply --timeout 240s",
+    );
+    assert_prints(&migration, "apply plan --yes", 0, "warning[unclean-shutdown]");
+
+    assert_required(
+        &migration,
+        "programs/kafka-old",
+        &["revert plan", "revert plan --apply --yes"],
+    );
+    fs::remove_file(migration.cluster.dir.join("programs/kafka-new")).unwrap();
+    assert_prints(&migration, "revert plan", 0, "warning[fallback-cannot-start]");
+    migration.run("revert plan --apply --yes", 0);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn online_migration_is_not_finalized_without_its_nodes() {
+    let _guard = cluster_lock();
+    let migration = Migration::start("plan-gates-online", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
+    migration.plan("online", "");
+    assert_prints(&migration, APPLY, 1, "paused");
+
+    assert_prints(&migration, "finalize plan", 0, "stopping broker 1");
+    assert_required(
+        &migration,
+        "programs/kafka-new",
+        &["finalize plan", "finalize plan --apply --yes"],
+    );
+    migration.run("rollback plan", 0);
+    migration.cluster.hook.kill(1).unwrap();
+    migration.run("finalize plan --timeout 2s", 1);
+}
