@@ -2,6 +2,7 @@
 
 mod ansible;
 mod gates;
+mod hosts;
 mod interference;
 #[path = "../../../cli/mistakes/catalogue.rs"]
 mod mistakes;
