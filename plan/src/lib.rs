@@ -16,6 +16,7 @@ pub mod document;
 pub mod generate;
 mod lists;
 mod manifest;
+pub mod restart;
 mod revert_target;
 mod runbook;
 pub mod sequencer;

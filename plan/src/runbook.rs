@@ -189,6 +189,9 @@ fn describe_operation(operation: Operation) -> &'static str {
     match operation {
         Operation::Preflight => "Any blocker ends the run, and nothing has changed.",
         Operation::Capture => "The capture, `state/cluster.capture`, contains all credentials.",
+        Operation::CheckTransactions(_) => {
+            "A transaction must not end while one of its partitions has no leader."
+        }
         Operation::CheckShadow => "They must be waiting only for the brokers.",
         Operation::VerifyMetadata => "ZooKeeper and KRaft must be equal.",
         Operation::VerifyData => "No committed record or group offset may be missing.",
@@ -205,6 +208,7 @@ fn describe_task(task: Task) -> &'static str {
         Task::Check | Task::Recheck | Task::CheckKraft | Task::FindProcess => "This changes nothing.",
         Task::Prepare => "The written log is read back and verified, and each broker's offsets are recorded.",
         Task::CheckPrepared | Task::CheckRestart => "An unprepared broker would start with empty replicas.",
+        Task::ReadCoordinators | Task::ReadProducers => "They are read from the log directories.",
         Task::Format => "Their log directories must be empty.",
         Task::Undo => "What the controllers wrote is set aside.",
         Task::Revert(_) => REVERT_ONLY,

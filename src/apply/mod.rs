@@ -17,6 +17,7 @@ mod findings;
 pub(crate) mod operations;
 mod process;
 mod programs;
+mod restart;
 mod revert;
 mod summary;
 mod tasks;
@@ -183,6 +184,9 @@ impl<'a> Driver<'a> {
                         let found =
                             tasks::find_processes(self.plan, &self.executor, &nodes, &mut self.console);
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
+                    }
+                    Effect::Execute(Action::Cluster(Operation::CheckTransactions(point))) => {
+                        input = Some(self.check_transactions(point)?);
                     }
                     Effect::Execute(action) => {
                         let result = self.execute(action);

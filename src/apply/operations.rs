@@ -54,6 +54,7 @@ pub(super) fn run(
         Operation::Finalize => finalize(plan)?,
         Operation::Rollback => roll_back(plan)?,
         Operation::UpgradeFeatures => upgrade(plan)?,
+        Operation::CheckTransactions(_) => bail!("internal error: {operation:?} requires an executor"),
         Operation::Revert(_) => bail!("internal error: {operation:?} requires the release of a revert"),
     }
     Ok(None)
@@ -86,7 +87,7 @@ pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
         .map(drop)
 }
 
-fn captured(plan: &Plan) -> Source {
+pub(super) fn captured(plan: &Plan) -> Source {
     Source {
         old_config: Some(plan.old_config()),
         ..Source::new(plan.capture().to_string_lossy())

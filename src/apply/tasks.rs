@@ -101,6 +101,7 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
     Ok(match task {
         Task::Prepare | Task::CheckPrepared | Task::CheckRestart => Some(plan.capture()),
         Task::Recheck if plan.manifest.method == Method::Offline => None,
+        Task::ReadCoordinators | Task::ReadProducers => None,
         // One read of ZooKeeper serves all nodes.
         Task::Check | Task::Recheck | Task::CheckKraft => {
             let live = files::tasks(plan).join("live.capture");

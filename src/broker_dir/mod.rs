@@ -35,6 +35,7 @@ mod offsets;
 pub(crate) mod old_formats;
 pub(crate) mod ownership;
 mod plan;
+mod producers;
 mod recording;
 mod records;
 mod replica_name;
@@ -48,6 +49,7 @@ mod test_disk;
 mod testing;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod undo;
 
 pub(crate) use apply::{Disk, apply};
@@ -58,6 +60,7 @@ pub(crate) use offsets::epoch_end_offset;
 pub(crate) use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};
 pub(crate) use scan::{HIGH_WATERMARKS, LogDir, lock, log_dirs, probe_locks};
 pub(crate) use step::{FileChange, FileStep};
+pub(crate) use transactions::read_logs;
 pub(crate) use undo::UndoPlan;
 
 /// The broker that owns the log directories.

@@ -6,17 +6,20 @@
 //! | high watermark | `replication-offset-checkpoint` |
 //! | log end offset | the last complete batch |
 //! | committed offsets of groups | every record of the `__consumer_offsets` replicas |
+//! | transactions in progress | every record of the `__transaction_state` replicas |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
+use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
+use super::coordinator::read_transactions;
 use super::groups::GroupReplay;
 use super::plan::topic_id;
 use super::records::{self, RecordError};
@@ -36,6 +39,9 @@ pub(crate) enum OffsetsError {
     /// A file cannot be read.
     #[error(transparent)]
     File(#[from] FileError),
+    /// A segment of `__transaction_state` is unreadable or corrupt.
+    #[error(transparent)]
+    Transactions(#[from] anyhow::Error),
     /// A checkpoint file has a line that is not `topic partition offset`.
     #[error("{}: malformed entry {line:?}; start and stop the old broker to rewrite the file", path.display())]
     Checkpoint {
@@ -121,6 +127,10 @@ fn offsets(
         groups: match replica.name.topic.as_str() {
             OFFSETS_TOPIC => group_offsets(&files)?,
             _ => BTreeMap::new(),
+        },
+        pending_markers: match replica.name.topic.as_str() {
+            TRANSACTIONS_TOPIC => read_transactions(path)?.pending_partitions(),
+            _ => BTreeSet::new(),
         },
     })
 }

@@ -10,7 +10,7 @@ use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, ProducerId};
 use lz4_flex::frame::FrameDecoder;
 
-use super::segments::{Format, Header, codec};
+use super::segments::{CONTROL, Format, Header, TRANSACTIONAL, codec};
 
 /// Largest accepted size of a batch's records after decompression.
 const DECOMPRESSED_BYTES_MAX: u64 = 256 * 1024 * 1024;
@@ -20,8 +20,6 @@ const SNAPPY_MAGIC: &[u8] = b"\x82SNAPPY\0";
 const LZ4_HEADER: &[u8] = b"\x04\x22\x4d\x18\x60\x40\x82";
 /// The header with the incorrect checksum that Kafka writes in format v0 (KIP-57).
 const LZ4_HEADER_V0: &[u8] = b"\x04\x22\x4d\x18\x60\x40\x1a";
-const TRANSACTIONAL: u8 = 0x10;
-const CONTROL: u8 = 0x20;
 
 /// A record of a batch.
 #[derive(Clone, Copy, Debug)]

@@ -10,6 +10,7 @@
 //!  22      1                                attributes, lower byte
 //!  23      4                                last offset delta
 //!  35      8                                largest timestamp
+//!  43      8                                producer id
 //! ```
 //!
 //! The cost depends on the number of segments, not on their size: the sample is the start of each segment and
@@ -24,14 +25,14 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
-use kraft_bridge_protocol::{Offset, Timestamp};
+use kraft_bridge_protocol::{Offset, ProducerId, Timestamp};
 use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use kraft_bridge_raft::storage::file_names::parse_segment;
 
 /// Batches that start within this many bytes of the start of a segment are sampled.
 const SAMPLE_BYTES: u64 = 64 * 1024;
 /// Bytes of a batch that contain every field in the table above.
-pub(super) const PREFIX_BYTES: usize = 43;
+pub(super) const PREFIX_BYTES: usize = 51;
 /// Size of an offset index entry: a relative offset and a position.
 const INDEX_ENTRY_BYTES: u64 = 8;
 /// Size of a time index entry: a timestamp and a relative offset.
@@ -79,6 +80,10 @@ pub(super) struct SegmentFile {
 
 /// Bits of a batch's attributes that contain its compression codec.
 pub(super) const COMPRESSION: u8 = 0x07;
+/// Attribute of a batch that is part of a transaction.
+pub(super) const TRANSACTIONAL: u8 = 0x10;
+/// Attribute of a batch that contains a transaction marker.
+pub(super) const CONTROL: u8 = 0x20;
 
 /// Compression codecs, as stored in a batch's attributes.
 pub(super) mod codec {
@@ -89,12 +94,18 @@ pub(super) mod codec {
     pub(in crate::broker_dir) const ZSTD: u8 = 4;
 }
 
-/// The fields of a batch header that all formats have.
+/// The fields of a batch header.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Header {
     pub(super) format: Format,
     /// Size of the whole batch in bytes.
     pub(super) size: u64,
+    /// Producer of the batch if it is part of a transaction.
+    pub(super) transaction: Option<ProducerId>,
+    /// True for a transaction marker.
+    pub(super) is_control: bool,
+    /// Offset of the first record in v2, and of the last record before.
+    pub(super) offset: Offset,
     pub(super) last_offset: i64,
     /// One of the constants in [`codec`], unless the batch is corrupt.
     pub(super) codec: u8,
@@ -233,11 +244,16 @@ impl Header {
         };
         let size = u64::try_from(int(8)?).ok()? + LENGTH_OVERHEAD as u64;
         let last_offset = long(0)?.checked_add(i64::from(last_offset_delta))?;
+        let attributes = *bytes.get(if format == Format::V2 { 22 } else { 17 })?;
+        let has = |flag: u8| format == Format::V2 && attributes & flag != 0;
         (size >= size_min).then_some(Header {
             format,
             size,
+            transaction: long(43).filter(|_| has(TRANSACTIONAL)).map(ProducerId),
+            is_control: has(CONTROL),
+            offset: Offset(long(0)?),
             last_offset,
-            codec: bytes.get(if format == Format::V2 { 22 } else { 17 })? & COMPRESSION,
+            codec: attributes & COMPRESSION,
             timestamp: (timestamp >= 0).then_some(Timestamp(timestamp)),
         })
     }

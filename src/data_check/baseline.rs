@@ -1,6 +1,6 @@
 //! The cluster's committed data at shutdown, derived from ZooKeeper's ISRs and the brokers' recordings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
@@ -24,6 +24,8 @@ pub(crate) struct Baseline {
     /// deletion.
     pub(super) not_migrated: BTreeMap<TopicPartition, Offset>,
     pub(super) groups: BTreeMap<String, GroupBaseline>,
+    /// Names of the partitions that had a transaction in progress.
+    pub(super) pending_markers: BTreeSet<String>,
 }
 
 /// A partition at shutdown.
@@ -103,6 +105,11 @@ impl Baseline {
                         topic.partitions.len(),
                         expected.shortest_complete(&replicas),
                     );
+                }
+                if let Some(replica) = expected.shortest_complete(&replicas) {
+                    baseline
+                        .pending_markers
+                        .extend(replica.pending_markers.iter().cloned());
                 }
                 baseline.partitions.insert((name.to_owned(), id), expected);
             }

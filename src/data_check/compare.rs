@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::parity::{DataCheck, IgnoreList, IgnoreSubject, Notice};
+use kraft_bridge_plan::restart::hanging_problem;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::text::counted;
 
 use super::baseline::Baseline;
 use super::groups;
-use super::live::{FetchError, LiveCluster, get};
+use super::hanging::OpenTransactions;
+use super::live::{FetchError, Fetched, LiveCluster, get};
 use super::partitions::PartitionCheck;
 
 /// Effect of a rule on the verdict.
@@ -51,6 +53,7 @@ rules! {
     NoLeader = PartitionWithoutLeader, Problem, retry: true;
     GroupOffsetsMissing = GroupOffsetsMissing, Problem, retry: false;
     GroupOffsetsLower = GroupOffsetsLower, Problem, retry: false;
+    Hanging = HangingTransaction, Problem, retry: true;
     NotReadable = RecordsNotReadable, Problem, retry: true;
     LeftIsr = ReplicaLeftIsr, Problem, retry: true;
     Unauthorized = NotAuthorized, Gap, retry: false;
@@ -59,6 +62,7 @@ rules! {
     ReplicaNotRecorded = ReplicaNotRecorded, Gap, retry: false;
     RecordedLater = OffsetsRecordedLater, Gap, retry: false;
     RecordingOutdated = OffsetsOutdated, Gap, retry: false;
+    TransactionAtShutdown = TransactionOutcomeNotChecked, Reason, retry: false;
     BrokerOffline = BrokerOffline, Reason, retry: false;
     StillOutOfSync = ReplicaOutOfSync, Reason, retry: true;
     Trimmed = LogStartAdvanced, Reason, retry: false;
@@ -88,11 +92,22 @@ impl Observation {
             FetchError::Code(
                 ErrorCode::TopicAuthorizationFailed
                 | ErrorCode::GroupAuthorizationFailed
+                | ErrorCode::TransactionalIdAuthorizationFailed
                 | ErrorCode::ClusterAuthorizationFailed,
             ) => Rule::Unauthorized,
             _ => Rule::Unreadable,
         };
         rule.with(format!("{consequence}: {error}"))
+    }
+
+    fn hanging(transactions: &Fetched<OpenTransactions>) -> Vec<Observation> {
+        match transactions {
+            Ok(open) => open
+                .iter()
+                .map(|&(producer, start)| Rule::Hanging.with(hanging_problem(producer, start)))
+                .collect(),
+            Err(error) => vec![Observation::unreadable("transactions were not checked", error)],
+        }
     }
 
     fn finding(&self, path: String, is_ignored: bool) -> Finding {
@@ -161,7 +176,18 @@ pub(super) fn compare(
         check.partitions_trimmed += has(&[Rule::Trimmed]);
         check.partitions_under_replicated += has(&[Rule::BrokerOffline, Rule::LeftIsr, Rule::StillOutOfSync]);
         let name = format!("{}-{}", key.0, key.1);
+        if !baseline.is_revert && baseline.pending_markers.contains(&name) {
+            found.push(Rule::TransactionAtShutdown.with("a transaction was in progress at shutdown"));
+        }
         add(IgnoreSubject::Messages, PARTITIONS, &name, found);
+    }
+    for ((topic, partition), hanging) in &live.hanging {
+        add(
+            IgnoreSubject::Messages,
+            PARTITIONS,
+            &format!("{topic}-{partition}"),
+            Observation::hanging(hanging),
+        );
     }
     for ((topic, partition), committed) in &baseline.not_migrated {
         let problem =

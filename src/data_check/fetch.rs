@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{bail, ensure};
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
+use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult, EARLIEST_TIMESTAMP, ErrorCode,
@@ -22,12 +23,16 @@ use crate::admin::{BrokerClient, reported_endpoint};
 
 /// Maximum number of topics, partitions or groups per request, so that responses stay small.
 const BATCH_SIZE: usize = 500;
+/// Isolation level at which the latest offset is the high watermark.
+pub(super) const READ_UNCOMMITTED: i8 = 0;
+/// Isolation level at which the latest offset is the start of the first open transaction.
+pub(super) const READ_COMMITTED: i8 = 1;
 const RETENTION_KEYS: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
 
 /// Results of one request.
-type Results<K, T> = Vec<(K, Fetched<T>)>;
+pub(super) type Results<K, T> = Vec<(K, Fetched<T>)>;
 
-struct Fetcher<'a> {
+pub(super) struct Fetcher<'a> {
     client: &'a mut BrokerClient,
     baseline: &'a Baseline,
     /// Advertised endpoints of the unfenced brokers.
@@ -53,12 +58,7 @@ pub(super) fn fetch(
         partitions: partitions(client, server, baseline)?,
         ..LiveCluster::default()
     };
-    let mut fetcher = Fetcher {
-        client,
-        baseline,
-        endpoints,
-        failed: BTreeMap::new(),
-    };
+    let mut fetcher = Fetcher::new(client, baseline, endpoints);
     let leader = |partition: &TopicPartition| get(&live.partitions, partition).ok()?.leader;
     let leaders = || {
         baseline
@@ -69,10 +69,10 @@ pub(super) fn fetch(
     // Deleting old records raises the end of an old epoch, so the log start offset is read after it.
     live.epoch_end_offsets = fetcher.in_batches(leaders(), Fetcher::epoch_end_offsets);
     live.log_start_offsets = fetcher.in_batches(leaders(), |fetcher, broker, partitions| {
-        fetcher.list_offsets(broker, partitions, EARLIEST_TIMESTAMP)
+        fetcher.list_offsets(broker, partitions, EARLIEST_TIMESTAMP, READ_UNCOMMITTED)
     });
     live.high_watermarks = fetcher.in_batches(leaders(), |fetcher, broker, partitions| {
-        fetcher.list_offsets(broker, partitions, LATEST_TIMESTAMP)
+        fetcher.list_offsets(broker, partitions, LATEST_TIMESTAMP, READ_UNCOMMITTED)
     });
     let trimmed = leaders().filter(|(_, key)| {
         get(&live.log_start_offsets, key)
@@ -84,11 +84,21 @@ pub(super) fn fetch(
     let groups = baseline.groups.iter();
     let coordinators = groups.filter_map(|(name, group)| Some((leader(&group.coordinator)?, name)));
     live.groups = fetcher.in_batches(coordinators, Fetcher::group_offsets);
+    // Releases before 3.0 lack the requests, so a revert reads the stopped brokers' directories instead.
+    if !baseline.is_revert
+        && baseline
+            .partitions
+            .keys()
+            .any(|(topic, _)| topic == TRANSACTIONS_TOPIC)
+    {
+        let partitions = baseline.partitions.keys().map(|key| (key.clone(), leader(key)));
+        live.hanging = fetcher.hanging(&partitions.collect());
+    }
     Ok(live)
 }
 
 /// Returns the first bootstrap server that responds, and the brokers that it lists.
-fn connect<'a>(
+pub(super) fn connect<'a>(
     client: &mut BrokerClient,
     bootstrap: &'a [Endpoint],
     baseline: &Baseline,
@@ -182,9 +192,26 @@ fn partitions(
     Ok(found)
 }
 
-impl Fetcher<'_> {
+impl<'a> Fetcher<'a> {
+    pub(super) fn new(
+        client: &'a mut BrokerClient,
+        baseline: &'a Baseline,
+        endpoints: BTreeMap<NodeId, Endpoint>,
+    ) -> Fetcher<'a> {
+        Fetcher {
+            client,
+            baseline,
+            endpoints,
+            failed: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn brokers(&self) -> Vec<NodeId> {
+        self.endpoints.keys().copied().collect()
+    }
+
     /// Sends each key to its broker in batches. A failed request fails every key in it.
-    fn in_batches<'k, K: Clone + Ord + 'k, T>(
+    pub(super) fn in_batches<'k, K: Clone + Ord + 'k, T>(
         &mut self,
         keys: impl Iterator<Item = (NodeId, &'k K)>,
         request: impl Fn(&mut Self, NodeId, &[&K]) -> Fetched<Results<K, T>>,
@@ -203,7 +230,7 @@ impl Fetcher<'_> {
         results
     }
 
-    fn send<R: Request>(&mut self, broker: NodeId, request: &R) -> Fetched<R::Response> {
+    pub(super) fn send<R: Request>(&mut self, broker: NodeId, request: &R) -> Fetched<R::Response> {
         if let Some(error) = self.failed.get(&broker) {
             return Err(error.clone());
         }
@@ -254,11 +281,12 @@ impl Fetcher<'_> {
         Ok(results.collect())
     }
 
-    fn list_offsets(
+    pub(super) fn list_offsets(
         &mut self,
         broker: NodeId,
         keys: &[&TopicPartition],
         timestamp: Timestamp,
+        isolation_level: i8,
     ) -> Fetched<Results<TopicPartition, Offset>> {
         let partition = |key: &&TopicPartition| ListOffsetsPartition {
             partition_index: key.1,
@@ -271,6 +299,7 @@ impl Fetcher<'_> {
             ..Default::default()
         });
         let request = ListOffsetsRequest {
+            isolation_level,
             topics: topics.collect(),
             ..Default::default()
         };
@@ -382,7 +411,7 @@ fn committed_offsets(error: ErrorCode, topics: Vec<OffsetFetchResponseTopic>) ->
     Ok(offsets)
 }
 
-fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {
+pub(super) fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {
     match code {
         ErrorCode::None => Ok(value),
         code => Err(FetchError::Code(code)),

@@ -6,6 +6,7 @@ use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{NodeId, Offset};
 
 use super::baseline::TopicPartition;
+use super::hanging::OpenTransactions;
 use super::recording::GroupOffsets;
 
 /// A value from a broker, or the reason why it is unknown.
@@ -43,6 +44,8 @@ pub(super) struct LiveCluster {
     pub(super) retention: BTreeMap<String, Fetched<Retention>>,
     /// Committed offsets by group; −1 where a group has none.
     pub(super) groups: BTreeMap<String, Fetched<GroupOffsets>>,
+    /// Hanging transactions. A partition without an entry has none.
+    pub(super) hanging: BTreeMap<TopicPartition, Fetched<OpenTransactions>>,
 }
 
 /// Leader and replicas of a partition.

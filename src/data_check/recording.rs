@@ -1,6 +1,6 @@
 //! The file that `record-offsets` writes for one broker.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -55,6 +55,9 @@ pub(crate) struct ReplicaOffsets {
     /// Committed offsets by group; empty except in `__consumer_offsets`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) groups: BTreeMap<String, GroupOffsets>,
+    /// Partitions of the ongoing and prepared transactions; empty except in `__transaction_state`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) pending_markers: BTreeSet<String>,
 }
 
 impl BrokerOffsets {

@@ -48,7 +48,7 @@ pub(crate) fn check_reverted(
 }
 
 /// Returns the topics of `image` with the ISRs that the revert writes.
-fn reverted_topics(image: &MetadataImage) -> LegacyCluster {
+pub(crate) fn reverted_topics(image: &MetadataImage) -> LegacyCluster {
     let mut cluster = LegacyCluster::default();
     for (name, topic) in image.topics.iter() {
         cluster.topics.insert(name.to_owned(), project::topic(topic));

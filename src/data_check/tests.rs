@@ -8,7 +8,9 @@ use kraft_bridge_migration::legacy::{LegacyCluster, Partition, PartitionState, T
 use kraft_bridge_migration::parity::{IgnoreList, Notice};
 use kraft_bridge_migration::znode::Zxid;
 use kraft_bridge_protocol::rpc::ErrorCode;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionId, Timestamp, Uuid};
+use kraft_bridge_protocol::{
+    LeaderEpoch, NodeId, Offset, PartitionEpoch, PartitionId, ProducerId, Timestamp, Uuid,
+};
 
 use super::baseline::{Baseline, TopicPartition};
 use super::compare::{Comparison, compare};
@@ -95,6 +97,7 @@ impl Fixture {
                 log_start_offsets: at(10),
                 high_watermarks: at(100),
                 retention: BTreeMap::new(),
+                hanging: BTreeMap::new(),
                 groups: [("g".to_owned(), Ok(group_at(50)))].into(),
             },
             ignore: "",
@@ -442,4 +445,16 @@ fn revert_waits_for_a_loading_coordinator_but_not_for_an_empty_one() {
     fixture.live.groups.insert("g".to_owned(), Ok(group_at(-1)));
     assert_eq!(fixture.revert_codes(), "group-offsets-missing");
     assert!(!fixture.compare().may_improve);
+}
+
+#[test]
+fn transactions_are_hanging_unreadable_or_not_checked() {
+    let mut fixture = Fixture::new();
+    fixture.live.hanging = [(key("orders"), Ok(vec![(ProducerId(7), Offset(90))]))].into();
+    assert_eq!(fixture.codes(), "hanging-transaction||");
+
+    let denied = FetchError::Code(ErrorCode::TransactionalIdAuthorizationFailed);
+    fixture.live.hanging = [(key("orders"), Err(denied))].into();
+    fixture.recorded_orders(1).pending_markers = ["orders-0".to_owned()].into();
+    assert_eq!(fixture.codes(), "|not-authorized|transaction-outcome-not-checked");
 }

@@ -119,6 +119,14 @@ impl Observer {
         })
     }
 
+    /// Returns the replication settings in the plan's files, or Kafka's defaults without a plan.
+    pub(crate) fn static_config(&self) -> StaticConfig {
+        self.planned
+            .as_ref()
+            .map(|planned| planned.config)
+            .unwrap_or_default()
+    }
+
     /// Reads the cluster's current state. Whatever cannot be read is `None`, with the reason in `problems`.
     pub(crate) fn observe(&mut self, scope: Scope) -> Observation {
         let wait = match scope {
@@ -149,11 +157,7 @@ impl Observer {
                 Err(reason) => seen.problems.push(format!("the phase is unknown: {reason}")),
             }
         }
-        let config = self
-            .planned
-            .as_ref()
-            .map(|planned| planned.config)
-            .unwrap_or_default();
+        let config = self.static_config();
         seen.health = seen.phase.and_then(|phase| metadata.health(phase, scope, config));
         if self.planned.is_none() && seen.health.is_none() && seen.phase.is_some() && metadata.image.is_some()
         {

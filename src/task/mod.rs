@@ -23,6 +23,7 @@ use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Manifest, Node, Plan};
 use kraft_bridge_protocol::NodeId;
@@ -73,6 +74,8 @@ pub(crate) struct Response {
     pub(crate) digest: Option<String>,
     /// [`Task::Prepare`] on a broker, and its last check in a revert: the content of its offsets file.
     pub(crate) offsets: Option<String>,
+    /// [`Task::ReadCoordinators`] and [`Task::ReadProducers`]: the broker's replicas and their transactions.
+    pub(crate) logs: Option<BrokerLogs>,
     /// In a revert: the content of a controller's export.
     pub(crate) export: Option<String>,
     /// The findings that the run shows to the operator. A blocker fails the step.

@@ -19,7 +19,7 @@ use super::process::{self, Lookup};
 use super::revert::RevertInput;
 use super::{BuildingBlock, Response, directories};
 use crate::accept::{accept, parse_accepted};
-use crate::broker_dir::JOURNAL;
+use crate::broker_dir::{JOURNAL, read_logs};
 use crate::offline::log_dir_paths;
 use crate::output::{FindingsText, needs_review};
 use crate::workflows::migrate_in_plan;
@@ -53,6 +53,11 @@ impl<'a> Runner<'a> {
             Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
             Task::CheckPrepared | Task::CheckRestart => {
                 self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--check"))
+            }
+            Task::ReadCoordinators | Task::ReadProducers => {
+                let config = self.load(Stage::Final)?;
+                self.response.logs = Some(read_logs(&config.log_dirs, task == Task::ReadProducers)?);
+                Ok(())
             }
             Task::Format => self.format(),
             Task::CheckKraft => self.run_prepare_broker(self.prepare_broker(Stage::Kraft)?.flag("--online")),

@@ -32,7 +32,11 @@ fn append(plan: &Path, goal: Value, finished: &[Value], action: Value) {
 
 /// Records that a broker was started in KRaft mode.
 fn pass_point_of_no_return(plan: &Path) {
-    let checks = [json!({"cluster": "preflight"}), json!({"run": ["check", "all"]})];
+    let checks = [
+        json!({"cluster": "preflight"}),
+        json!({"run": ["check", "all"]}),
+        json!({"cluster": {"check-transactions": "offline-stop"}}),
+    ];
     let start = json!({"start": [{"node": 1, "program": "kafka-new", "stage": "final"}]});
     append(plan, json!("migrate"), &checks, start);
 }
@@ -70,6 +74,7 @@ fn revert_in_progress_fixes_the_release_and_blocks_other_commands() {
         json!({"run": [{"revert": "export"}, "voters"]}),
         json!({"cluster": {"revert": "check"}}),
         json!({"run": [{"revert": "check"}, "brokers"]}),
+        json!({"cluster": {"check-transactions": "revert-stop"}}),
         json!("confirm-outage"),
     ];
     append(

@@ -3,6 +3,7 @@
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::restart::RestartPoint;
 use crate::{Program, Stage};
 
 /// A request to the I/O layer. The nodes of one action are handled concurrently.
@@ -45,6 +46,10 @@ pub enum Task {
     CheckPrepared,
     /// Offline, a stopped broker that an earlier run tried to start: like `CheckPrepared`, unless it did start.
     CheckRestart,
+    /// A broker, which may be running: list its replicas, and read its transaction coordinator. Changes nothing.
+    ReadCoordinators,
+    /// A stopped broker: like `ReadCoordinators`, and read the open transactions of every replica.
+    ReadProducers,
     /// Online, a controller: format its directory.
     Format,
     /// Online, a running broker during dual write: check that it can run in KRaft mode. Changes nothing.
@@ -104,6 +109,8 @@ pub enum Operation {
     Preflight,
     /// Offline: capture ZooKeeper after all brokers have stopped, replacing any earlier capture.
     Capture,
+    /// Check that the brokers' next stops or starts damage no transaction or replica. Can reorder the starts.
+    CheckTransactions(RestartPoint),
     /// Online: check that the controllers are waiting only for the brokers.
     CheckShadow,
     /// Compare the metadata in ZooKeeper (offline: in the capture) with the running controllers'.

@@ -41,6 +41,8 @@ pub enum Input {
     Found(Result<Vec<NodeId>, String>),
     /// The result of [`Effect::Execute`], or of an effect that checks.
     Executed(Result<(), String>),
+    /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
+    Reordered(Vec<Vec<NodeId>>),
     /// The result of [`Effect::Confirm`].
     Answered(bool),
     /// The end of [`Effect::Sleep`].

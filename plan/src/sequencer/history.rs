@@ -164,6 +164,11 @@ impl History {
                 self.attempt.order = Some(order.clone());
                 self.attempt.stopped_at = None;
             }
+            Event::Reordered { batches } => {
+                if let Some(order) = &mut self.attempt.order {
+                    order.batches.clone_from(batches);
+                }
+            }
             Event::CaptureInvalidated { brokers } => self.attempt.invalidated_by = Some(brokers.clone()),
             Event::Finalized => {
                 if let Some(index) = self.steps.iter().position(|step| *step == FINALIZE) {

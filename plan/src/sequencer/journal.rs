@@ -36,6 +36,8 @@ pub(super) enum Event {
     Ready { nodes: Vec<NodeId> },
     /// The order of an offline migration was chosen.
     Ordered(Order),
+    /// The state of the stopped brokers requires them to start in these batches.
+    Reordered { batches: Vec<Vec<NodeId>> },
     /// These brokers were observed running during the outage, so the capture is out of date.
     CaptureInvalidated { brokers: Vec<NodeId> },
     /// The migration was observed to be finalized, after a request whose outcome was unknown.

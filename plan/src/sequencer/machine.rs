@@ -145,6 +145,10 @@ impl Sequencer {
             (Pending::FindProcesses(nodes), Input::Found(Ok(running))) => self.handle_lookup(nodes, &running),
             (Pending::FindProcesses(_), Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
+            (Pending::Execute(action), Input::Reordered(batches)) => {
+                self.record(Event::Reordered { batches });
+                self.handle_success(action);
+            }
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
             (Pending::CheckAction, Input::Executed(Ok(()))) => self.exit(),
             (Pending::CheckPrograms, Input::Executed(Ok(()))) => {

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_migration::health::PartitionHealth;
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, named, partition_list};
+use super::gates::{Gate, Wait, named, partition_list, require};
 use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
@@ -53,7 +53,7 @@ impl Situation<'_> {
         };
         let mut warnings =
             vec!["all partitions are unavailable until the brokers have started again".to_owned()];
-        if order.batches.len() > 1 {
+        if order.batches.len() > 1 && self.history.goal == Goal::Migrate {
             warnings.push(
                 "unclean leader election is enabled, so the brokers stop one at a time and start in reverse order"
                     .to_owned(),
@@ -93,6 +93,9 @@ impl Situation<'_> {
                 return Ok(decision);
             }
             self.are_serving(batch, setup.stage)?;
+            if self.history.revert.is_some() && self.batches().last() != Some(batch) {
+                self.are_elected(batch)?;
+            }
         }
         let brokers = Group::Brokers.ids(self.manifest);
         if self.is_rollback() {
@@ -101,6 +104,20 @@ impl Situation<'_> {
             self.have_leaders()?;
         }
         Ok(self.finish_start(&brokers))
+    }
+
+    /// Opens if the partitions that `brokers` can lead have leaders. In ZooKeeper mode, a broker is live before that.
+    fn are_elected(&self, brokers: &[NodeId]) -> Gate {
+        let offline = self
+            .partitions()?
+            .iter()
+            .filter(|partition| partition.leader.is_none());
+        let pending = offline.filter(|partition| partition.isr.iter().any(|id| brokers.contains(id)));
+        let names = pending.map(|partition| &partition.name).collect_vec();
+        require(names.is_empty(), || {
+            format!("no leader for {}", partition_list(&names))
+        })
+        .map_err(Wait::for_partitions)
     }
 
     pub(super) fn start_controllers(&self, setup: Setup) -> Gate<Decision> {
@@ -124,13 +141,19 @@ impl Situation<'_> {
                 .is_some_and(|launch| launch.stage != Stage::Original)
         };
         let nodes = select(&group.ids(self.manifest), has_run);
-        if let Some(decision) = self.start_together("node", &nodes, &|node| launches[&node])? {
-            return Ok(decision);
-        }
-        if group == Group::Brokers {
-            self.are_serving(&nodes, Stage::Final)?;
-        } else if combined_nodes_needed(self.manifest) == 0 {
-            self.controllers()?;
+        let batches = match group {
+            Group::Brokers => self.batches(),
+            _ => std::slice::from_ref(&nodes),
+        };
+        for batch in batches.iter().map(|batch| select(batch, has_run)) {
+            if let Some(decision) = self.start_together("node", &batch, &|node| launches[&node])? {
+                return Ok(decision);
+            }
+            if group == Group::Brokers {
+                self.are_serving(&batch, Stage::Final)?;
+            } else if combined_nodes_needed(self.manifest) == 0 {
+                self.controllers()?;
+            }
         }
         Ok(self.finish_start(&nodes))
     }

@@ -17,10 +17,11 @@ use super::gates::named;
 use super::history::{Attempt, History};
 use super::journal::Order;
 use super::situation::Situation;
-use super::step::{Condition, Group, Setup, Step, included};
+use super::step::{Condition, Group, Setup, Step, check_transactions, included};
 use super::{Goal, Operation, Rejection, RevertOperation, RevertState, RevertTask, Task};
 use crate::Manifest;
 use crate::generate::Version;
+use crate::restart::RestartPoint;
 
 const CHECK_STOPPED: Step = run(RevertTask::CheckStopped, Group::All);
 const WRITE_ZOOKEEPER: Step = operate(RevertOperation::Apply);
@@ -64,6 +65,7 @@ fn revert_steps(manifest: &Manifest, release: ZkRelease) -> Vec<Step> {
         (true, run(RevertTask::Export, Group::Voters)),
         (true, operate(RevertOperation::Check)),
         (true, run(RevertTask::Check, Group::Brokers)),
+        (true, check_transactions(RestartPoint::RevertStop)),
         (true, Step::ConfirmOutage),
         (true, Step::StopBrokers),
         // Brokers need the controllers for a controlled shutdown.
@@ -71,6 +73,7 @@ fn revert_steps(manifest: &Manifest, release: ZkRelease) -> Vec<Step> {
         (true, run(RevertTask::ExportFinal, Group::All)),
         (true, operate(RevertOperation::CheckFinal)),
         (true, run(RevertTask::CheckFinal, Group::Brokers)),
+        (true, check_transactions(RestartPoint::RevertStart)),
         (true, CHECK_STOPPED),
         (true, WRITE_ZOOKEEPER),
         (true, WRITE_BROKERS),
@@ -90,6 +93,7 @@ impl Revert {
             (self.has_written_brokers, Step::StopBrokers),
             (self.has_written_brokers, run(RevertTask::Undo, Group::Brokers)),
             (self.state.has_written, RESTORE_ZOOKEEPER),
+            (true, check_transactions(RestartPoint::UndoStart)),
             (has_controllers, Step::Resume(Group::Controllers)),
             (true, Step::Resume(Group::Brokers)),
         ])
@@ -116,7 +120,7 @@ impl History {
         let attempt = mem::take(&mut self.attempt);
         self.attempt.is_past_rollback = true;
         self.attempt.handled.extend(Group::All.ids(manifest));
-        // Unclean leader election is a blocker, so no order is needed.
+        // The brokers stop together. Their starts are ordered when the last leaders are known.
         self.attempt.order = Some(Order {
             batches: vec![Group::Brokers.ids(manifest)],
             leaderless: Vec::new(),

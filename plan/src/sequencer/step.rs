@@ -4,6 +4,7 @@ use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
+use crate::restart::RestartPoint;
 use crate::{Manifest, Method, Node, Program, Stage};
 
 /// A step of a migration, a rollback, a revert or its undo.
@@ -150,6 +151,7 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
     let has_early_quorum = combined_nodes_needed(manifest) == 0;
     let verify = Step::Cluster(Operation::VerifyMetadata);
     included([
+        (true, check_transactions(RestartPoint::OfflineStop)),
         (true, Step::StopBrokers),
         (true, Step::Cluster(Operation::Capture)),
         (true, Step::Run(Task::Prepare, Group::All)),
@@ -159,6 +161,7 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
         ),
         (has_early_quorum, verify),
         (true, Step::Run(Task::Recheck, Group::All)),
+        (true, check_transactions(RestartPoint::OfflineStart)),
         (true, Step::Confirm),
         (true, Step::Run(Task::CheckPrepared, Group::Brokers)),
         (true, Step::StartBrokers(Setup::FINAL)),
@@ -182,6 +185,7 @@ fn online_steps(manifest: &Manifest) -> Vec<Step> {
         Step::Run(Task::CheckKraft, Group::Brokers),
         Step::RestartBrokers(Setup::online_broker(manifest, Stage::Kraft)),
         Step::Cluster(Operation::VerifyMetadata),
+        check_transactions(RestartPoint::Rolling),
         Step::Cluster(Operation::CheckFinalize),
         Step::Run(Task::Recheck, Group::All),
         Step::Confirm,
@@ -190,6 +194,7 @@ fn online_steps(manifest: &Manifest) -> Vec<Step> {
         Step::Cluster(Operation::UpgradeFeatures),
         Step::RestartControllers(Setup::final_controller(manifest)),
         Step::Await(Condition::Healthy),
+        check_transactions(RestartPoint::Rolled),
     ]
 }
 
@@ -217,6 +222,10 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
         ]),
     }
+}
+
+pub(super) fn check_transactions(point: RestartPoint) -> Step {
+    Step::Cluster(Operation::CheckTransactions(point))
 }
 
 pub(super) fn included(steps: impl IntoIterator<Item = (bool, Step)>) -> Vec<Step> {
@@ -261,6 +270,7 @@ impl Step {
             Step::Await(_)
                 | Step::Confirm
                 | Step::ConfirmOutage
+                | Step::Cluster(Operation::CheckTransactions(_))
                 | Step::Run(
                     Task::Revert(Export | Check | ExportFinal | CheckFinal | CheckStopped),
                     _
@@ -292,6 +302,7 @@ impl Step {
             Step::Cluster(operation) => match operation {
                 Operation::Preflight => "Check the plan against the cluster",
                 Operation::Capture => "Capture the metadata in ZooKeeper",
+                Operation::CheckTransactions(point) => point.title(),
                 Operation::CheckShadow => "Check that the controllers can take over",
                 Operation::VerifyMetadata => "Verify the metadata",
                 Operation::VerifyData => "Verify the metadata, messages and group offsets",
@@ -305,6 +316,7 @@ impl Step {
                 Task::Check | Task::Recheck => "Check the directories and key stores of every node",
                 Task::Prepare => "Write the metadata log and prepare the brokers",
                 Task::CheckPrepared | Task::CheckRestart => "Check that every broker is prepared",
+                Task::ReadCoordinators | Task::ReadProducers => "Read the transactions",
                 Task::Format => "Format the controllers",
                 Task::CheckKraft => "Check that the brokers can run in KRaft mode",
                 Task::Undo => "Revert the changes to the directories",

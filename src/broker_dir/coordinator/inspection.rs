@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use anyhow::Context;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::text::counted;
 
@@ -42,16 +43,10 @@ impl Inspection {
     ///
     /// Fails if a segment is unreadable or corrupt.
     pub(crate) fn add_replica(&mut self, topic: CoordinatorTopic, directory: &Path) -> anyhow::Result<()> {
-        let mut attempts_left = if self.is_live { LIVE_ATTEMPTS } else { 1 };
-        let findings = loop {
-            attempts_left -= 1;
-            match inspect(topic, directory, &self.conversion) {
-                Err(error) if attempts_left > 0 => {
-                    tracing::debug!(directory = %directory.display(), %error, "Reading a live replica again");
-                }
-                result => break result?,
-            }
-        };
+        let attempts = if self.is_live { LIVE_ATTEMPTS } else { 1 };
+        let findings = retry(attempts, directory, || {
+            inspect(topic, directory, &self.conversion)
+        })?;
         for finding in findings {
             self.findings
                 .insert((finding.path.clone(), finding.code), finding);
@@ -72,27 +67,23 @@ fn inspect(
 ) -> anyhow::Result<Vec<Finding>> {
     let (mut groups, mut transactions) = (GroupState::default(), TransactionState::default());
     let (mut failures, mut first_failure) = (0_u64, None);
-    let files = SegmentFile::list(directory, &file_names(directory)?);
-    for (index, file) in files.iter().enumerate() {
-        let may_be_torn = index + 1 == files.len() && segment::may_be_torn(&file.path)?;
-        let mut reader = SegmentReader::open(&file.path, may_be_torn)?;
-        while reader.advance()? {
-            let batch = reader.batch();
-            let time = Header::decode(batch)
-                .and_then(|header| header.timestamp)
-                .unwrap_or_default();
-            let replayed = batches::convert(topic, batch, conversion).and_then(|_| {
-                records::for_each(batch, &mut |record| match topic {
-                    CoordinatorTopic::Offsets => groups.apply(record, time),
-                    CoordinatorTopic::Transactions => transactions.apply(record),
-                })
-            });
-            if let Err(error) = replayed {
-                failures += 1;
-                first_failure.get_or_insert_with(|| format!("{}: {error}", reader.location()));
-            }
+    for_each_batch(directory, |reader| {
+        let batch = reader.batch();
+        let time = Header::decode(batch)
+            .and_then(|header| header.timestamp)
+            .unwrap_or_default();
+        let replayed = batches::convert(topic, batch, conversion).and_then(|_| {
+            records::for_each(batch, &mut |record| match topic {
+                CoordinatorTopic::Offsets => groups.apply(record, time),
+                CoordinatorTopic::Transactions => transactions.apply(record),
+            })
+        });
+        if let Err(error) = replayed {
+            failures += 1;
+            first_failure.get_or_insert_with(|| format!("{}: {error}", reader.location()));
         }
-    }
+        Ok(())
+    })?;
     let path = directory.display().to_string();
     let mut findings = groups.findings(&path, conversion);
     findings.extend(transactions.findings());
@@ -104,4 +95,47 @@ fn inspect(
         )
     }));
     Ok(findings)
+}
+
+/// Replays the replica of `__transaction_state` in `directory`, whose broker may be running.
+///
+/// # Errors
+///
+/// Fails if a segment is unreadable or corrupt.
+pub(in crate::broker_dir) fn read_transactions(directory: &Path) -> anyhow::Result<TransactionState> {
+    retry(LIVE_ATTEMPTS, directory, || {
+        let mut state = TransactionState::default();
+        for_each_batch(directory, |reader| {
+            records::for_each(reader.batch(), &mut |record| state.apply(record))
+                .with_context(|| reader.location())
+        })?;
+        Ok(state)
+    })
+}
+
+fn retry<T>(attempts: usize, directory: &Path, read: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T> {
+    for _ in 1..attempts {
+        match read() {
+            Err(error) => {
+                tracing::debug!(directory = %directory.display(), %error, "Reading a live replica again")
+            }
+            result => return result,
+        }
+    }
+    read()
+}
+
+fn for_each_batch(
+    directory: &Path,
+    mut visit: impl FnMut(&SegmentReader<'_>) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
+    let files = SegmentFile::list(directory, &file_names(directory)?);
+    for (index, file) in files.iter().enumerate() {
+        let may_be_torn = index + 1 == files.len() && segment::may_be_torn(&file.path)?;
+        let mut reader = SegmentReader::open(&file.path, may_be_torn)?;
+        while reader.advance()? {
+            visit(&reader)?;
+        }
+    }
+    Ok(())
 }

@@ -33,9 +33,11 @@ use std::time::Duration;
 use anyhow::Context;
 pub(crate) use compression::unsupported_compression;
 pub(crate) use inspection::Inspection;
+pub(super) use inspection::read_transactions;
 use kraft_bridge_config::ConfigError;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::Timestamp;
 
 use self::segment::SegmentReader;
@@ -55,7 +57,7 @@ impl CoordinatorTopic {
     pub(crate) fn from_name(name: &str) -> Option<CoordinatorTopic> {
         match name {
             OFFSETS_TOPIC => Some(CoordinatorTopic::Offsets),
-            "__transaction_state" => Some(CoordinatorTopic::Transactions),
+            TRANSACTIONS_TOPIC => Some(CoordinatorTopic::Transactions),
             _ => None,
         }
     }

@@ -83,6 +83,8 @@ messages! {
         previous_producer_id: ProducerId = NO_PRODUCER_ID, since 1 or dropped, tag 0;
         /// Producer id that replaces the current one when the transaction completes.
         next_producer_id: ProducerId = NO_PRODUCER_ID, since 1 or dropped, tag 1;
+        /// Transaction version of the producer's last request (KIP-890).
+        client_transaction_version: i16, since 1 or dropped, tag 2;
     }
 
     /// The partitions of one topic in a transaction.

@@ -1,12 +1,14 @@
-//! Transactions in progress that a coordinator in ZooKeeper mode cannot continue.
+//! The state of the transactional ids, and the transactions that a coordinator in ZooKeeper mode cannot continue.
 //!
 //! The epoch bump of transaction version 2 needs no finding. The record of a prepared transaction already has
 //! the bumped epoch, and an old coordinator writes the markers with the epoch that it loads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_plan::restart::Transaction;
+use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::wire::{Reader, Wire};
 
 use super::schemas::{NO_PRODUCER_ID, TransactionLogValue, decode, key_string};
@@ -14,6 +16,7 @@ use crate::broker_dir::records::{Record, RecordError};
 
 /// The ids of the transaction states that every release knows.
 pub(super) const STATES: RangeInclusive<i8> = 0..=7;
+const EMPTY: i8 = 0;
 const ONGOING: i8 = 1;
 const PREPARE_COMMIT: i8 = 2;
 const PREPARE_ABORT: i8 = 3;
@@ -22,9 +25,17 @@ const TWO_PHASE_COMMIT_TIMEOUT: i32 = i32::MAX;
 
 /// State of the replay of one partition of `__transaction_state`.
 #[derive(Debug, Default)]
-pub(super) struct TransactionState {
-    /// The problem of each transactional id whose latest record has one.
-    problems: BTreeMap<String, &'static str>,
+pub(in crate::broker_dir) struct TransactionState {
+    ids: BTreeMap<String, TransactionalId>,
+}
+
+#[derive(Debug, Default)]
+struct TransactionalId {
+    latest: TransactionLogValue,
+    /// The version of the latest value.
+    version: i16,
+    /// The partitions of all of its records.
+    used: BTreeSet<String>,
 }
 
 impl TransactionState {
@@ -33,19 +44,70 @@ impl TransactionState {
         let key = &mut Reader::new(record.key.unwrap_or_default());
         i16::read(key, "record type")?;
         let id = key_string(key)?;
-        let value = record.value.map(decode::<TransactionLogValue>).transpose()?;
-        match value.and_then(|(_, transaction)| problem(&transaction)) {
-            Some(problem) => self.problems.insert(id, problem),
-            None => self.problems.remove(&id),
+        let Some(value) = record.value else {
+            self.ids.remove(&id);
+            return Ok(());
         };
+        let (version, latest) = decode::<TransactionLogValue>(value)?;
+        let state = self.ids.entry(id).or_default();
+        state.used.extend(pending(&latest));
+        (state.version, state.latest) = (version, latest);
         Ok(())
     }
 
-    /// Returns one finding for each transactional id with a problem.
-    pub(super) fn findings(self) -> impl Iterator<Item = Finding> {
-        let finding = |(id, problem)| Code::RevertTransaction.at(format!("transactional-id/{id}"), problem);
-        self.problems.into_iter().map(finding)
+    /// Returns the partitions of the ongoing and prepared transactions.
+    pub(in crate::broker_dir) fn pending_partitions(&self) -> BTreeSet<String> {
+        self.ids
+            .values()
+            .flat_map(|state| pending(&state.latest))
+            .collect()
     }
+
+    /// Returns the state of each transactional id. One that was updated after `active_after` is active.
+    pub(in crate::broker_dir) fn transactions(
+        self,
+        active_after: Timestamp,
+    ) -> BTreeMap<String, Transaction> {
+        let transaction = |TransactionalId { latest, used, .. }| Transaction {
+            producer_id: latest.producer_id,
+            pending: pending(&latest).collect(),
+            used,
+            is_active: latest.last_update_timestamp > active_after,
+        };
+        self.ids
+            .into_iter()
+            .map(|(id, state)| (id, transaction(state)))
+            .collect()
+    }
+
+    /// Returns the findings of a revert.
+    pub(super) fn findings(self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for (id, TransactionalId { latest, version, .. }) in self.ids {
+            let path = format!("transactional-id/{id}");
+            findings.extend(problem(&latest).map(|problem| Code::RevertTransaction.at(&path, problem)));
+            // The version of a producer is not recorded before its first transaction.
+            if latest.client_transaction_version >= 2 || (version >= 1 && latest.status == EMPTY) {
+                findings.push(Code::RevertTransactionalProducer.summary_at(path));
+            }
+        }
+        findings
+    }
+}
+
+/// Returns the partitions that still need a marker, as `topic-partition`.
+fn pending(transaction: &TransactionLogValue) -> impl Iterator<Item = String> {
+    let is_in_progress = matches!(transaction.status, ONGOING | PREPARE_COMMIT | PREPARE_ABORT);
+    let topics = transaction
+        .partitions
+        .iter()
+        .flatten()
+        .filter(move |_| is_in_progress);
+    topics.flat_map(|it| {
+        it.partition_ids
+            .iter()
+            .map(|index| format!("{}-{index}", it.topic))
+    })
 }
 
 fn problem(transaction: &TransactionLogValue) -> Option<&'static str> {

@@ -13,6 +13,8 @@ use crate::plan::migration::Migration;
 
 /// The dry run. The gates expire early, so that a stuck revert fails the test.
 pub(super) const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
+/// The producer of the workload's open transaction has exited, so the transaction cannot end in the shutdown.
+const ACCEPT_OPEN_TRANSACTION: &str = "--accept revert-transaction-in-progress";
 
 /// Returns the options of a cluster that stays writable without one broker.
 pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
@@ -62,8 +64,11 @@ impl Scenario {
     /// Runs the dry run, which must name the consumer-protocol group and must not stop or start a node.
     fn dry_run(&self) {
         let history = self.migration.history();
-        let output = self.run("", 0);
-        assert!(output.contains("modern"), "{output}");
+        let output = self.run(ACCEPT_OPEN_TRANSACTION, 0);
+        assert!(
+            output.contains("modern") && output.contains("writer-of-payments"),
+            "{output}"
+        );
         assert_eq!(self.migration.history(), history);
     }
 
@@ -82,7 +87,7 @@ impl Scenario {
         checks::assert_has_workload(&before);
 
         self.dry_run();
-        self.run("--apply --yes", 0);
+        self.run(&format!("--apply --yes {ACCEPT_OPEN_TRANSACTION}"), 0);
         let brokers = cluster.broker_ids();
         migration.assert_running(&brokers, Some("kafka-old"));
         let mut controllers = migration.controllers.clone();

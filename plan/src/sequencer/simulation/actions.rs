@@ -68,6 +68,7 @@ impl Cluster {
             Action::Start(launches) => launches.iter().for_each(|&launch| self.start(launch)),
             Action::Run(Task::Revert(task), nodes) => self.run_revert(*task, nodes)?,
             Action::Cluster(Operation::Revert(operation)) => self.operate_revert(*operation),
+            Action::Cluster(Operation::CheckTransactions(_)) => {}
             Action::Run(task, nodes) => nodes.iter().for_each(|&node| self.run(*task, node)),
             Action::Cluster(operation) => self.operate(*operation)?,
         }
@@ -209,6 +210,7 @@ impl Cluster {
                 }
                 self.written.insert(node);
             }
+            Task::ReadCoordinators | Task::ReadProducers => return,
             Task::Undo => {
                 self.prepared.remove(&node);
                 self.written.remove(&node);

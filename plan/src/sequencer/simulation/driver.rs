@@ -9,10 +9,12 @@ use super::Scenario;
 use super::actions::{Context, Violation};
 use super::cluster::{Cluster, Process};
 use crate::Program;
+use crate::restart::RestartPoint;
 use crate::sequencer::situation::LATE_EFFECT_PERIOD;
+use crate::sequencer::step::Group;
 use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, RevertTask, Scope,
-    Sequencer, Task,
+    Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
+    RevertTask, Scope, Sequencer, Task,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -67,6 +69,8 @@ pub(super) struct Driver {
     pub(super) faults: BTreeMap<usize, Fault>,
     pub(super) actions: usize,
     pub(super) mutant: Mutant,
+    /// The point at which the check of the transactions reverses the brokers, and starts them one at a time.
+    pub(super) reorders_at: Option<RestartPoint>,
     /// The operator's answer at the point of no return.
     pub(super) answer: bool,
     /// True if stops and starts return at once, and an operator performs them later.
@@ -92,6 +96,7 @@ impl Driver {
             faults: BTreeMap::new(),
             actions: 0,
             mutant: Mutant::default(),
+            reorders_at: None,
             answer: true,
             is_manual: false,
             is_dry_run: false,
@@ -185,6 +190,12 @@ impl Driver {
             Effect::FindProcesses(mut nodes) => {
                 nodes.retain(|node| self.cluster.processes.contains_key(node));
                 return Some(Input::Found(Ok(nodes)));
+            }
+            Effect::Execute(Action::Cluster(Operation::CheckTransactions(point)))
+                if self.reorders_at == Some(point) =>
+            {
+                let brokers = Group::Brokers.ids(&self.cluster.manifest).into_iter();
+                return Some(Input::Reordered(brokers.rev().map(|id| vec![id]).collect()));
             }
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
             Effect::CheckAction(_) => return Some(Input::Executed(Ok(()))),

@@ -1,11 +1,13 @@
 //! Reverts and their undos: the order of actions, interruptions at every point, and rejected runs.
 
+use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::{Driver, Fault, RUNS_MAX};
 use super::procedures::migrated;
+use crate::restart::RestartPoint;
 use crate::sequencer::step::Setup;
 use crate::sequencer::testing::manifest;
 use crate::sequencer::{
@@ -104,6 +106,43 @@ fn revert_checks_twice_and_writes_only_while_stopped() {
         for entry in driver.journal {
             let line = serde_json::to_string(&entry).unwrap();
             assert_eq!(serde_json::from_str::<Entry>(&line).unwrap(), entry, "{line}");
+        }
+    }
+}
+
+#[test]
+fn start_order_of_a_check_survives_every_interruption() {
+    let cases = [
+        (
+            Driver::new(&Scenario::standard(Method::Offline), 1),
+            Goal::Migrate,
+            RestartPoint::OfflineStart,
+        ),
+        (offline(), REVERT, RestartPoint::RevertStart),
+        (
+            killed(offline(), is_broker_write),
+            Goal::UndoRevert,
+            RestartPoint::UndoStart,
+        ),
+    ];
+    for (mut base, goal, point) in cases {
+        base.reorders_at = Some(point);
+        for index in 0.. {
+            let mut driver = base.clone();
+            driver.kills.push(index);
+            if driver.run(goal) != Ok(None) {
+                break;
+            }
+            let ending = driver.run(goal);
+            let transcript = driver.transcript();
+            let steps = transcript.split(", ");
+            let starts = steps.filter(|step| step.starts_with("start") && !step.contains("3000"));
+            assert_eq!(
+                starts.dedup().join(", "),
+                "start 3, start 2, start 1",
+                "{ending:?}: {transcript}"
+            );
+            assert_eq!(driver.cluster.violation, None);
         }
     }
 }

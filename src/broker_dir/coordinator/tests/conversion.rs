@@ -131,6 +131,7 @@ fn transactions_lose_only_their_tagged_fields() {
         let values = records(segment).into_iter().map(|(_, value)| value.unwrap());
         let untagged = |value: Vec<u8>| TransactionLogValue {
             previous_producer_id: NO_PRODUCER_ID,
+            client_transaction_version: 0,
             unknown_tags: Vec::new(),
             ..decode(&value).unwrap().1
         };

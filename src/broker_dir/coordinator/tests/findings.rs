@@ -46,10 +46,14 @@ fn groups_of_kafka_are_reported_with_their_clients() {
     assert_eq!(lines("2.2"), expected);
     assert_eq!(lines("2.3"), expected[1..]);
     assert_eq!(lines("3.9"), expected[1..]);
-    assert_eq!(
-        replica(KAFKA_TRANSACTIONS).inspect(Transactions, "1.1").unwrap(),
-        []
-    );
+}
+
+#[test]
+fn producers_with_transaction_version_2_are_named() {
+    let findings = replica(KAFKA_TRANSACTIONS).inspect(Transactions, "1.1").unwrap();
+    let named = Vec::from_iter(findings.into_iter().map(|it| (it.code.name(), it.path)));
+    let expected = |id| ("revert-transactional-producer", format!("transactional-id/{id}"));
+    assert_eq!(named, ["aborted", "committed", "open"].map(expected));
 }
 
 #[test]

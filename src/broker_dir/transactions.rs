@@ -1,0 +1,73 @@
+//! Reads the transactions in the log directories of a broker, which may be running.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use kraft_bridge_network::clock::{pause, wall};
+use kraft_bridge_plan::restart::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC};
+use kraft_bridge_protocol::Timestamp;
+use kraft_bridge_raft::storage::DirLock;
+use rayon::prelude::*;
+
+use super::coordinator::read_transactions;
+use super::producers::open_transactions;
+use super::replica_name::{ReplicaKind, ReplicaName};
+use super::scan::entries;
+
+/// The time for which a producer counts as running after its last transaction, in milliseconds.
+const ACTIVE_MS: i64 = 10_000;
+
+/// Returns the replicas in `log_dirs` with the coordinators' state. `with_producers` adds the open transactions of
+/// every replica, and requires a stopped broker.
+///
+/// # Errors
+///
+/// Fails if a directory cannot be read, or a coordinator's segment is corrupt.
+pub(crate) fn read_logs(log_dirs: &[PathBuf], with_producers: bool) -> anyhow::Result<BrokerLogs> {
+    let logs = read_once(log_dirs, with_producers)?;
+    let mut transactions = logs
+        .replicas
+        .values()
+        .flat_map(|replica| replica.transactions.values());
+    if logs.is_running && transactions.any(|it| it.is_active && it.pending.is_empty()) {
+        // Only waiting distinguishes a producer that has just stopped from one between two transactions.
+        pause(Duration::from_millis(ACTIVE_MS.unsigned_abs()));
+        return read_once(log_dirs, with_producers);
+    }
+    Ok(logs)
+}
+
+fn read_once(log_dirs: &[PathBuf], with_producers: bool) -> anyhow::Result<BrokerLogs> {
+    let active_after = Timestamp(wall().0.saturating_sub(ACTIVE_MS));
+    let mut logs = BrokerLogs::default();
+    for directory in log_dirs {
+        logs.is_running |= DirLock::is_held(directory)?;
+        let replicas = entries(directory)?
+            .into_par_iter()
+            .filter_map(|(name, is_directory)| {
+                let parsed =
+                    ReplicaName::parse(&name).filter(|it| is_directory && it.kind == ReplicaKind::Current)?;
+                let replica = read_replica(&directory.join(&name), &parsed, active_after, with_producers);
+                Some(replica.map(|replica| (name, replica)))
+            });
+        logs.replicas
+            .extend(replicas.collect::<anyhow::Result<BTreeMap<_, _>>>()?);
+    }
+    Ok(logs)
+}
+
+fn read_replica(
+    path: &Path,
+    name: &ReplicaName,
+    active_after: Timestamp,
+    with_producers: bool,
+) -> anyhow::Result<ReplicaLog> {
+    let mut replica = ReplicaLog::default();
+    if name.topic == TRANSACTIONS_TOPIC {
+        replica.transactions = read_transactions(path)?.transactions(active_after);
+    } else if with_producers {
+        replica.open = open_transactions(path)?;
+    }
+    Ok(replica)
+}
