@@ -1,4 +1,6 @@
 import java.io.FileReader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -47,6 +49,10 @@ public class Workload {
                 case "token" -> token(admin);
                 // abandon TOPIC GROUP: commits a transaction and leaves another open; each has a record and an offset
                 case "abandon" -> abandon(properties, words.get(0), words.get(1));
+                // commit-later TOPIC DIR: sends ten records, creates DIR/open, commits once that is removed, and creates DIR/committed
+                case "commit-later" -> commitLater(properties, words.get(0), Path.of(words.get(1)));
+                // abort TOPIC: aborts a transaction with one record
+                case "abort" -> abort(properties, words.get(0));
                 // await-brokers COUNT: waits until exactly COUNT brokers are live
                 case "await-brokers" -> awaitBrokers(admin, Integer.parseInt(words.get(0)));
                 // authenticate: prints "accepted" or "rejected"
@@ -83,13 +89,41 @@ public class Workload {
         System.out.println(token.tokenInfo().tokenId() + " " + token.hmacAsBase64String());
     }
 
-    /** Uses the transactional id of {@code Witness transactions}, which therefore aborts the open transaction. */
-    @SuppressWarnings("removal")
-    private static void abandon(Properties properties, String topic, String group) throws Exception {
+    /** Uses the transactional id of {@code Witness transactions}, which therefore aborts an open transaction. */
+    private static KafkaProducer<String, String> transactionalProducer(Properties properties, String topic) {
         properties.put("transactional.id", "writer-of-" + topic);
         properties.put("transaction.timeout.ms", "3600000");
         var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer());
         producer.initTransactions();
+        return producer;
+    }
+
+    private static void commitLater(Properties properties, String topic, Path dir) throws Exception {
+        try (var producer = transactionalProducer(properties, topic)) {
+            producer.beginTransaction();
+            for (int count = 0; count < 10; count++) {
+                producer.send(new ProducerRecord<>(topic, "key", "committed")).get();
+            }
+            Path open = Files.createFile(dir.resolve("open"));
+            while (Files.exists(open)) {
+                Thread.sleep(100);
+            }
+            producer.commitTransaction();
+            Files.writeString(dir.resolve("committed"), "");
+        }
+    }
+
+    private static void abort(Properties properties, String topic) throws Exception {
+        try (var producer = transactionalProducer(properties, topic)) {
+            producer.beginTransaction();
+            producer.send(new ProducerRecord<>(topic, "key", "aborted")).get();
+            producer.abortTransaction();
+        }
+    }
+
+    @SuppressWarnings("removal")
+    private static void abandon(Properties properties, String topic, String group) throws Exception {
+        var producer = transactionalProducer(properties, topic);
         for (int offset = 1; offset <= 2; offset++) {
             producer.beginTransaction();
             producer.send(new ProducerRecord<>(topic, 0, "key", "transaction " + offset)).get();

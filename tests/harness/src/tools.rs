@@ -58,6 +58,8 @@ pub enum Tool {
     MetadataShell,
     /// `kafka-metadata-quorum`
     MetadataQuorum,
+    /// `kafka-transactions`
+    Transactions,
     /// `kafka-cluster`
     Cluster,
     /// `kafka-features`
@@ -123,6 +125,7 @@ impl Tool {
             ),
             Tool::MetadataShell => "org.apache.kafka.shell.MetadataShell",
             Tool::MetadataQuorum => "org.apache.kafka.tools.MetadataQuorumCommand",
+            Tool::Transactions => "org.apache.kafka.tools.TransactionsCommand",
             Tool::Cluster => moved(3, "kafka.tools.ClusterTool", "org.apache.kafka.tools.ClusterTool"),
             Tool::Features => moved(
                 3,

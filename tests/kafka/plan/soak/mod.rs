@@ -8,3 +8,4 @@ mod interference;
 mod mistakes;
 mod offline;
 mod online;
+mod transactions;
