@@ -87,6 +87,11 @@ fn inter_broker(properties: &Properties) -> String {
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut findings = undefined_listeners(file);
+    findings.extend(
+        [LISTENERS, ADVERTISED]
+            .into_iter()
+            .filter_map(|key| invalid_host(file, key)),
+    );
     let Some(old) = file.own_original().filter(|_| file.is_broker) else {
         return findings;
     };
@@ -196,6 +201,17 @@ fn text(addresses: &Addresses) -> String {
         .iter()
         .map(|(name, address)| format!("{name}://{address}"))
         .join(",")
+}
+
+/// Reports a host that Kafka cannot parse, such as a placeholder that the old container image replaced.
+fn invalid_host(file: &File<'_>, key: &str) -> Option<Finding> {
+    let value = file.properties.get(key).filter(|value| !value.contains("${"))?;
+    let is_valid = |char: char| char.is_ascii_alphanumeric() || "%-.:_".contains(char);
+    let (name, address) = parse(value)
+        .into_iter()
+        .find(|(_, address)| !host(address).chars().all(is_valid))?;
+    let problem = format!("{key} has {name}://{address}; expected a host name or an IP address");
+    Some(file.at(Code::InvalidValue, key, problem))
 }
 
 /// Reports keys that name a listener which the node does not have, or cannot use for the purpose.
