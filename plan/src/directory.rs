@@ -13,6 +13,8 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use kraft_bridge_protocol::NodeId;
+
 use crate::{Manifest, Node, Stage};
 
 /// A plan directory and its manifest.
@@ -83,6 +85,11 @@ impl Plan {
         self.path
             .join(format!("nodes/{}", node.id))
             .join(stage.file_name(node.form))
+    }
+
+    /// Returns the path of the unchanged copy of the file that was passed as `--broker-config`.
+    pub fn given(&self, node: NodeId) -> PathBuf {
+        self.path.join(format!("nodes/{node}/.given"))
     }
 
     /// Returns the original file of the first broker, which has the settings for ZooKeeper.

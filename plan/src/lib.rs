@@ -19,6 +19,7 @@ mod manifest;
 pub mod restart;
 mod revert_target;
 mod runbook;
+mod running;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
@@ -26,3 +27,4 @@ pub use directory::{Plan, PlanError};
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage};
 pub use revert_target::RevertTargetError;
 pub use runbook::runbook;
+pub use running::RunningConfig;

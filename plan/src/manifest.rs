@@ -32,6 +32,9 @@ pub struct Manifest {
     pub keeps_controllers: bool,
     /// True if the cluster ends with its voters in the metadata log (KIP-853).
     pub has_dynamic_quorum: bool,
+    /// The principals that the plan adds to `super.users`.
+    #[serde(default)]
+    pub node_principals: Vec<String>,
     /// Blockers that the operator accepted, as for `--accept`.
     pub accepted: Vec<String>,
     /// All brokers and controllers, ordered by id.
@@ -82,7 +85,7 @@ pub enum Form {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Stage {
-    /// A broker's unchanged file.
+    /// A broker's own file, with the values that the broker ran with when the plan was created.
     Original,
     /// Online, if [`Manifest::upgrades_brokers`]: a broker on Kafka 3.9 in ZooKeeper mode, with
     /// `inter.broker.protocol.version` set to the source release.

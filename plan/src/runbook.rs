@@ -205,7 +205,9 @@ fn describe_operation(operation: Operation) -> &'static str {
 
 fn describe_task(task: Task) -> &'static str {
     match task {
-        Task::Check | Task::Recheck | Task::CheckKraft | Task::FindProcess => "This changes nothing.",
+        Task::Check | Task::Recheck | Task::CheckKraft | Task::FindProcess | Task::ReadSettings => {
+            "This changes nothing."
+        }
         Task::Prepare => "The written log is read back and verified, and each broker's offsets are recorded.",
         Task::CheckPrepared | Task::CheckRestart => "An unprepared broker would start with empty replicas.",
         Task::ReadCoordinators | Task::ReadProducers => "They are read from the log directories.",

@@ -8,6 +8,7 @@ mod features;
 mod log_reader;
 mod migration;
 mod quorum_status;
+mod running_config;
 mod runtime;
 mod uri;
 
@@ -19,6 +20,7 @@ pub(crate) use features::upgrade_features;
 pub(crate) use log_reader::{LiveQuorum, ReadOutcome};
 pub(crate) use migration::{MigrationRequestError, send_migration_request, send_to_leader};
 pub(crate) use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
+pub(crate) use running_config::{RunningConfigs, running_configs};
 pub(crate) use runtime::runtime;
 pub use uri::{QuorumUri, QuorumUriError};
 pub(crate) use uri::{SCHEME, reported_endpoint};

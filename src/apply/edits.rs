@@ -4,8 +4,8 @@ use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Launch, Scope, position};
+use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
@@ -41,7 +41,8 @@ pub(super) fn check(plan: &Plan, observer: &mut Observer, findings: &mut Finding
     let launches = position(&plan.manifest, &journal::read(plan)?)?
         .running
         .into_values();
-    for launch in launches.filter(|launch| seen.is_running(launch.node)) {
+    // The other nodes restart again, and are compared with their next file then.
+    for launch in launches.filter(|launch| launch.stage == Stage::Final && seen.is_running(launch.node)) {
         let (file, copy) = (config(plan, &launch)?, copy(plan, launch.node));
         let started_with = if_exists(fs::read(&copy)).map_err(FileError::at(&copy, "read"))?;
         let current = fs::read(&file).map_err(FileError::at(&file, "read"))?;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use sha2::{Digest, Sha256};
 
@@ -34,6 +35,11 @@ pub(super) fn tasks(plan: &Plan) -> PathBuf {
 /// Returns the file with the findings that the confirmation shows.
 pub(super) fn findings(plan: &Plan) -> PathBuf {
     plan.state().join("findings.json")
+}
+
+/// Returns the file with the settings that a node last ran with.
+pub(super) fn settings(plan: &Plan, node: NodeId) -> PathBuf {
+    plan.state().join(format!("node-{node}.settings.json"))
 }
 
 /// Returns the latest parity report.

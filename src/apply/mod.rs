@@ -19,6 +19,7 @@ mod process;
 mod programs;
 mod restart;
 mod revert;
+mod settings;
 mod summary;
 mod tasks;
 
@@ -194,6 +195,10 @@ impl<'a> Driver<'a> {
                     }
                     Effect::CheckPrograms(programs) => {
                         let result = self.check_programs(&programs);
+                        input = Some(self.conclude(result)?);
+                    }
+                    Effect::CompareSettings(restarts) => {
+                        let result = self.compare_settings(goal, &restarts);
                         input = Some(self.conclude(result)?);
                     }
                     Effect::CheckAction(action) => {

@@ -108,7 +108,7 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
             operations::capture(plan, &live)?;
             Some(live)
         }
-        Task::Format | Task::Undo | Task::FindProcess | Task::Revert(_) => None,
+        Task::Format | Task::Undo | Task::FindProcess | Task::ReadSettings | Task::Revert(_) => None,
     })
 }
 

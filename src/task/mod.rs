@@ -13,6 +13,7 @@ mod inputs;
 mod process;
 pub(crate) mod revert;
 mod runner;
+mod settings;
 mod workspace;
 
 use std::collections::BTreeMap;
@@ -33,6 +34,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::command::BuildingBlock;
 use self::revert::{DirectoryChanges, RevertInput, Stamp};
 use self::runner::Runner;
+pub(crate) use self::settings::ProcessConfig;
 use self::workspace::Workspace;
 use crate::output::error_message;
 use crate::signal::interruption;
@@ -70,6 +72,8 @@ pub(crate) struct Response {
     pub(crate) is_owned_by_root: Option<bool>,
     /// [`Task::FindProcess`]: whether the node's process runs.
     pub(crate) is_running: Option<bool>,
+    /// [`Task::ReadSettings`]: the configuration of the node's process, or why it is unknown.
+    pub(crate) settings: Option<Result<ProcessConfig, String>>,
     /// [`Task::Prepare`] on a controller: the digest of the records that were written.
     pub(crate) digest: Option<String>,
     /// [`Task::Prepare`] on a broker, and its last check in a revert: the content of its offsets file.

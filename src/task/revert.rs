@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_migration::finding::{Code, Notice};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;
@@ -29,6 +29,9 @@ use crate::revert::MetadataExport;
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Files in each log directory that a broker rewrites whenever it runs, in either mode.
 const REWRITTEN_FILES: [&str; 2] = [".kafka_cleanshutdown", "replication-offset-checkpoint"];
+
+/// The findings of `revert-broker` about its two files. A plan compares the running broker instead.
+const FILE_DIFFERENCES: [Code; 2] = [Code::RestartChangesSetting, Code::SettingsNotChecked];
 
 /// The parameters of a [`RevertTask`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -119,7 +122,10 @@ impl Runner<'_> {
     fn check_broker(&mut self, input: RevertInput, is_final: bool) -> anyhow::Result<()> {
         directories::check_access(&self.load(input.stage)?)?;
         let (output, _) = self.revert_broker(input, is_final)?.report::<BrokerOutput>()?;
-        self.response.findings.extend(output.findings);
+        let is_kept = |finding: &Notice| !FILE_DIFFERENCES.iter().any(|code| finding.is(*code));
+        self.response
+            .findings
+            .extend(output.findings.into_iter().filter(is_kept));
         self.response.directories = output.directories;
         let stage = self.plan.manifest.revert_stage(input.release);
         self.require_no_blockers(stores_on_host(self.plan, self.node, stage))
@@ -132,7 +138,10 @@ impl Runner<'_> {
             .option("--old-config", self.config(manifest.revert_stage(input.release)))
             .option("--from", exports(self.plan, is_final))
             .option("--to", input.release.to_string());
-        Ok(accepted(manifest).fold(command, |command, code| command.option("--accept", code)))
+        let codes = accepted(manifest)
+            .map(String::as_str)
+            .chain(FILE_DIFFERENCES.map(Code::name));
+        Ok(codes.fold(command, |command, code| command.option("--accept", code)))
     }
 
     /// Waits until the node has exited, and adds the stamps that show a later run to the response.

@@ -17,11 +17,11 @@ use serde::Deserialize;
 use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
 use super::revert::RevertInput;
-use super::{BuildingBlock, Response, directories};
+use super::{BuildingBlock, Response, directories, settings};
 use crate::accept::{accept, parse_accepted};
 use crate::broker_dir::{JOURNAL, read_logs};
 use crate::offline::log_dir_paths;
-use crate::output::{FindingsText, needs_review};
+use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::plan_check::EXPECTED;
 use crate::{MigrateOptions, Source};
@@ -62,6 +62,11 @@ impl<'a> Runner<'a> {
             Task::Format => self.format(),
             Task::CheckKraft => self.run_prepare_broker(self.prepare_broker(Stage::Kraft)?.flag("--online")),
             Task::Undo => self.undo(),
+            Task::ReadSettings => {
+                let settings = settings::read(&self.load(Stage::Final)?);
+                self.response.settings = Some(settings.map_err(|error| error_message(&error)));
+                Ok(())
+            }
             Task::FindProcess => self.find_process(),
             Task::Revert(task) => self.revert(task, revert.context("the request has no release")?),
         }

@@ -46,7 +46,7 @@ const ON_OTHER_HOSTS: &str = "`apply` checks the other hosts' files";
 /// The checks of the files, each with the codes that it reports. All other codes belong to the last.
 #[rustfmt::skip]
 const FILE_CHECKS: [(&str, &[Code]); 6] = [
-    (MATCH, &[Code::BrokerConfigMissing, Code::PlanForOtherCluster, Code::PlanOutOfDate]),
+    (MATCH, &[Code::BrokerConfigMissing, Code::PlanForOtherCluster, Code::PlanOutOfDate, Code::RegistrationDiffers]),
     ("keys, values and classes", &[
         Code::ClassNotChecked, Code::ClassNotFound, Code::ConfigFileInvalid, Code::DuplicateKey, Code::InvalidValue,
         Code::OauthHandlerRemoved, Code::RemovedKey, Code::UnknownKey,

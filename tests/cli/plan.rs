@@ -72,7 +72,7 @@ fn offline_plan_is_private_and_migrate_accepts_its_files() {
     assert_eq!(names(&plan_dir).join(" "), expected);
     assert_eq!(
         names(&plan_dir.join("nodes/1")),
-        ["original.properties", "server.properties"]
+        [".given", "original.properties", "server.properties"]
     );
     let mut migrate = kraft_bridge();
     migrate.args(["migrate", "--dry-run", "--from", CAPTURE, "--old-config"]);

@@ -61,7 +61,7 @@ impl Host {
         capture(host.0.path(), &znodes);
         host.write(
             "zk.properties",
-            "broker.id=1\nlog.dirs=data\nzookeeper.connect=zk:2181\n",
+            "broker.id=1\nlisteners=PLAINTEXT://h1:9092\nlog.dirs=data\nzookeeper.connect=zk:2181\n",
         );
         host.write(
             "kraft.properties",
@@ -194,6 +194,11 @@ fn blocker_changes_nothing() {
         host.write("zk.properties", format!("{lines}\nzookeeper.connect=zk:2181\n"));
         assert!(host.apply(1).contains("[revert-config-differs]"));
     }
+    host.write(
+        "zk.properties",
+        "log.dirs=data\nzookeeper.connect=zk:2181\nlog.retention.hours=1",
+    );
+    assert!(host.apply(1).contains("would become log.retention.hours=1"));
     assert!(host.data() == original);
 }
 

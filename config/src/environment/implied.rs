@@ -31,13 +31,6 @@ pub(super) fn apache(variables: &Values, values: &mut Values) {
         let listeners: Vec<String> = advertised.split(',').map(any_host).collect();
         set(values, LISTENERS, listeners.join(","));
     }
-    // The images have different defaults, but only Confluent's runs in ZooKeeper mode.
-    if non_empty(values, "process.roles")
-        .or(non_empty(values, "log.dirs"))
-        .is_none()
-    {
-        set(values, "log.dirs", "/var/lib/kafka/data");
-    }
     if advertised.contains("SSL://") {
         secret_files(variables, values);
     }

@@ -87,7 +87,7 @@ fn confluent_defaults_and_secret_files_are_translated() {
     let file = decode(text);
 
     assert_eq!(file.get("listeners"), Some("SSL://0.0.0.0:9093"));
-    assert_eq!(file.get("log.dirs"), Some("/var/lib/kafka/data"));
+    assert_eq!(file.get("log.dirs"), None);
     assert_eq!(
         file.get("ssl.keystore.location"),
         Some("/etc/kafka/secrets/b1.jks")

@@ -123,6 +123,7 @@ mod tests {
             upgrades_brokers: false,
             keeps_controllers,
             has_dynamic_quorum: false,
+            node_principals: Vec::new(),
             accepted: Vec::new(),
             nodes: vec![node(1, "a"), node(3000, "a"), node(3001, "b")],
         })

@@ -5,11 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 use kraft_bridge_config::{Properties, log_dirs, protocol_for_listener_name};
 use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::context::{Context, Scope};
 use super::definitions::list;
-use super::file::File;
+use super::file::{File, Mode};
+use super::registration;
 
 pub(super) const LISTENERS: &str = "listeners";
 pub(super) const ADVERTISED: &str = "advertised.listeners";
@@ -85,6 +88,26 @@ fn inter_broker(properties: &Properties) -> String {
     name.unwrap_or("PLAINTEXT").to_uppercase()
 }
 
+/// Returns the listeners of `new` whose settings are compared with `old`, each with its security protocol. The
+/// controller listener is among them if both files use it.
+pub(super) fn compared_listeners(new: &Properties, old: &Properties) -> BTreeMap<String, String> {
+    let mut listeners = broker_listeners(new);
+    if Mode::new(old).uses_controllers && Mode::new(new).uses_controllers {
+        let names = names(new, "controller.listener.names").into_iter();
+        listeners.extend(names.map(|name| (name.clone(), protocol(new.get(PROTOCOL_MAP), &name))));
+    }
+    listeners
+}
+
+/// Returns a broker's dynamic configs that define its listeners.
+pub(super) fn dynamic_listeners(
+    cluster: &LegacyCluster,
+    id: NodeId,
+) -> impl Iterator<Item = (&str, &str)> + Clone {
+    let keys = [LISTENERS, ADVERTISED, PROTOCOL_MAP].into_iter();
+    keys.filter_map(move |key| Some((key, cluster.broker_config(id, key)?)))
+}
+
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut findings = undefined_listeners(file);
     findings.extend(
@@ -92,12 +115,17 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
             .into_iter()
             .filter_map(|key| invalid_host(file, key)),
     );
-    let Some(old) = file.own_original().filter(|_| file.is_broker) else {
-        return findings;
-    };
-    let dynamic = [LISTENERS, ADVERTISED, PROTOCOL_MAP].into_iter();
-    let dynamic = dynamic.filter_map(|key| Some((key, context.cluster.broker_config(file.id, key)?)));
-    let old = &old.properties.with_overrides(dynamic.clone());
+    if let Some(old) = file.own_original().filter(|_| file.is_broker) {
+        findings.extend(changes(file, &old.properties, context));
+    }
+    findings
+}
+
+/// Reports the listeners and log directories that differ from those in `old`.
+pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let dynamic = dynamic_listeners(context.cluster, file.id);
+    let old = &old.with_overrides(dynamic.clone());
     // In KRaft mode, a broker opens its listeners before it reads its dynamic configs.
     let new = &file
         .properties
@@ -111,28 +139,33 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
             ));
         }
     };
+    let excluded = replaced_listeners(old, new);
     for key in [LISTENERS, ADVERTISED] {
-        let (was, now) = (old_addresses(old, key), new_addresses(file, old, new, key));
+        let [was, [before_3, since_3]] =
+            [old, new].map(|file| configured(file, key).map(|all| without(all, &excluded)));
+        let now = if file.line() < (3, 0) { before_3 } else { since_3 };
         let follows_listeners = key == ADVERTISED && old.non_empty(key).or(new.non_empty(key)).is_none();
         if !follows_listeners && !was.contains(&now) && !is_registered(file, context, key, &now) {
             changed(key, text(&was[0]), text(&now));
         }
     }
-    let before = broker_listeners(old);
-    for (name, now) in broker_listeners(new) {
+    let before = compared_listeners(old, new);
+    for (name, now) in compared_listeners(new, old) {
         let was = before.get(&name).unwrap_or(&now);
         changed(PROTOCOL_MAP, format!("{name}:{was}"), format!("{name}:{now}"));
     }
     let key = INTER_BROKER
         .into_iter()
         .find(|key| new.get(key).or(old.get(key)).is_some());
-    changed(
-        key.unwrap_or(INTER_BROKER[0]),
-        inter_broker(old),
-        inter_broker(new),
-    );
+    if file.is_broker {
+        changed(
+            key.unwrap_or(INTER_BROKER[0]),
+            inter_broker(old),
+            inter_broker(new),
+        );
+    }
     // `prepare-broker` reads the directories themselves, which may have been moved.
-    if let (Scope::Plan, Ok(was), Ok(now)) = (context.scope, log_dirs(old), log_dirs(new))
+    if let (Scope::Plan | Scope::Restart, Ok(was), Ok(now)) = (context.scope, log_dirs(old), log_dirs(new))
         && BTreeSet::from_iter(&was) != BTreeSet::from_iter(&now)
     {
         let [was, now] = [was, now].map(|dirs| dirs.iter().map(|dir| dir.display()).join(","));
@@ -141,8 +174,8 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Returns the addresses that the old broker may have for `key`. Since Kafka 3.0, the second applies.
-fn old_addresses(old: &Properties, key: &str) -> [Addresses; 2] {
+/// Returns the addresses that a node may have for `key`. Since Kafka 3.0, the second applies.
+pub(super) fn configured(old: &Properties, key: &str) -> [Addresses; 2] {
     let first = |keys: &[&str]| keys.iter().find_map(|key| old.non_empty(key));
     let (hosts, ports): (&[&str], &[&str]) = match key {
         LISTENERS => (&["host.name"], &["port"]),
@@ -163,17 +196,19 @@ fn old_addresses(old: &Properties, key: &str) -> [Addresses; 2] {
         .or(listeners.filter(|_| !is_advertised))
         .unwrap_or(&legacy);
     let since_3 = old.non_empty(key).or(listeners).unwrap_or("PLAINTEXT://:9092");
-    [before_3, since_3].map(|value| without(parse(value), &names(old, "control.plane.listener.name")))
+    [before_3, since_3].map(parse)
 }
 
-/// Returns the addresses of the new file, except those that only controllers use.
-fn new_addresses(file: &File<'_>, old: &Properties, new: &Properties, key: &str) -> Addresses {
-    let mut excluded = names(old, "control.plane.listener.name");
-    if file.is_controller {
-        excluded.extend(names(new, "controller.listener.names"));
+/// Returns the listeners for controllers that come or go with a mode.
+fn replaced_listeners(old: &Properties, new: &Properties) -> BTreeSet<String> {
+    let mut replaced = BTreeSet::new();
+    for (file, other) in [(old, new), (new, old)] {
+        replaced.extend(names(file, "control.plane.listener.name"));
+        if Mode::new(file).is_controller && !Mode::new(other).is_controller {
+            replaced.extend(names(file, "controller.listener.names"));
+        }
     }
-    let value = new.non_empty(key).or(new.non_empty(LISTENERS));
-    without(parse(value.unwrap_or("PLAINTEXT://:9092")), &excluded)
+    replaced
 }
 
 fn without(mut addresses: Addresses, names: &BTreeSet<String>) -> Addresses {
@@ -183,20 +218,11 @@ fn without(mut addresses: Addresses, names: &BTreeSet<String>) -> Addresses {
 
 /// Returns whether the running broker advertises exactly these addresses, for example its default host name.
 fn is_registered(file: &File<'_>, context: &Context<'_>, key: &str, addresses: &Addresses) -> bool {
-    let endpoints = context
-        .cluster
-        .brokers
-        .get(&file.id)
-        .into_iter()
-        .flat_map(|broker| &broker.endpoints);
-    let registered = endpoints.map(|(name, endpoint)| {
-        let (host, port) = (endpoint.host.clone(), endpoint.port);
-        (name.clone(), Endpoint { host, port }.to_string())
-    });
-    key == ADVERTISED && registered.collect::<Addresses>() == *addresses
+    let broker = context.cluster.brokers.get(&file.id);
+    key == ADVERTISED && broker.is_some_and(|broker| registration::addresses(broker) == *addresses)
 }
 
-fn text(addresses: &Addresses) -> String {
+pub(super) fn text(addresses: &Addresses) -> String {
     addresses
         .iter()
         .map(|(name, address)| format!("{name}://{address}"))

@@ -7,7 +7,7 @@ use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_migration::translate::ids;
 
 use super::controllers::known_brokers;
-use crate::{Manifest, Method, Node, Plan, Stage};
+use crate::{Manifest, Method, Node, Plan};
 
 pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
     let manifest = &plan.manifest;
@@ -62,7 +62,7 @@ fn missing_brokers(manifest: &Manifest, cluster: &LegacyCluster) -> Vec<Finding>
 
 /// Compares the plan's copy with the file that it was made from, if that can be read on this host.
 fn changed_original(plan: &Plan, node: &Node) -> Option<Finding> {
-    let (path, copy) = (node.original.as_ref()?, plan.config(node, Stage::Original));
+    let (path, copy) = (node.original.as_ref()?, plan.given(node.id));
     let is_changed = fs::read(path).ok()? != fs::read(&copy).ok()?;
     let problem = format!(
         "the file of broker {} differs from its copy, {}",

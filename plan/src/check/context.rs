@@ -17,6 +17,8 @@ pub(super) enum Scope {
     Files,
     /// `apply`, on the node's own host, without the old cluster.
     Host,
+    /// Before a restart, with the running node in place of the old file.
+    Restart,
 }
 
 /// The inputs that are the same for all files.

@@ -54,6 +54,13 @@ pub(super) fn source_lines(source: ReleaseLine) -> Vec<ReleaseLine> {
     lines.sorted().dedup().collect()
 }
 
+/// Returns `release` if its definitions were read, and otherwise the next such release.
+pub(super) fn nearest(release: ReleaseLine) -> ReleaseLine {
+    source_lines(release)
+        .first()
+        .map_or(release, |line| release.max(*line))
+}
+
 /// Returns the definitions of a config in all releases, oldest first.
 pub(crate) fn history(name: &str) -> &'static [BrokerConfig] {
     let all = broker_config_history();
@@ -176,7 +183,7 @@ pub(super) fn expected(config: &BrokerConfig, value: &str, ignores_case: bool) -
 
 /// Returns a form of a value that is the same for all values with the same effect. A number is multiplied by
 /// `factor`.
-pub(super) fn normalized(name: &str, value: &str, factor: i64) -> String {
+pub(crate) fn normalized(name: &str, value: &str, factor: i64) -> String {
     let value = RENAMED
         .iter()
         .fold(value.to_owned(), |value, (old, new)| value.replace(old, new));

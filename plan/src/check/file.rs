@@ -22,14 +22,40 @@ pub(super) struct File<'a> {
     pub(super) is_broker: bool,
     pub(super) is_controller: bool,
     pub(super) stage: Stage,
-    /// The release whose definitions apply.
+    /// The release whose rules apply, among those that a migration runs.
     pub(super) release: Release,
+    /// The release whose definitions apply, which is older after a revert.
+    pub(super) line: ReleaseLine,
     /// True if `kraft-bridge serve` will read the file.
     pub(super) is_kraft_bridge: bool,
     /// True if the node is known to run on this host.
     pub(super) is_local: bool,
     /// The old file that this one replaces.
     pub(super) original: Option<&'a ZkBrokerConfig>,
+}
+
+/// The roles and the connections that a configuration gives a node.
+#[derive(Clone, Copy)]
+pub(super) struct Mode {
+    pub(super) is_broker: bool,
+    pub(super) is_controller: bool,
+    pub(super) uses_zookeeper: bool,
+    pub(super) uses_controllers: bool,
+}
+
+impl Mode {
+    pub(super) fn new(file: &Properties) -> Mode {
+        let roles = file.non_empty("process.roles");
+        let is_migrating = file
+            .flag("zookeeper.metadata.migration.enable")
+            .is_ok_and(|is_set| is_set);
+        Mode {
+            is_broker: roles.is_none_or(|roles| roles.contains("broker")),
+            is_controller: roles.is_some_and(|roles| roles.contains("controller")),
+            uses_zookeeper: roles.is_none() || is_migrating,
+            uses_controllers: roles.is_some() || is_migrating,
+        }
+    }
 }
 
 impl<'a> File<'a> {
@@ -43,6 +69,7 @@ impl<'a> File<'a> {
             is_controller: config.roles.controller,
             stage: Stage::Final,
             release,
+            line: definitions::line(release),
             is_kraft_bridge: false,
             is_local: false,
             original: None,
@@ -54,6 +81,11 @@ impl<'a> File<'a> {
         let path = plan.config(node, stage);
         let invalid = |error| error_finding(Code::ConfigFileInvalid, &path, &error);
         let is_final = stage == Stage::Final;
+        let release = if is_final {
+            plan.manifest.release
+        } else {
+            Release::V3_9
+        };
         let mut file = File {
             properties: Properties::load(&path).map_err(invalid)?,
             config: None,
@@ -61,11 +93,8 @@ impl<'a> File<'a> {
             is_broker: node.broker.is_some(),
             is_controller: node.controller.is_some(),
             stage,
-            release: if is_final {
-                plan.manifest.release
-            } else {
-                Release::V3_9
-            },
+            release,
+            line: definitions::line(release),
             is_kraft_bridge: node.broker.is_none() && (!is_final || plan.manifest.keeps_controllers),
             is_local: false,
             original: None,
@@ -100,7 +129,7 @@ impl<'a> File<'a> {
     }
 
     pub(super) fn line(&self) -> ReleaseLine {
-        definitions::line(self.release)
+        self.line
     }
 
     /// Returns a finding about one key of this file.
@@ -115,7 +144,7 @@ impl<'a> File<'a> {
 }
 
 /// Returns a finding about one key of a file.
-pub(super) fn key_finding(code: Code, path: &Path, key: &str, problem: impl Into<String>) -> Finding {
+pub(crate) fn key_finding(code: Code, path: &Path, key: &str, problem: impl Into<String>) -> Finding {
     code.at(format!("{}: {key}", path.display()), problem)
 }
 

@@ -203,7 +203,7 @@ fn dynamic_lists(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
 }
 
 /// Returns `key=value`, unless the value may be or contain a secret.
-pub(super) fn entry(key: &str, value: &str) -> String {
+pub(crate) fn entry(key: &str, value: &str) -> String {
     let is_public = [ALLOW_EVERYONE, SUPER_USERS].contains(&key) || !is_sensitive_broker_config(key);
     let has_user_info = value.contains("://") && value.contains('@');
     format!(

@@ -5,6 +5,7 @@
 //!               settings, addresses, security ── the broker's old file and its dynamic configs
 //! all files     topology, connections ── the manifest, each other
 //! the manifest  cluster ── the registered brokers
+//! a restart     settings, addresses ── the running node
 //! ```
 //!
 //! [`plan`] runs all of them. [`controllers`] and [`broker`] run those that apply to the files given to
@@ -25,8 +26,10 @@ mod file;
 mod hazards;
 mod keys;
 mod oauth;
+mod registration;
 mod remote_storage;
 mod removed_keys;
+mod running;
 mod security;
 mod settings;
 mod stores;
@@ -47,8 +50,12 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;
+pub(crate) use self::file::key_finding;
 use self::file::{File, config_finding, error_finding};
+pub(crate) use self::keys::entry;
+pub use self::running::{RunningNode, reverted_broker};
 pub use self::security::access_control_evidence;
+pub(crate) use self::settings::is_critical;
 use crate::{Node, Plan, Stage};
 
 /// Checks every file of a plan, and that the plan matches the cluster. Of the stores that the brokers already
@@ -63,6 +70,11 @@ pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>
             Ok(original) => originals.push((node.id, original)),
             Err(error) => findings.push(error_finding(Code::ConfigFileInvalid, &path, &error)),
         }
+    }
+    // Later, the brokers run other files, and each restart is compared with the running node.
+    if !plan.started().exists() {
+        let compare = |(id, old): &(_, ZkBrokerConfig)| registration::findings(*id, &old.properties, cluster);
+        findings.extend(originals.iter().flat_map(compare));
     }
     let old = originals.iter().map(|(_, original)| original);
     let mut context = Context::new(Scope::Plan, cluster, old.collect());

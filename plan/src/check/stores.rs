@@ -148,7 +148,7 @@ impl Stores<'_> {
             );
             return Some(match self.context.scope {
                 Scope::Plan => finding,
-                Scope::Files | Scope::Host => finding.with_advice("not checked", ""),
+                Scope::Files | Scope::Host | Scope::Restart => finding.with_advice("not checked", ""),
             });
         }
         let is_edited = self.is_edited(store);

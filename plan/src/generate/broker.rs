@@ -2,15 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{self, Path};
+use std::path::{self, Path, PathBuf};
 
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
 use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, legacy_control_listener};
+use kraft_bridge_metadata::records::SecurityProtocol;
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::{self, LegacyCluster};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{GenerateError, translate};
+use crate::RunningConfig;
+use crate::check::{is_critical, key_finding};
 use crate::document::Document;
 
 pub(super) const INTER_BROKER: &str = "inter.broker.listener.name";
@@ -19,7 +23,13 @@ pub(super) const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.pro
 /// The configuration file of a broker in ZooKeeper mode.
 #[derive(Debug)]
 pub struct BrokerFile {
+    /// The file as it was passed.
+    pub(super) given: Document,
+    /// The file with the values that the broker runs with.
     pub(super) document: Document,
+    /// The differences between the two, and the values that are unknown.
+    pub(super) findings: Vec<Finding>,
+    jaas_file: Option<PathBuf>,
     /// The configuration with resolved references. Its values are compared, but never written.
     pub(super) resolved: Properties,
     /// For the inter-broker and control plane listeners: the login module in the JAAS file, or why there is none.
@@ -58,7 +68,10 @@ impl BrokerFile {
             path: path.to_owned(),
             source,
         })?;
-        let document = Document::parse(&path, &content)?;
+        Ok(BrokerFile::new(Document::parse(&path, &content)?, jaas_file))
+    }
+
+    fn new(document: Document, jaas_file: Option<&Path>) -> BrokerFile {
         let resolved = document.values().clone().resolved().with_jaas_file(jaas_file);
         let listeners = [
             inter_broker_listener(&resolved),
@@ -68,11 +81,59 @@ impl BrokerFile {
             let login = jaas_file_credentials(&resolved, &listener, mechanism(&resolved));
             (listener, login)
         });
-        Ok(BrokerFile {
+        BrokerFile {
+            given: document.clone(),
             document,
+            findings: Vec::new(),
+            jaas_file: jaas_file.map(Path::to_owned),
             resolved,
             jaas_file_logins: logins.into(),
-        })
+        }
+    }
+
+    /// Takes the values of the running broker, or reports why they are unknown.
+    pub(super) fn with_running(self, id: NodeId, running: Result<RunningConfig, String>) -> BrokerFile {
+        let mut document = self.document.clone();
+        let mut findings = Vec::new();
+        let unknown = match running {
+            Ok(running) => {
+                findings = running.update(&mut document, id);
+                let missing = running
+                    .hidden_keys()
+                    .filter(|key| self.resolved.get(key).is_none());
+                findings.extend(missing.map(|key| self.missing_value(id, key)));
+                let problem =
+                    format!("broker {id} does not reveal passwords, super users or plugin settings");
+                (!running.is_complete()).then_some((problem, Severity::Info))
+            }
+            Err(reason) => Some((
+                format!("the settings of broker {id} are unknown: {reason}"),
+                Severity::Warning,
+            )),
+        };
+        findings.extend(unknown.map(|(problem, severity)| {
+            let finding = Code::SettingsNotChecked.at(self.path().display().to_string(), problem);
+            let impact = "the plan has the file's values, and `apply` compares them on the broker's host";
+            finding.with_severity(severity).with_advice(impact, "")
+        }));
+        BrokerFile {
+            given: self.given,
+            findings,
+            ..BrokerFile::new(document, self.jaas_file.as_deref())
+        }
+    }
+
+    fn missing_value(&self, id: NodeId, key: &str) -> Finding {
+        let problem = format!("broker {id} runs with a hidden value for {key}, which the file does not set");
+        let finding = key_finding(Code::RestartChangesSetting, self.path(), key, problem).with_advice(
+            "the broker would restart without it",
+            "copy the value from the broker's command line or its own file into this file, and plan again",
+        );
+        if is_critical(key) {
+            finding
+        } else {
+            finding.with_severity(Severity::Warning)
+        }
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -117,22 +178,25 @@ impl BrokerFile {
 }
 
 impl Broker {
-    fn new(id: NodeId, file: BrokerFile, cluster: &LegacyCluster) -> Result<Broker, GenerateError> {
+    pub(super) fn new(
+        id: NodeId,
+        file: BrokerFile,
+        cluster: &LegacyCluster,
+    ) -> Result<Broker, GenerateError> {
         let dynamic = translate::static_dynamic_configs(cluster, id, &file.resolved);
         let overrides = || dynamic.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let resolved = file.resolved.with_overrides(overrides());
-        if file.document.image().is_some() && !translate::has_log_dirs(&resolved) {
-            return Err(file.error(
-                "the log directory is not set, and its default depends on the container image; set \
-                 KAFKA_LOG_DIRS to the directory that the broker uses"
-                    .to_owned(),
-            ));
-        }
         let listener = inter_broker_listener(&resolved);
-        let registered = cluster
-            .brokers
-            .get(&id)
-            .and_then(|broker| broker.endpoints.get(&listener));
+        let registered = cluster.brokers.get(&id).and_then(|broker| {
+            // If the listeners are not in the file, one without security can still serve DescribeConfigs.
+            let is_plain = |other: &&legacy::Endpoint| other.security_protocol == SecurityProtocol::Plaintext;
+            let mut all = broker.endpoints.values();
+            broker
+                .endpoints
+                .get(&listener)
+                .or(all.clone().find(is_plain))
+                .or(all.next())
+        });
         let registered = registered.map(|endpoint| Endpoint {
             host: endpoint.host.clone(),
             port: endpoint.port,
@@ -158,6 +222,18 @@ impl Broker {
             listener,
             endpoint,
         })
+    }
+
+    /// Fails if the log directory would be the default of a container image.
+    pub(super) fn require_log_dirs(&self) -> Result<(), GenerateError> {
+        if self.file.document.image().is_none() || translate::has_log_dirs(&self.resolved) {
+            return Ok(());
+        }
+        Err(self.file.error(
+            "the log directory is not set, and its default depends on the container image; set \
+             KAFKA_LOG_DIRS to the directory that the broker uses"
+                .to_owned(),
+        ))
     }
 
     /// Returns the name of a listener's security protocol.

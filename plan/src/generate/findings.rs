@@ -18,7 +18,11 @@ use crate::{Method, Node, Stage};
 type Configs = BTreeMap<(NodeId, Stage), Document>;
 
 pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Configs) -> Vec<Finding> {
-    let mut findings = Vec::new();
+    let mut findings = generator
+        .brokers
+        .iter()
+        .flat_map(|broker| broker.file.findings.clone())
+        .collect_vec();
     let first = &generator.brokers[0];
     let mut credentials = BTreeSet::new();
     if !context.options.has_command_config {

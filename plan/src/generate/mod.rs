@@ -35,12 +35,13 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use self::broker::Broker;
 pub use self::broker::BrokerFile;
 use self::quorum::Quorum;
+pub(crate) use self::releases::PROTOCOL_VERSION;
 use self::releases::Releases;
 pub use self::releases::{ReportedVersions, Version};
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
-use crate::{Manifest, Method, Node, Stage, lists};
+use crate::{Manifest, Method, Node, RunningConfig, Stage, lists};
 
 /// The choices of the operator. Each field is an option of `kraft-bridge plan`.
 #[derive(Clone, Debug)]
@@ -70,6 +71,8 @@ pub struct Generated {
     pub manifest: Manifest,
     /// A file for each of [`Manifest::stages`] of each node.
     pub configs: BTreeMap<(NodeId, Stage), Document>,
+    /// Each broker's file as it was passed.
+    pub given: BTreeMap<NodeId, Document>,
     /// Client properties for the inter-broker listener, with the first broker's credentials.
     pub broker_client: Document,
     /// Client properties for the controller listener.
@@ -128,6 +131,26 @@ impl<'a> Generator<'a> {
         Ok(Generator { cluster, brokers })
     }
 
+    /// Replaces the values in the files with those that the brokers run with. `running` returns a broker's
+    /// settings, or why they are unknown.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if the resulting listeners are invalid.
+    pub fn with_running(
+        self,
+        mut running: impl FnMut(NodeId) -> Result<RunningConfig, String>,
+    ) -> Result<Generator<'a>, GenerateError> {
+        let brokers = self
+            .brokers
+            .into_iter()
+            .map(|Broker { id, file, .. }| Broker::new(id, file.with_running(id, running(id)), self.cluster));
+        Ok(Generator {
+            cluster: self.cluster,
+            brokers: brokers.collect::<Result<_, _>>()?,
+        })
+    }
+
     /// Returns each broker's id and inter-broker listener.
     pub fn endpoints(&self) -> impl Iterator<Item = (NodeId, &Endpoint)> {
         self.brokers.iter().map(|broker| (broker.id, &broker.endpoint))
@@ -151,11 +174,13 @@ impl<'a> Generator<'a> {
         random: [u8; 32],
     ) -> Result<Generated, GenerateError> {
         self.check(options)?;
+        self.brokers.iter().try_for_each(Broker::require_log_dirs)?;
         let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
+        let quorum = Quorum::new(self, options, random);
         let context = Context {
             options,
-            manifest: self.manifest(options, &releases)?,
-            quorum: Quorum::new(self, options, random),
+            manifest: self.manifest(options, &releases, &quorum)?,
+            quorum,
             shared: SharedSettings::new(&self.brokers, self.cluster, &releases),
             releases,
         };
@@ -180,6 +205,11 @@ impl<'a> Generator<'a> {
             findings: findings::all(self, &context, &configs),
             broker_client: clients::for_brokers(first, &file),
             controller_client: clients::for_controllers(first, &file, &context.quorum),
+            given: self
+                .brokers
+                .iter()
+                .map(|broker| (broker.id, broker.file.given.clone()))
+                .collect(),
             manifest: context.manifest,
             configs,
         })
@@ -214,7 +244,12 @@ impl<'a> Generator<'a> {
         Ok(())
     }
 
-    fn manifest(&self, options: &Options, releases: &Releases) -> Result<Manifest, GenerateError> {
+    fn manifest(
+        &self,
+        options: &Options,
+        releases: &Releases,
+        quorum: &Quorum,
+    ) -> Result<Manifest, GenerateError> {
         let cluster_id = ids::cluster_id(self.cluster).ok_or_else(|| {
             invalid("ZooKeeper has no readable /cluster/id; check the chroot in zookeeper.connect")
         })?;
@@ -250,6 +285,7 @@ impl<'a> Generator<'a> {
             upgrades_brokers: releases.upgrades_brokers,
             keeps_controllers: options.keeps_controllers,
             has_dynamic_quorum: options.has_dynamic_quorum,
+            node_principals: quorum.added_principals(&self.brokers),
             accepted: options.accepted.clone(),
             nodes,
         })

@@ -67,6 +67,17 @@ impl Quorum {
         }
     }
 
+    /// Returns the principals that [`Quorum::add_super_users`] adds to some broker's file.
+    pub(super) fn added_principals(&self, brokers: &[Broker]) -> Vec<String> {
+        let lacks = |broker: &Broker, principal: &String| {
+            !super_users(broker.written.get(SUPER_USERS).unwrap_or_default()).contains(principal)
+        };
+        let mut added = self.principals.clone();
+        added
+            .retain(|principal| self.has_authorizer && brokers.iter().any(|broker| lacks(broker, principal)));
+        added
+    }
+
     pub(super) fn uses_tls(&self) -> bool {
         self.protocol.ends_with("SSL")
     }

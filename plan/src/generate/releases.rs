@@ -14,7 +14,7 @@ use super::broker::Broker;
 use super::{GenerateError, Options, invalid};
 use crate::Method;
 
-pub(super) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
+pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 /// The first release whose migration mode is usable (KAFKA-16121).
 const MIGRATION_MIN: Version = Version(3, 6, 2);
 /// The last release with a ZooKeeper mode.

@@ -59,6 +59,8 @@ pub enum Task {
     Undo,
     /// Any node: report whether its process runs. Changes nothing.
     FindProcess,
+    /// Any node: read the command line and the configuration file of its process. Changes nothing.
+    ReadSettings,
     /// A task of a revert.
     Revert(RevertTask),
 }

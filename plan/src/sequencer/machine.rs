@@ -7,6 +7,7 @@ use kraft_bridge_migration::health::Phase;
 use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
+use super::comparisons::Compared;
 use super::gates::Wait;
 use super::history::History;
 use super::journal::{Event, outline};
@@ -38,7 +39,7 @@ enum Pending {
     Observe(Scope),
     FindProcesses(Vec<NodeId>),
     Execute(Action),
-    CheckPrograms,
+    Check,
     CheckAction,
     Confirm,
     Sleep(Scope),
@@ -63,6 +64,7 @@ pub struct Sequencer {
     needs_finalized: bool,
     /// The index of the step at which this run last checked the programs.
     programs_checked_at: Option<usize>,
+    compared: Compared,
     pending: Pending,
     done: Done,
     now: Timestamp,
@@ -107,6 +109,7 @@ impl Sequencer {
             was_interrupted,
             needs_finalized,
             programs_checked_at: None,
+            compared: Compared::default(),
             pending: Pending::Begin,
             done: Done::default(),
             now: Timestamp(0),
@@ -135,6 +138,11 @@ impl Sequencer {
     /// effect is [`Effect::Exit`], or its result is the next input.
     pub fn step(&mut self, now: Timestamp, input: Input) -> Vec<Effect> {
         self.now = now;
+        match self.pending {
+            Pending::Confirm => self.compared = Compared::default(),
+            Pending::Execute(_) | Pending::Sleep(_) => self.compared.recent.clear(),
+            _ => {}
+        }
         match (mem::replace(&mut self.pending, Pending::Exit), input) {
             (Pending::Begin, Input::Begin) if self.is_complete => self.exit(),
             (Pending::Begin, Input::Begin) => {
@@ -151,13 +159,11 @@ impl Sequencer {
             }
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
             (Pending::CheckAction, Input::Executed(Ok(()))) => self.exit(),
-            (Pending::CheckPrograms, Input::Executed(Ok(()))) => {
+            (Pending::Check, Input::Executed(Ok(()))) => {
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
-            (Pending::CheckAction | Pending::CheckPrograms, Input::Executed(Err(problem))) => {
-                self.fail(problem)
-            }
+            (Pending::CheckAction | Pending::Check, Input::Executed(Err(problem))) => self.fail(problem),
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
@@ -196,6 +202,11 @@ impl Sequencer {
             }
             match self.situation(observation).decide(step) {
                 Err(wait) => return self.wait(wait, scope),
+                Ok(Decision::Execute(action, _))
+                    if !action.is_check() && self.compare(observation, Some(&action)) =>
+                {
+                    return;
+                }
                 Ok(Decision::Execute(action, warnings)) if self.is_dry_run && !action.is_check() => {
                     if self.pass_later_gates(observation, scope) {
                         self.warn(warnings);
@@ -205,6 +216,12 @@ impl Sequencer {
                     return;
                 }
                 Ok(Decision::Execute(action, warnings)) => return self.execute(action, warnings),
+                Ok(Decision::Confirm(_))
+                    if self.situation(observation).later_gates().is_ok()
+                        && self.compare(observation, None) =>
+                {
+                    return;
+                }
                 Ok(Decision::Confirm(_)) if !self.pass_later_gates(observation, scope) => return,
                 Ok(Decision::Confirm(_)) if self.is_dry_run => self.finish(Event::Finished { step }),
                 Ok(Decision::Confirm(question)) => {
@@ -233,6 +250,24 @@ impl Sequencer {
             Err(wait) => self.wait(wait, scope),
         }
         is_open
+    }
+
+    /// Requests the comparisons of settings that must precede an action or the confirmation. Returns false if
+    /// none is due.
+    fn compare(&mut self, observation: &Observation, action: Option<&Action>) -> bool {
+        let restarts = self
+            .situation(observation)
+            .due_comparisons(action, &self.compared);
+        let is_repeated = mem::replace(&mut self.compared.has_all, true);
+        if restarts.is_empty() || self.is_dry_run && is_repeated {
+            return false;
+        }
+        self.compared
+            .recent
+            .extend(restarts.iter().map(|restart| restart.running.node));
+        self.pending = Pending::Check;
+        self.effects.push(Effect::CompareSettings(restarts));
+        true
     }
 
     fn situation<'a>(&'a self, observation: &'a Observation) -> Situation<'a> {
@@ -298,7 +333,7 @@ impl Sequencer {
 
     fn check_programs(&mut self) {
         self.programs_checked_at = Some(self.history.next);
-        self.pending = Pending::CheckPrograms;
+        self.pending = Pending::Check;
         self.effects
             .push(Effect::CheckPrograms(self.history.programs(&self.manifest)));
     }

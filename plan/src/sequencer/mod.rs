@@ -11,6 +11,7 @@
 //! as proof that a node has stopped or started.
 
 mod action;
+mod comparisons;
 mod effect;
 mod gates;
 mod history;
@@ -32,6 +33,7 @@ pub(crate) mod step;
 pub(crate) mod testing;
 
 pub use action::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
+pub use comparisons::Restart;
 pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;

@@ -320,7 +320,7 @@ impl Step {
                 Task::Format => "Format the controllers",
                 Task::CheckKraft => "Check that the brokers can run in KRaft mode",
                 Task::Undo => "Revert the changes to the directories",
-                Task::FindProcess => "Look for the processes of the nodes",
+                Task::FindProcess | Task::ReadSettings => "Look for the processes of the nodes",
                 Task::Revert(task) => task.title(),
             },
             Step::Await(Condition::Shadow) => "Wait for the shadow phase",

@@ -36,6 +36,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         upgrades_brokers: false,
         keeps_controllers: false,
         has_dynamic_quorum: false,
+        node_principals: Vec::new(),
         accepted: Vec::new(),
         nodes: ids.into_iter().map(node).collect(),
     }

@@ -8,9 +8,12 @@ mod random;
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_config::Properties;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::Severity;
-use kraft_bridge_plan::check;
+use kraft_bridge_migration::finding::{Finding, Severity};
+use kraft_bridge_plan::check::{self, RunningNode};
+use kraft_bridge_plan::sequencer::Launch;
+use kraft_bridge_plan::{Plan, Program, RunningConfig, Stage};
 
 use self::random::RandomPlan;
 
@@ -32,6 +35,7 @@ fn generated_files_have_no_blockers() {
                 source,
             }) => {
                 findings.extend(check::plan(&plan, &cluster, &BTreeSet::new()));
+                findings.extend(restart_findings(&plan));
                 findings.retain(|finding| finding.severity == Severity::Blocker);
                 failures.extend(
                     findings
@@ -43,4 +47,48 @@ fn generated_files_have_no_blockers() {
         }
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+/// Compares each file of a node with each other one, as the restarts of a migration, rollback or revert do.
+fn restart_findings(plan: &Plan) -> Vec<Finding> {
+    let (manifest, mut findings) = (&plan.manifest, Vec::new());
+    for node in &manifest.nodes {
+        let stages = manifest.stages(node).into_iter().map(|stage| {
+            let program = match stage {
+                Stage::Final => Program::KafkaNew,
+                _ if node.broker.is_none() => Program::KraftBridge,
+                _ if manifest.upgrades_brokers && stage != Stage::Original => Program::KafkaBridge,
+                _ => Program::KafkaOld,
+            };
+            let path = plan.config(node, stage);
+            let file = Properties::decode(&path, &std::fs::read(&path).unwrap()).unwrap();
+            (
+                Launch {
+                    node: node.id,
+                    program,
+                    stage,
+                },
+                file,
+            )
+        });
+        let stages: Vec<_> = stages.collect();
+        for ((running, file), (next, next_file)) in itertools::iproduct!(&stages, &stages) {
+            let is_possible = match (running.stage, next.stage) {
+                // A revert to an older release shortens the default retention of offsets.
+                (_, Stage::Original) if next.program.newest_release(manifest) < (2, 0) => false,
+                (Stage::Upgrade | Stage::Final, Stage::Original) | (Stage::Kraft, Stage::Migration) => true,
+                (_, Stage::Original) => !manifest.upgrades_brokers,
+                (from, to) => from < to,
+            };
+            if is_possible {
+                let (config, release) = (
+                    RunningConfig::from_file(file),
+                    next.program.newest_release(manifest),
+                );
+                findings
+                    .extend(RunningNode::new(manifest, *running, &config).compare(next_file, release, None));
+            }
+        }
+    }
+    findings
 }

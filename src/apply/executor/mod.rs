@@ -150,6 +150,11 @@ impl<'a> Executor<'a> {
         }
     }
 
+    /// Returns true if the operator runs the tasks on other hosts.
+    pub(super) fn has_manual_tasks(&self) -> bool {
+        self.options.is_manual() && self.options.node_hook.is_none()
+    }
+
     /// Stops or starts nodes. The caller must observe whether that had any effect.
     pub(super) fn control(
         &self,

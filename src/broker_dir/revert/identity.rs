@@ -1,47 +1,11 @@
-//! Checks that the log directories and both configuration files are those of one broker, and that none is missing.
+//! Checks that the log directories are those of one broker, and that none is missing.
 
-use std::collections::BTreeSet;
-use std::path::PathBuf;
-
-use itertools::Itertools;
-use kraft_bridge_config::{ConfigError, KafkaConfig, log_dirs};
-use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::state::DirectoryState;
 use super::{BrokerRevert, finding};
 use crate::broker_dir::plan::check_owner;
-
-/// Returns a blocker for each difference between the files that would make the broker miss its replicas.
-///
-/// # Errors
-///
-/// [`ConfigError`] if `log.dirs` of the old file is invalid.
-pub(crate) fn check_old_config(
-    config: &KafkaConfig,
-    old: &ZkBrokerConfig,
-) -> Result<Vec<Finding>, ConfigError> {
-    let mut problems = Vec::new();
-    // Without `broker.id`, the broker takes its id from `meta.properties`.
-    if let Some(id) = old.broker_id.filter(|id| *id != config.node_id) {
-        problems.push(format!("broker.id is {id}, but node.id is {}", config.node_id));
-    }
-    let old_paths = log_dirs(&old.properties)?;
-    let resolved = |paths: &[PathBuf]| -> BTreeSet<PathBuf> {
-        let resolve = |path: &PathBuf| path.canonicalize().unwrap_or_else(|_| path.clone());
-        paths.iter().map(resolve).collect()
-    };
-    if resolved(&old_paths) != resolved(&config.log_dirs) {
-        let list = |paths: &[PathBuf]| paths.iter().map(|path| path.display()).join(",");
-        let (old, new) = (list(&old_paths), list(&config.log_dirs));
-        problems.push(format!(
-            "log.dirs is {old}, but the KRaft configuration has {new}"
-        ));
-    }
-    let blocker = |problem| finding(Code::RevertConfigDiffers, &old.path, problem);
-    Ok(problems.into_iter().map(blocker).collect())
-}
 
 /// Returns the valid `meta.properties` that the directories had in KRaft mode, and adds a blocker for each other.
 pub(super) fn check_owners(

@@ -41,7 +41,6 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::OffsetAndEpoch;
 
-pub(crate) use self::identity::check_old_config;
 pub(crate) use self::plan::{DirectorySummary, RevertPlan};
 pub(crate) use self::space::{Backups, size_text};
 pub(crate) use self::state::Stage;

@@ -7,18 +7,18 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::{RunningConfig, check};
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
 use super::Outcome;
 use crate::accept::{Acceptance, count_blockers};
 use crate::broker_dir::coordinator::Conversion;
-use crate::broker_dir::revert::{
-    Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo, check_old_config,
-};
+use crate::broker_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
 use crate::broker_dir::{self, BrokerNode, Disk, LogDir};
 use crate::output::Output;
 use crate::revert::CommittedMetadata;
@@ -132,7 +132,7 @@ impl RevertBroker {
             accepted: &self.accept,
             is_dry_run: !self.apply,
         };
-        let plan = RevertPlan::new(&revert, directories, check_old_config(config, &old)?)?;
+        let plan = RevertPlan::new(&revert, directories, compare(config, &old, &revert))?;
         let applied = self.apply && !plan.is_blocked();
         if applied {
             metadata.require_receipt(release)?;
@@ -153,6 +153,23 @@ impl RevertBroker {
             backups: backups.transpose()?,
         })
     }
+}
+
+/// Reports the settings that differ between the broker's KRaft file and its ZooKeeper-mode file.
+fn compare(config: &KafkaConfig, old: &ZkBrokerConfig, revert: &BrokerRevert<'_>) -> Vec<Finding> {
+    let mut settings = RunningConfig::from_file(&config.properties);
+    for name in [String::new(), config.node_id.to_string()] {
+        let dynamic = revert
+            .image
+            .configs
+            .get(ConfigResource::Broker, &name)
+            .into_iter()
+            .flatten();
+        settings
+            .dynamic
+            .extend(dynamic.map(|(key, value)| (key.clone(), value.clone())));
+    }
+    check::reverted_broker(config.node_id, &settings, &old.properties, revert.release)
 }
 
 fn undo(node_id: NodeId, directories: &[LogDir], out: &mut Output) -> anyhow::Result<Outcome> {

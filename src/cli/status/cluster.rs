@@ -191,6 +191,7 @@ pub(super) mod tests {
             upgrades_brokers: false,
             keeps_controllers: false,
             has_dynamic_quorum: false,
+            node_principals: Vec::new(),
             accepted: Vec::new(),
             nodes: [1, 2, 3, 3000].map(node).into(),
         }

@@ -7,12 +7,13 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use kraft_bridge_config::{Properties, has_zookeeper_credentials};
+use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, Version};
+use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions, Version};
 
 use super::Source;
+use crate::admin::running_configs;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]
@@ -50,14 +51,41 @@ pub(crate) fn create_plan(request: &PlanRequest, directory: &Path) -> anyhow::Re
         Some(file) => Properties::load(file)?,
         None => generator.broker_client().values().clone().resolved(),
     };
-    let mut reported = match request.from {
-        Some(_) => BTreeMap::new(),
-        None => versions::query(&generator, &cluster, &client),
+    let (releases, mut running, reason) = match request.from {
+        Some(_) => (
+            BTreeMap::new(),
+            BTreeMap::new(),
+            "--from does not connect to the brokers",
+        ),
+        None => {
+            let registered = generator
+                .endpoints()
+                .filter(|(id, _)| cluster.brokers.contains_key(id));
+            let running = running_configs(registered, ClientConfig::decode(&client).map_err(Into::into));
+            (
+                versions::query(&generator, &cluster, &client),
+                running,
+                "it is not running",
+            )
+        }
     };
-    for (id, _) in generator.endpoints() {
-        let release = &mut reported.entry(id).or_default().release;
-        *release = request.source_release.or(*release);
-    }
+    let protocols: BTreeMap<_, Version> = running
+        .iter()
+        .filter_map(|(id, config)| Some((*id, config.as_ref().ok()?.protocol.as_ref()?.parse().ok()?)))
+        .collect();
+    let generator =
+        generator.with_running(|id| running.remove(&id).unwrap_or_else(|| Err(reason.to_owned())))?;
+    let reported = generator.endpoints().map(|(id, _)| {
+        let release = request.source_release.or(releases.get(&id).copied());
+        (
+            id,
+            ReportedVersions {
+                release,
+                protocol: protocols.get(&id).copied(),
+            },
+        )
+    });
+    let reported = reported.collect();
     let mut random = [0; 32];
     getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
     let generated = generator.generate(&request.options, &reported, random)?;

@@ -81,6 +81,9 @@ fn write_nodes(plan: &Plan, generated: &Generated) -> anyhow::Result<()> {
                 &generated.configs[&(node.id, stage)].to_bytes(),
             )?;
         }
+        if let Some(given) = generated.given.get(&node.id) {
+            write_new(&plan.given(node.id), &given.to_bytes())?;
+        }
         sync_directory(&directory)?;
     }
     Ok(sync_directory(&nodes)?)

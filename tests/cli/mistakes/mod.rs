@@ -6,6 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
+use kraft_bridge_config::Properties;
+use kraft_bridge_config::legacy::listener_protocols;
 use kraft_bridge_plan::Plan;
 use tempfile::TempDir;
 
@@ -74,9 +76,12 @@ impl Cluster {
 
     /// Replaces the capture with one that has these brokers, each with its port, and more znodes.
     fn register(&self, brokers: &[(u16, u16)], more: &[(&str, &str)]) {
+        let protocols = listener_protocols(&Properties::load(&self.path("1.properties")).unwrap()).unwrap();
+        let protocols = format!(r#""listener_security_protocol_map":{protocols:?}"#);
         let registration = |(id, port): &(u16, u16)| {
-            let endpoints = format!(r#""endpoints":["INTERNAL://{}:{port}"]"#, self.host);
-            let protocols = r#""listener_security_protocol_map":{"INTERNAL":"PLAINTEXT"}"#;
+            let host = self.host;
+            let endpoints =
+                format!(r#""endpoints":["INTERNAL://{host}:{port}","EXTERNAL://{host}:910{id}"]"#);
             (
                 format!("/brokers/ids/{id}"),
                 format!(r#"{{"version":5,{endpoints},{protocols}}}"#),
@@ -355,11 +360,11 @@ fn plan_must_match_the_cluster_until_apply_changes_it() {
     ));
     for (brokers, code) in [
         (&[(1, 9001), (2, 9002), (3, 9003)][..], "broker-config-missing"),
-        (&[(1, 9001), (2, 9999)], "plan-out-of-date"),
+        (&[(1, 9001), (2, 9999)], "plan-out-of-date registration-differs"),
         (&[(1, 9001)], "plan-out-of-date"),
     ] {
         cluster.register(brokers, &[]);
-        assert_eq!(cluster.blockers(""), [code], "{brokers:?}");
+        assert_eq!(cluster.blockers("").join(" "), code, "{brokers:?}");
     }
     let controller = r#"{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":1}"#;
     cluster.register(&[(1, 9001), (2, 9002)], &[("/controller", controller)]);

@@ -16,6 +16,9 @@ pub(super) const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
 /// The producer of the workload's open transaction has exited, so the transaction cannot end in the shutdown.
 const ACCEPT_OPEN_TRANSACTION: &str = "--accept revert-transaction-in-progress";
 
+/// The settings of a broker that is down are unknown.
+const KILLED_BROKER: &str = "--accept settings-not-checked";
+
 /// Returns the options of a cluster that stays writable without one broker.
 pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
     let additional = Properties::new()
@@ -23,6 +26,8 @@ pub(super) fn options(version: &'static str, brokers: usize) -> HookedOptions {
             "log.dirs",
             DISKS.map(|disk| format!("@LOG_DIR@/{disk}")).join(","),
         )
+        // The default is shorter before Kafka 2.0.
+        .with("offsets.retention.minutes", 10080)
         .with("password.encoder.secret", ENCODER_SECRET)
         .with("delegation.token.master.key", TOKEN_KEY)
         .with("transaction.max.timeout.ms", 3_600_000);
@@ -64,7 +69,8 @@ impl Scenario {
     /// Runs the dry run, which must name the consumer-protocol group and must not stop or start a node.
     fn dry_run(&self) {
         let history = self.migration.history();
-        let output = self.run(ACCEPT_OPEN_TRANSACTION, 0);
+        assert!(self.run("", 1).contains("error[settings-not-checked]"));
+        let output = self.run(&format!("{ACCEPT_OPEN_TRANSACTION} {KILLED_BROKER}"), 0);
         assert!(
             output.contains("modern") && output.contains("writer-of-payments"),
             "{output}"
@@ -87,7 +93,10 @@ impl Scenario {
         checks::assert_has_workload(&before);
 
         self.dry_run();
-        self.run(&format!("--apply --yes {ACCEPT_OPEN_TRANSACTION}"), 0);
+        self.run(
+            &format!("--apply --yes {ACCEPT_OPEN_TRANSACTION} {KILLED_BROKER}"),
+            0,
+        );
         let brokers = cluster.broker_ids();
         migration.assert_running(&brokers, Some("kafka-old"));
         let mut controllers = migration.controllers.clone();

@@ -1,15 +1,66 @@
 //! The authorizer's class, and the access that its settings grant.
 
+use std::collections::BTreeSet;
+
 use itertools::Itertools;
-use kraft_bridge_config::{AUTHORIZER_CLASS, super_users};
+use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, super_users};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
+use super::not_comparable;
 use crate::check::context::{Context, Scope};
 use crate::check::file::File;
 use crate::controller_keys::SUPER_USERS;
+use crate::running::is_opaque;
+
+/// The access that an authorizer grants without an ACL.
+struct Access {
+    super_users: BTreeSet<String>,
+    allows_everyone: bool,
+}
+
+impl Access {
+    /// Returns `None` if there is no authorizer.
+    fn new(file: &Properties) -> Option<Access> {
+        file.non_empty(AUTHORIZER_CLASS).map(|_| Access {
+            super_users: super_users(file.get(SUPER_USERS).unwrap_or_default()),
+            allows_everyone: file.flag(ALLOW_EVERYONE).is_ok_and(|allows| allows),
+        })
+    }
+
+    /// Returns the access that both grant.
+    fn common(self, other: &Access) -> Access {
+        Access {
+            super_users: &self.super_users & &other.super_users,
+            allows_everyone: self.allows_everyone && other.allows_everyone,
+        }
+    }
+
+    /// Returns the key and the description of each difference.
+    fn changes(&self, new: &Access, ignored: &[String]) -> Vec<(&'static str, String)> {
+        let mut changes = Vec::new();
+        for (more, fewer, adverb) in [(self, new, "no longer"), (new, self, "also")] {
+            let users = more.super_users.difference(&fewer.super_users);
+            let users = users.filter(|user| !ignored.contains(user)).join(";");
+            if !users.is_empty() {
+                changes.push((
+                    SUPER_USERS,
+                    format!("{SUPER_USERS} would {adverb} contain {users}"),
+                ));
+            }
+        }
+        let (was, now) = (self.allows_everyone, new.allows_everyone);
+        if was != now {
+            changes.push((
+                ALLOW_EVERYONE,
+                format!("{ALLOW_EVERYONE}={was} would become {now}"),
+            ));
+        }
+        changes
+    }
+}
 
 /// Reports another authorizer, and access that all of `originals` grant and the file does not. `security` and
 /// `connections` report access that is added.
@@ -18,11 +69,44 @@ pub(super) fn of_authorizer(
     originals: &[&ZkBrokerConfig],
     context: &Context<'_>,
 ) -> Vec<Finding> {
-    let Some(first) = originals.first() else {
-        return Vec::new();
+    // A hand-written file may add or remove the authorizer deliberately.
+    let first = originals.first().filter(|_| context.scope == Scope::Plan);
+    let mut findings = Vec::from_iter(first.and_then(|old| other_class(file, &old.properties)));
+    let old = originals.iter().filter_map(|old| Access::new(&old.properties));
+    if let (Some(old), Some(new)) = (old.reduce(|a, b| a.common(&b)), Access::new(&file.properties)) {
+        let lost = old.changes(&new.common(&old), &[]).into_iter();
+        findings.extend(lost.map(|(key, problem)| file.at(Code::SettingChanged, key, problem)));
+    }
+    findings
+}
+
+/// Reports another authorizer, and all access that is added or removed, except for the `ignored` super users.
+pub(in crate::check) fn access_changes(
+    file: &File<'_>,
+    old: &Properties,
+    ignored: &[String],
+) -> Vec<Finding> {
+    let mut findings = Vec::from_iter(other_class(file, old));
+    let (Some(was), Some(now)) = (Access::new(old), Access::new(&file.properties)) else {
+        return findings;
     };
-    let mut findings = Vec::new();
-    let mut add = |key, problem: String| findings.push(file.at(Code::SettingChanged, key, problem));
+    let mut changes = was.changes(&now, ignored);
+    for key in [SUPER_USERS, ALLOW_EVERYONE] {
+        let [was, now] = [old, &file.properties].map(|file| {
+            let parts = file.get(key).unwrap_or_default().split(';');
+            parts.filter(|part| is_opaque(part)).collect_vec()
+        });
+        if was != now {
+            changes.retain(|(changed, _)| *changed != key);
+            findings.push(not_comparable(file, key));
+        }
+    }
+    let changes = changes.into_iter();
+    findings.extend(changes.map(|(key, problem)| file.at(Code::SettingChanged, key, problem)));
+    findings
+}
+
+fn other_class(file: &File<'_>, old: &Properties) -> Option<Finding> {
     let translated = |class| {
         if ZOOKEEPER_AUTHORIZERS.contains(&class) {
             STANDARD_AUTHORIZER
@@ -30,41 +114,15 @@ pub(super) fn of_authorizer(
             class
         }
     };
-    let (was, now) = (
-        first.authorizer.as_deref(),
-        file.properties.non_empty(AUTHORIZER_CLASS),
-    );
-    let is_kept = if file.is_zookeeper_mode() {
-        was.map(translated) == now.map(translated) && now != Some(STANDARD_AUTHORIZER)
-    } else {
-        was.map(translated) == now.map(translated)
-    };
-    // A hand-written file may add or remove the authorizer deliberately.
-    if !is_kept && context.scope == Scope::Plan {
-        let [was, now] = [was, now].map(|class| class.unwrap_or("no authorizer"));
-        add(AUTHORIZER_CLASS, format!("{was} would become {now}"));
-    }
-    if was.is_none() || now.is_none() {
-        return findings;
-    }
-    let options = originals.iter().map(|old| old.decision_options()).collect_vec();
-    let kept = super_users(file.properties.get(SUPER_USERS).unwrap_or_default());
-    let lost = options[0].super_users.difference(&kept);
-    let lost = lost
-        .filter(|user| options.iter().all(|old| old.super_users.contains(*user)))
-        .join(";");
-    if !lost.is_empty() {
-        add(
-            SUPER_USERS,
-            format!("{SUPER_USERS} would no longer contain {lost}"),
-        );
-    }
-    let allows = file.properties.flag(ALLOW_EVERYONE).is_ok_and(|allows| allows);
-    if !allows && options.iter().all(|old| old.allow_everyone == Some(true)) {
-        add(
-            ALLOW_EVERYONE,
-            format!("{ALLOW_EVERYONE}=true would become false"),
-        );
-    }
-    findings
+    let [was, now] =
+        [old, &file.properties].map(|file| file.non_empty(AUTHORIZER_CLASS).unwrap_or("no authorizer"));
+    let is_kept =
+        translated(was) == translated(now) && !(file.is_zookeeper_mode() && now == STANDARD_AUTHORIZER);
+    (!is_kept).then(|| {
+        file.at(
+            Code::SettingChanged,
+            AUTHORIZER_CLASS,
+            format!("{was} would become {now}"),
+        )
+    })
 }

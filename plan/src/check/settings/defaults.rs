@@ -4,8 +4,9 @@ use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_migration::finding::{Code, Finding};
 
+use super::compared::{KRAFT_ONLY, NOT_COMPARED, ZOOKEEPER_ONLY, is_in, scopes};
 use super::value::{Setting, settings_of};
-use super::{CONTROLLERS_ONLY, NOT_COMPARED, TIERED_STORAGE, ZOOKEEPER_ONLY, is_in, scopes};
+use super::{CONTROLLERS_ONLY, TIERED_STORAGE};
 use crate::Stage;
 use crate::check::context::{Context, Scope};
 use crate::check::definitions::{self, LAST_SOURCE};
@@ -33,7 +34,8 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
                 && (other.id == file.id || other.is_controller && CONTROLLERS_ONLY.contains(&name))
         });
         let [was, now] = [source, file.line()].map(|line| setting.default(line).normalized);
-        let is_used = !scopes(file, &file.properties, name).is_empty() && !is_unused_feature(file, name);
+        let is_used =
+            !scopes(file, &Properties::default(), name).is_empty() && !is_unused_feature(file, name);
         let is_changed = was != now
             && setting.exists(source)
             && is_used
@@ -56,7 +58,9 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
 fn is_compared_default(name: &str) -> bool {
     // Before Kafka 4, the new group coordinator was a preview that required KRaft mode.
     let previews = ["group.consumer.", "group.coordinator.", "group.share."];
-    !is_in(&NOT_COMPARED, name) && !is_in(&ZOOKEEPER_ONLY, name) && !is_in(&previews, name)
+    ![&NOT_COMPARED[..], &KRAFT_ONLY, &ZOOKEEPER_ONLY, &previews]
+        .iter()
+        .any(|keys| is_in(keys, name))
 }
 
 fn is_unused_feature(file: &File<'_>, name: &str) -> bool {

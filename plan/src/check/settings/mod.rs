@@ -1,9 +1,11 @@
 //! Settings whose effective value would change.
 //!
 //! A broker's file is compared with its old one. A controller's is compared with the brokers' old files, for the
-//! settings that the controllers decide in KRaft mode. Dynamic configs override both sides.
+//! settings that the controllers decide in KRaft mode. Dynamic configs override both sides. Before a restart, the
+//! running node takes the place of the old file.
 
 mod authorizer;
+mod compared;
 mod defaults;
 mod disagreements;
 #[cfg(test)]
@@ -12,39 +14,38 @@ mod value;
 
 use std::collections::BTreeSet;
 
-use itertools::Itertools;
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, listener_prefix};
+use kraft_bridge_config::Properties;
 use kraft_bridge_controller::ReleaseLine;
-use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
+use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
+pub(super) use self::authorizer::access_changes;
 use self::authorizer::of_authorizer;
+use self::compared::{is_compared, is_in, is_per_listener, scopes};
 pub(super) use self::defaults::changed_defaults;
 pub(super) use self::disagreements::disagreements;
 use self::value::{Setting, Value, settings_of};
-use super::context::Context;
+use super::classes;
+use super::context::{Context, Scope};
 use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, list};
-use super::file::File;
-use super::{addresses, classes};
+use super::file::{File, Mode};
 use crate::controller_keys::{
     BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SUPER_USERS, TIERED_LIMITS, TIERED_STORAGE,
 };
+use crate::running::is_opaque;
 
-/// Keys that the migration must change, that only KRaft uses, or that another check compares. A final dot makes
-/// an entry a prefix.
-#[rustfmt::skip]
-const NOT_COMPARED: [&str; 30] = [
-    "broker.id", "broker.id.generation.enable", "node.id", "process.roles", "reserved.broker.max.id",
-    "broker.heartbeat.interval.ms", "broker.session.timeout.ms", "initial.broker.registration.timeout.ms",
-    "controller.listener.names", "controller.quorum.", "sasl.mechanism.controller.protocol", "metadata.",
-    "config.providers", "config.providers.", "early.start.listeners", "zookeeper.metadata.migration.enable",
-    "inter.broker.protocol.version", "log.message.format.version", "auto.include.jmx.reporter",
-    "listeners", "advertised.listeners", "listener.security.protocol.map", "log.dir", "log.dirs",
-    "control.plane.listener.name", "inter.broker.listener.name", "security.inter.broker.protocol",
-    AUTHORIZER_CLASS, ALLOW_EVERYONE, SUPER_USERS,
+/// The settings that limit how long messages and offsets are kept.
+const RETENTION: [&str; 3] = [
+    "log.retention.bytes",
+    "log.retention.ms",
+    "offsets.retention.minutes",
 ];
-/// Keys that only matter while a node connects to ZooKeeper.
-const ZOOKEEPER_ONLY: [&str; 3] = ["authorizer.zookeeper.", "password.encoder.", "zookeeper."];
+/// Parts of the names of the keys that concern retention or security.
+#[rustfmt::skip]
+const CRITICAL: [&str; 11] = [
+    "retention", "cleanup.policy", "ssl.", "sasl.", "authorizer", "principal", "password", "secret",
+    "delegation.token.", ALLOW_EVERYONE, SUPER_USERS,
+];
 /// Keys that a controller needs while it connects to ZooKeeper.
 const ZOOKEEPER_CONNECTION: [&str; 4] = [
     "password.encoder.",
@@ -52,29 +53,17 @@ const ZOOKEEPER_CONNECTION: [&str; 4] = [
     "zookeeper.set.acl",
     "zookeeper.ssl.",
 ];
-/// Keys that differ between brokers.
-const PER_BROKER: [&str; 4] = [
-    "broker.rack",
-    "sasl.jaas.config",
-    "ssl.key.password",
-    "ssl.keystore.",
-];
 /// Values that are safer during a migration, and only get a warning.
 const SAFER: [(&str, &str); 2] = [
     ("controlled.shutdown.enable", "true"),
     ("unclean.leader.election.enable", "false"),
 ];
 
-fn is_in(keys: &[&str], name: &str) -> bool {
-    keys.iter()
-        .any(|key| name == *key || key.ends_with('.') && name.starts_with(key))
-}
-
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let mut originals = context.originals.clone();
     if let Some(old) = file.original.filter(|_| file.is_broker) {
-        findings.extend(of_broker(file, old, context));
+        findings.extend(of_node(file, &old.properties, context));
         findings.extend(lost_jmx_reporter(file, &old.properties));
         findings.extend(defaults::rejected_timestamps(file, &old.properties, context));
         originals = vec![old];
@@ -87,8 +76,9 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     findings
 }
 
-fn of_broker(file: &File<'_>, old: &ZkBrokerConfig, context: &Context<'_>) -> Vec<Finding> {
-    let (cluster, old) = (context.cluster, &old.properties);
+/// Compares a node's file with its `old` settings, except for its addresses and its authorizer.
+pub(super) fn of_node(file: &File<'_>, old: &Properties, context: &Context<'_>) -> Vec<Finding> {
+    let cluster = context.cluster;
     let dynamic = |key: &str| {
         let is_encrypted = cluster
             .undecrypted_passwords
@@ -97,7 +87,7 @@ fn of_broker(file: &File<'_>, old: &ZkBrokerConfig, context: &Context<'_>) -> Ve
             .broker_config(file.id, key)
             .or(is_encrypted.then_some("[encrypted]"))
     };
-    let keys = old.keys().chain(file.properties.keys());
+    let keys = old.keys().chain(file.properties.keys()).chain(RETENTION);
     let names = keys.map(|key| {
         Some(Key::parse(key).name)
             .filter(|name| is_per_listener(name))
@@ -105,68 +95,86 @@ fn of_broker(file: &File<'_>, old: &ZkBrokerConfig, context: &Context<'_>) -> Ve
     });
     let names: BTreeSet<&str> = names
         .flat_map(settings_of)
-        .filter(|name| is_compared(file, name))
+        .filter(|name| is_compared(file, old, name, context))
         .collect();
     let settings = names.into_iter().flat_map(|name| {
         let scopes = scopes(file, old, name).into_iter();
         scopes.map(move |prefixes| Setting::new(name, prefixes))
     });
     let compare = |setting: Setting<'_>| {
-        let was = setting.lookup(LAST_SOURCE, |key| dynamic(key).or(old.get(key)));
+        let was = setting.lookup_any(|key| dynamic(key).or(old.get(key)));
+        if definitions::is_removed(setting.name(), file.line()) && !setting.exists(file.line()) {
+            return unsupported(file, &setting, &was?, context);
+        }
         let now = setting.lookup(file.line(), |key| dynamic(key).or(file.properties.get(key)));
         change(file, context, &setting, was, now)
     };
     settings.filter_map(compare).collect()
 }
 
-fn is_compared(file: &File<'_>, name: &str) -> bool {
-    let is_left_to_controllers = (is_in(&CONTROLLERS_ONLY, name) || is_in(&POLICIES, name))
-        && !file.is_controller
-        && file.properties.get(name).is_none();
-    !is_in(&NOT_COMPARED, name)
-        && !definitions::is_removed(name, file.line())
-        && (file.is_zookeeper_mode() || !is_in(&ZOOKEEPER_ONLY, name) && !is_left_to_controllers)
-        && (file.own_original().is_some() || !is_in(&PER_BROKER, name))
+/// Reports a setting that an older release does not have. `keys` reports those that a newer one has removed.
+fn unsupported(
+    file: &File<'_>,
+    setting: &Setting<'_>,
+    was: &Value,
+    context: &Context<'_>,
+) -> Option<Finding> {
+    let is_lost = file.line() < context.source
+        && setting.exists(context.source)
+        && was.normalized != setting.default(context.source).normalized;
+    let finding = file.at(
+        Code::SettingChanged,
+        was.key.as_ref()?,
+        format!("{was} has no equivalent in the next release"),
+    );
+    is_lost.then(|| finding.with_severity(Severity::Warning))
 }
 
-fn is_per_listener(name: &str) -> bool {
-    name.starts_with("ssl.") || name == "principal.builder.class" || definitions::is_per_mechanism(name)
+/// Returns true if a key concerns retention or security, so that an unknown value is a blocker.
+pub(crate) fn is_critical(key: &str) -> bool {
+    CRITICAL.iter().any(|part| key.contains(part))
 }
 
-/// Returns the key prefixes of a config for each listener and mechanism that uses it.
-fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<String>> {
-    if !is_per_listener(name) {
-        return vec![vec![String::new()]];
+fn not_comparable(file: &File<'_>, key: &str) -> Finding {
+    let problem =
+        format!("{key} cannot be compared, because a value is hidden or comes from a config provider");
+    let finding = file.at(Code::SettingsNotChecked, key, problem);
+    if is_critical(key) {
+        finding
+    } else {
+        finding.with_severity(Severity::Warning)
     }
-    let mut scopes = Vec::new();
-    for (listener, protocol) in addresses::broker_listeners(&file.properties) {
-        let (prefix, is_sasl) = (listener_prefix(&listener), protocol.starts_with("SASL"));
-        let mut prefixes = vec![prefix.clone(), String::new()];
-        if definitions::is_per_mechanism(name) {
-            let key = "sasl.enabled.mechanisms";
-            let enabled =
-                [&file.properties, old].map(|file| file.get(&format!("{prefix}{key}")).or(file.get(key)));
-            let mechanisms = enabled
-                .into_iter()
-                .flat_map(|enabled| list(enabled.unwrap_or("GSSAPI")));
-            // Brokers read a JAAS config only with both prefixes.
-            prefixes.retain(|_| name != "sasl.jaas.config");
-            for mechanism in mechanisms.filter(|_| is_sasl).dedup() {
-                scopes.push(
-                    [
-                        vec![format!("{prefix}{}.", mechanism.to_lowercase())],
-                        prefixes.clone(),
-                    ]
-                    .concat(),
-                );
-            }
-        } else if protocol.ends_with("SSL") || !name.starts_with("ssl.") {
-            // A SASL listener reads this key only with its own prefix.
-            prefixes.retain(|prefix| !(is_sasl && name == "ssl.client.auth" && prefix.is_empty()));
-            scopes.push(prefixes);
-        }
-    }
-    scopes
+}
+
+/// Compares a broker's ZooKeeper-mode file with a controller, for the settings that the broker takes over again.
+pub(super) fn returning_to_broker(
+    file: &File<'_>,
+    controller: &Properties,
+    context: &Context<'_>,
+) -> Vec<Finding> {
+    // During an online migration, policies are suspended.
+    let policies = POLICIES
+        .into_iter()
+        .filter(|_| !Mode::new(controller).uses_zookeeper);
+    let dynamic = |key: &str| context.cluster.broker_config(file.id, key);
+    let compare = |name: &str| {
+        let setting = Some(Setting::new(name, vec![String::new()])).filter(|it| it.exists(file.line()))?;
+        let was = setting.lookup_any(|key| dynamic(key).or(controller.get(key)));
+        let now = setting.lookup(file.line(), |key| dynamic(key).or(file.properties.get(key)));
+        let finding = change(file, context, &setting, was, now)?;
+        // The broker's own value is compared too, and the file cannot match two different ones.
+        Some(if BOTH_ROLES.contains(&name) {
+            finding.with_severity(Severity::Warning)
+        } else {
+            finding
+        })
+    };
+    CONTROLLERS_ONLY
+        .into_iter()
+        .chain(BOTH_ROLES)
+        .chain(policies)
+        .filter_map(compare)
+        .collect()
 }
 
 /// Reports the settings in which a controller differs from every broker. [`disagreements`] compares the brokers.
@@ -215,28 +223,33 @@ fn change(
     let name = setting.name();
     let key = [&now, &was]
         .into_iter()
-        .find_map(|value| value.as_ref()?.key.clone())?;
+        .find_map(|value| value.as_ref()?.key.clone());
+    let key = key.or_else(|| RETENTION.contains(&name).then(|| name.to_owned()))?;
     let now = now.unwrap_or_else(|| setting.default(file.line()));
+    let oldest = setting.default(definitions::nearest(context.source));
     let is_declared = !definitions::history(name).is_empty();
     let was = match was {
         Some(was) => was,
+        None if retains_less(name, &oldest, &now) => oldest,
         // `keys` reports an unknown key.
         None if !is_declared && !definitions::is_undeclared(name) => return None,
         None if is_declared && is_default(setting, &now, context.source, file.line()) => return None,
-        None => setting.default(LAST_SOURCE),
+        None => setting.default(context.source.max(LAST_SOURCE)),
     };
     if was.normalized == now.normalized {
         return None;
+    }
+    let is_reference = |value: &Value| is_opaque(&value.text);
+    if context.scope == Scope::Restart && now.key.is_some() && (is_reference(&was) || is_reference(&now)) {
+        return Some(not_comparable(file, &key));
     }
     let problem = match (was.to_string(), now.to_string()) {
         (was, now) if was == now => format!("{key} would differ from its old value"),
         (was, now) => format!("{was} would become {now}"),
     };
-    let definition = was
-        .key
-        .as_deref()
-        .and_then(|key| definitions::definition(Key::parse(key).name, file.line()));
-    let is_forced = definition.is_some_and(|config| definitions::expected(config, &was.text, true).is_some());
+    // One of the two releases would reject the other's value.
+    let is_forced =
+        is_invalid(&was, file.line()) || context.source > file.line() && is_invalid(&now, context.source);
     let is_unread = !is_declared && !definitions::is_undeclared(name) && !classes::has_plugin(file);
     let code = if file.is_broker && retains_less(name, &was, &now) {
         Code::RetentionReduced
@@ -252,6 +265,14 @@ fn change(
     })
 }
 
+fn is_invalid(value: &Value, line: ReleaseLine) -> bool {
+    let definition = value
+        .key
+        .as_deref()
+        .and_then(|key| definitions::definition(Key::parse(key).name, line));
+    definition.is_some_and(|config| definitions::expected(config, &value.text, true).is_some())
+}
+
 /// Returns whether a value is the default of the new release or of one that the old broker may be running, or
 /// belongs to a setting that no such release has.
 fn is_default(setting: &Setting<'_>, value: &Value, source: ReleaseLine, target: ReleaseLine) -> bool {
@@ -264,6 +285,7 @@ fn is_default(setting: &Setting<'_>, value: &Value, source: ReleaseLine, target:
         return true;
     }
     let mut lines = definitions::source_lines(source);
+    lines.iter_mut().for_each(|line| *line = source.max(*line));
     lines.retain(|line| setting.exists(*line));
     lines.is_empty()
         || lines
@@ -276,9 +298,8 @@ fn is_default(setting: &Setting<'_>, value: &Value, source: ReleaseLine, target:
 fn retains_less(name: &str, was: &Value, now: &Value) -> bool {
     let limit = |value: &Value| value.normalized.parse::<u64>().unwrap_or(u64::MAX);
     match name {
-        "log.retention.bytes" | "log.retention.ms" | "offsets.retention.minutes" => limit(now) < limit(was),
         "log.cleanup.policy" => list(&now.normalized).any(|policy| !was.normalized.contains(policy)),
-        _ => false,
+        _ => RETENTION.contains(&name) && limit(now) < limit(was),
     }
 }
 

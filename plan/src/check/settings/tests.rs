@@ -1,8 +1,8 @@
+use itertools::Itertools;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::*;
-use crate::check::context::Scope;
 use crate::check::testing::{self, broker_findings};
 
 const RULES: &str = "sasl.kerberos.principal.to.local.rules=RULE:[1:$1](.*)s/a/b/";

@@ -70,7 +70,19 @@ impl<'a> Setting<'a> {
         line: ReleaseLine,
         get: impl Fn(&str) -> Option<&'v str>,
     ) -> Option<Value> {
-        let is_read = |name: &str| !definitions::is_removed(name, line);
+        self.find(|name| !definitions::is_removed(name, line), get)
+    }
+
+    /// Returns the value that `get` sets with the configs of any release.
+    pub(super) fn lookup_any<'v>(&self, get: impl Fn(&str) -> Option<&'v str>) -> Option<Value> {
+        self.find(|_| true, get)
+    }
+
+    fn find<'v>(
+        &self,
+        is_read: impl Fn(&str) -> bool,
+        get: impl Fn(&str) -> Option<&'v str>,
+    ) -> Option<Value> {
         let mut names = self.names.iter().filter(|(name, _)| is_read(name));
         names.find_map(|(name, factor)| {
             let mut keys = self.prefixes.iter().map(|prefix| format!("{prefix}{name}"));

@@ -227,7 +227,8 @@ fn combined_node_overrides_generic_security_keys() {
 #[test]
 fn confluent_environment_keeps_its_directory_and_secret_files() {
     let file = "KAFKA_BROKER_ID=1\nKAFKA_ZOOKEEPER_CONNECT=zk\nKAFKA_ADVERTISED_LISTENERS=SSL://b1:9092\nKAFKA_HEAP_OPTS=-Xmx1g\n\
-                KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL\nKAFKA_SSL_KEYSTORE_FILENAME=b1.jks\nKAFKA_SSL_KEYSTORE_CREDENTIALS=pw\n";
+                KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL\nKAFKA_SSL_KEYSTORE_FILENAME=b1.jks\nKAFKA_SSL_KEYSTORE_CREDENTIALS=pw\n\
+                KAFKA_LOG_DIRS=/var/lib/kafka/data\n";
 
     let generated = Setup::new(&[file]).online().generate();
 

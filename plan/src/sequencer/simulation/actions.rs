@@ -30,6 +30,8 @@ pub(super) enum Violation {
     /// A directory was written, or ZooKeeper was captured, while a process was running.
     RunningProcess,
     LostMajority,
+    /// A node was started with another setting than it last ran with.
+    LostSetting,
     /// The point of no return was passed without a confirmation.
     Unconfirmed,
     /// A replica that was not in sync became the leader during an offline migration.
@@ -146,6 +148,7 @@ impl Cluster {
         let Launch { node, stage, .. } = launch;
         self.check(!self.processes.contains_key(&node), Violation::DoubleStart);
         self.check_start_in_revert(launch);
+        self.check(self.settings.is_kept(launch), Violation::LostSetting);
         let is_prepared = self.prepared.contains(&node);
         match (self.is_broker(node), mode(stage), self.manifest.method) {
             (false, ..) => self.check(is_prepared, Violation::UnpreparedStart),
@@ -201,6 +204,7 @@ impl Cluster {
             | Task::CheckPrepared
             | Task::CheckRestart
             | Task::FindProcess
+            | Task::ReadSettings
             | Task::Revert(_) => {
                 return;
             }

@@ -8,6 +8,7 @@ use kraft_bridge_protocol::NodeId;
 use super::Scenario;
 use super::actions::Violation;
 use super::revert::RevertModel;
+use super::settings::SettingsModel;
 use crate::sequencer::step::{Group, Setup};
 use crate::sequencer::{ControllerState, Launch, MigrationState, Observation, Scope};
 use crate::{Manifest, Method, Program, Stage};
@@ -80,6 +81,7 @@ pub(super) struct Cluster {
     /// True if a closed port is unreachable, like that of a stopped container.
     pub(super) hides_closed_ports: bool,
     pub(super) revert: RevertModel,
+    pub(super) settings: SettingsModel,
     /// The first invariant that was violated.
     pub(super) violation: Option<Violation>,
 }
@@ -131,6 +133,7 @@ impl Cluster {
             unreachable: BTreeSet::new(),
             hides_closed_ports: false,
             revert: RevertModel::default(),
+            settings: SettingsModel::default(),
             violation: None,
         };
         cluster.advance(0);

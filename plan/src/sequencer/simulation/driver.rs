@@ -168,7 +168,11 @@ impl Driver {
                     self.cluster.is_confirmed &= ending != Ending::RolledBack;
                     return Ok(Some(ending));
                 }
-                input = self.perform(effect);
+                let takes_time = matches!(effect, Effect::Sleep(_) | Effect::Execute(_) | Effect::Confirm(_));
+                input = self.perform(effect, goal);
+                if takes_time {
+                    self.maybe_change_setting();
+                }
             }
         }
         Ok(None)
@@ -180,7 +184,7 @@ impl Driver {
         self.kill_before.take_if(|matches| matches(effect)).is_some() || self.kills.len() < count
     }
 
-    fn perform(&mut self, effect: Effect) -> Option<Input> {
+    fn perform(&mut self, effect: Effect, goal: Goal) -> Option<Input> {
         match effect {
             Effect::Record(entry) => self.journal.push(entry),
             Effect::Report(Progress::Warning(warning)) => self.context.warnings.push(warning),
@@ -198,6 +202,9 @@ impl Driver {
                 return Some(Input::Reordered(brokers.rev().map(|id| vec![id]).collect()));
             }
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
+            Effect::CompareSettings(restarts) => {
+                return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
+            }
             Effect::CheckAction(_) => return Some(Input::Executed(Ok(()))),
             Effect::CheckPrograms(programs) => {
                 let is_missing = programs

@@ -15,6 +15,7 @@ mod processes;
 mod programs;
 mod revert;
 mod reverts;
+mod settings;
 
 use self::cluster::Topic;
 use super::testing::manifest;

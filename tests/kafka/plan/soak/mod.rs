@@ -8,4 +8,5 @@ mod interference;
 mod mistakes;
 mod offline;
 mod online;
+mod settings;
 mod transactions;

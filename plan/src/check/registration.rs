@@ -1,0 +1,113 @@
+//! Whether a broker's file has the listeners and the rack that the broker has registered in ZooKeeper.
+
+use kraft_bridge_config::Properties;
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use super::addresses::{ADVERTISED, Addresses, PROTOCOL_MAP, configured, dynamic_listeners, protocol, text};
+use super::file::key_finding;
+use crate::running::is_opaque;
+
+const RACK: &str = "broker.rack";
+
+pub(super) fn findings(id: NodeId, file: &Properties, cluster: &LegacyCluster) -> Vec<Finding> {
+    let Some(broker) = cluster.brokers.get(&id) else {
+        return Vec::new();
+    };
+    let file = file.with_overrides(dynamic_listeners(cluster, id));
+    let mut differences = Vec::new();
+    let (registered, candidates) = (addresses(broker), configured(&file, ADVERTISED));
+    if !candidates.iter().any(|own| matches(own, &registered)) {
+        differences.push((ADVERTISED, text(&registered), text(&candidates[0])));
+    } else {
+        for (name, endpoint) in &broker.endpoints {
+            let (registered, own) = (
+                endpoint.security_protocol.name(),
+                protocol(file.get(PROTOCOL_MAP), name),
+            );
+            if !registered.eq_ignore_ascii_case(&own.replace('_', "")) {
+                differences.push((PROTOCOL_MAP, format!("another protocol for {name}"), own));
+            }
+        }
+    }
+    // Brokers with an old inter.broker.protocol.version register no rack.
+    if let Some(rack) = broker
+        .rack
+        .as_deref()
+        .filter(|rack| file.get(RACK) != Some(*rack))
+    {
+        differences.push((
+            RACK,
+            format!("rack {rack}"),
+            file.get(RACK).unwrap_or("none").to_owned(),
+        ));
+    }
+    differences.retain(|(key, _, own)| !is_opaque(own) && !file.get(key).is_some_and(is_opaque));
+    let finding = |(key, registered, own)| {
+        let problem = format!("broker {id} has registered {registered}, but the file has {own}");
+        key_finding(Code::RegistrationDiffers, file.path(), key, problem)
+    };
+    differences.into_iter().map(finding).collect()
+}
+
+/// Returns the advertised listeners in a registration.
+pub(super) fn addresses(broker: &Broker) -> Addresses {
+    let endpoints = broker.endpoints.iter().map(|(name, endpoint)| {
+        let (host, port) = (endpoint.host.clone(), endpoint.port);
+        (name.clone(), Endpoint { host, port }.to_string())
+    });
+    endpoints.collect()
+}
+
+/// A listener without a host is registered with the name of the machine.
+fn matches(own: &Addresses, registered: &Addresses) -> bool {
+    own.len() == registered.len()
+        && own.iter().zip(registered).all(|(own, other)| {
+            own == other || own.0 == other.0 && own.1.starts_with(':') && other.1.ends_with(&own.1)
+        })
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_metadata::records::SecurityProtocol;
+    use kraft_bridge_migration::legacy;
+    use kraft_bridge_protocol::BrokerEpoch;
+
+    use super::*;
+    use crate::check::testing::old;
+
+    #[test]
+    fn file_must_have_the_registered_address_protocol_and_rack() {
+        let endpoint = legacy::Endpoint {
+            host: "b1".to_owned(),
+            port: 9092,
+            security_protocol: SecurityProtocol::SaslSsl,
+        };
+        let broker = Broker {
+            payload_version: 5,
+            endpoints: [("INTERNAL".to_owned(), endpoint)].into(),
+            rack: Some("a".to_owned()),
+            epoch: BrokerEpoch(1),
+        };
+        let cluster = LegacyCluster {
+            brokers: [(NodeId(1), broker)].into(),
+            ..LegacyCluster::default()
+        };
+        for (line, differs) in [
+            ("", false),
+            ("listeners=INTERNAL://:9092", false),
+            ("listeners=INTERNAL://:9093", true),
+            ("advertised.listeners=INTERNAL://b2:9092", true),
+            ("listener.security.protocol.map=INTERNAL:SSL", true),
+            ("broker.rack=b", true),
+        ] {
+            let file = old(&format!("broker.rack=a\n{line}")).properties;
+            let code = findings(NodeId(1), &file, &cluster)
+                .pop()
+                .map(|finding| finding.code);
+            assert_eq!(code, differs.then_some(Code::RegistrationDiffers), "{line}");
+        }
+    }
+}

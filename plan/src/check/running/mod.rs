@@ -1,0 +1,185 @@
+//! Compares the configuration that a node runs with the one that it will run next, in either direction.
+//!
+//! The rules are those with which `preflight` compares a plan's files with the original ones.
+
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+
+use kraft_bridge_config::Properties;
+use kraft_bridge_controller::{ReleaseLine, release_line};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_protocol::NodeId;
+
+use super::context::{Context, Scope};
+use super::definitions::{self, LAST_SOURCE};
+use super::file::{File, Mode, key_finding};
+use super::{addresses, settings, sorted};
+use crate::sequencer::Launch;
+use crate::{Manifest, Program, RunningConfig, Stage};
+
+/// A running node, to be compared with files whose config provider references are unresolved.
+#[derive(Clone, Copy, Debug)]
+pub struct RunningNode<'a> {
+    /// The node.
+    pub id: NodeId,
+    /// The settings that it runs with.
+    config: &'a RunningConfig,
+    /// The oldest release that it may be running.
+    release: ReleaseLine,
+    /// The super users that the migration adds, and that a rollback or revert removes.
+    node_principals: &'a [String],
+}
+
+impl Program {
+    /// Returns the newest release that the program may be.
+    pub fn newest_release(self, manifest: &Manifest) -> ReleaseLine {
+        self.releases(manifest)[1]
+    }
+
+    /// Returns the oldest and the newest release that the program may be.
+    fn releases(self, manifest: &Manifest) -> [ReleaseLine; 2] {
+        let source = release_line(&manifest.source_release).unwrap_or(LAST_SOURCE);
+        match self {
+            Program::KafkaOld if manifest.is_source_release_exact => [source; 2],
+            Program::KafkaOld => [source, LAST_SOURCE],
+            Program::KafkaBridge => [LAST_SOURCE; 2],
+            Program::KafkaNew | Program::KraftBridge => [definitions::line(manifest.release); 2],
+            Program::KafkaRevert(release) => [line(release); 2],
+        }
+    }
+}
+
+impl<'a> RunningNode<'a> {
+    /// Describes a node of a plan that runs `config` since `launch`.
+    pub fn new(manifest: &'a Manifest, launch: Launch, config: &'a RunningConfig) -> RunningNode<'a> {
+        RunningNode {
+            id: launch.node,
+            config,
+            release: launch.program.releases(manifest)[0],
+            node_principals: &manifest.node_principals,
+        }
+    }
+
+    /// Reports each setting that would change if the node ran `release` with the file `next`. If a controller is
+    /// compared with a broker's file, those are the settings that return to the brokers.
+    ///
+    /// A change that `next` also makes to the file `planned` keeps the code under which `preflight` reports it, so
+    /// that it is accepted once.
+    pub fn compare(
+        &self,
+        next: &Properties,
+        release: ReleaseLine,
+        planned: Option<&Properties>,
+    ) -> Vec<Finding> {
+        let known = planned
+            .map(|planned| self.changes(planned, next, release))
+            .unwrap_or_default();
+        let mut findings = self.changes(&self.config.properties_for(next), next, release);
+        for finding in &mut findings {
+            if finding.code != Code::SettingsNotChecked && !known.contains(finding) {
+                let info = Code::RestartChangesSetting.info();
+                if finding.code != Code::RetentionReduced {
+                    finding.impact = info.impact;
+                }
+                (finding.code, finding.fix) = (Code::RestartChangesSetting, info.fix.into());
+            }
+            finding.problem = format!("node {}: {}", self.id, finding.problem);
+        }
+        sorted(findings)
+    }
+
+    /// Reports the keys of `file` whose value the node neither runs with nor gets from `next`. `name` locates the file.
+    pub fn ineffective_edits(&self, name: &Path, file: &Properties, next: &Properties) -> Vec<Finding> {
+        let changed = self.config.differing_keys(file).into_iter();
+        let lost = changed.filter(|key| file.get(key) != next.get(key));
+        let finding = |key| {
+            let problem = format!("node {} {}", self.id, self.config.describe(key, file));
+            key_finding(Code::FileNotInEffect, name, key, problem)
+        };
+        lost.map(finding).collect()
+    }
+
+    fn changes(&self, old: &Properties, next: &Properties, release: ReleaseLine) -> Vec<Finding> {
+        let cluster = LegacyCluster {
+            broker_configs: [(Some(self.id), self.config.dynamic.clone())].into(),
+            ..LegacyCluster::default()
+        };
+        let mut context = Context::new(Scope::Restart, &cluster, Vec::new());
+        context.source = self.release;
+        let file = self.file(next, release);
+        if file.is_broker && !Mode::new(old).is_broker {
+            return settings::returning_to_broker(&file, old, &context);
+        }
+        let mut findings = settings::of_node(&file, old, &context);
+        findings.extend(settings::access_changes(&file, old, self.node_principals));
+        findings.extend(addresses::changes(&file, old, &context));
+        findings.extend(other_id(&file));
+        findings
+    }
+
+    fn file(&self, next: &Properties, release: ReleaseLine) -> File<'static> {
+        let mode = Mode::new(next);
+        File {
+            properties: next.clone(),
+            config: None,
+            id: self.id,
+            is_broker: mode.is_broker,
+            is_controller: mode.is_controller,
+            stage: match (mode.uses_zookeeper, mode.uses_controllers) {
+                (true, false) => Stage::Original,
+                (true, true) => Stage::Migration,
+                (false, _) => Stage::Final,
+            },
+            release: Release::NEWEST,
+            line: definitions::nearest(release),
+            is_kraft_bridge: false,
+            is_local: false,
+            original: None,
+        }
+    }
+}
+
+/// Compares a broker's KRaft-mode settings with the file that it runs `release` with after `revert-broker`. Another
+/// id or other log directories cannot be accepted, because the directories are written for them.
+pub fn reverted_broker(
+    id: NodeId,
+    config: &RunningConfig,
+    next: &Properties,
+    release: ZkRelease,
+) -> Vec<Finding> {
+    let node = RunningNode {
+        id,
+        config,
+        release: definitions::line(Release::NEWEST),
+        node_principals: &[],
+    };
+    let mut findings = node.compare(next, line(release), None);
+    for finding in &mut findings {
+        if [": broker.id", ": log.dirs"]
+            .iter()
+            .any(|key| finding.path.ends_with(key))
+        {
+            *finding = Code::RevertConfigDiffers.at(&finding.path, &finding.problem);
+        }
+    }
+    findings
+}
+
+fn line(release: ZkRelease) -> ReleaseLine {
+    let (major, minor) = release.line();
+    (major.into(), minor.into())
+}
+
+/// Without an id, or with -1, a broker takes it from `meta.properties`.
+fn other_id(file: &File<'_>) -> Option<Finding> {
+    ["broker.id", "node.id"].into_iter().find_map(|key| {
+        let id = NodeId(file.properties.get(key)?.parse().ok().filter(|id| *id >= 0)?);
+        let problem = format!("{key} would change from {} to {id}", file.id);
+        (id != file.id).then(|| file.at(Code::SettingChanged, key, problem))
+    })
+}

@@ -1,0 +1,135 @@
+use itertools::Itertools;
+
+use super::*;
+use crate::running::tests::described;
+
+const BROKER: &str = "listeners=A://b:1\ninter.broker.listener.name=A\nlog.dirs=/d\n\
+    listener.security.protocol.map=A:SASL_SSL,C:SASL_SSL\n";
+const KRAFT: &str = "node.id=1\nprocess.roles=broker\ncontroller.listener.names=C\n\
+    sasl.mechanism.controller.protocol=PLAIN\nsuper.users=User:a;User:node\n\
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
+const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=z\nsuper.users=User:a\n\
+    authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
+
+fn file(text: &str) -> Properties {
+    Properties::decode(Path::new("next"), text.as_bytes()).unwrap()
+}
+
+fn node(config: &RunningConfig) -> RunningNode<'_> {
+    RunningNode {
+        id: NodeId(1),
+        config,
+        release: (4, 4),
+        node_principals: &[],
+    }
+}
+
+fn problems(running: &str, next: &str, release: ReleaseLine) -> String {
+    let (config, principals) = (described(&format!("{BROKER}{running}")), ["User:node".to_owned()]);
+    let node = RunningNode {
+        node_principals: &principals,
+        ..node(&config)
+    };
+    let findings = node.compare(&file(&format!("{BROKER}{next}")), release, None);
+    findings
+        .iter()
+        .map(|found| format!("{:?} {}", found.severity, found.problem))
+        .join("\n")
+}
+
+#[test]
+#[rustfmt::skip]
+fn revert_reports_each_change_with_both_values() {
+    for (running, next, expected) in [
+        ("", "", ""),
+        ("log.message.timestamp.after.max.ms=9223372036854775807", "", ""),
+        ("delegation.token.secret.key=${p:k}", "delegation.token.master.key=${p:k}", ""),
+        ("process.roles=broker,controller\nlisteners=A://b:1,C://b:2", "", ""),
+        ("log.retention.hours=-1", "", "Blocker node 1: log.retention.hours=-1 would become the default, 604800000"),
+        ("", "listener.security.protocol.map=A:SASL_PLAINTEXT", "Blocker node 1: listener.security.protocol.map would change from A:SASL_SSL to A:SASL_PLAINTEXT"),
+        ("log.dirs=/d,/e", "", "Blocker node 1: log.dirs would change from /d,/e to /d"),
+        ("", "broker.id=2", "Blocker node 1: broker.id would change from 1 to 2"),
+        ("", "super.users=User:a;User:b", "Blocker node 1: super.users would also contain User:b"),
+        ("super.users=User:a;User:b", "", "Blocker node 1: super.users would no longer contain User:b"),
+        ("", "allow.everyone.if.no.acl.found=true", "Blocker node 1: allow.everyone.if.no.acl.found=false would become true"),
+        ("", "authorizer.class.name=", "Blocker node 1: org.apache.kafka.metadata.authorizer.StandardAuthorizer would become no authorizer"),
+        ("ssl.key.password=a", "ssl.key.password=b", "Blocker node 1: ssl.key.password would differ from its old value"),
+        ("ssl.key.password=?", "ssl.key.password=b", "Blocker node 1: ssl.key.password cannot be compared, because a value is hidden or comes from a config provider"),
+        ("super.users=?", "", "Blocker node 1: super.users cannot be compared, because a value is hidden or comes from a config provider"),
+        ("reporter.url=?", "reporter.url=u", "Warning node 1: reporter.url cannot be compared, because a value is hidden or comes from a config provider"),
+        ("group.consumer.max.size=5", "", "Warning node 1: group.consumer.max.size=5 has no equivalent in the next release"),
+    ] {
+        assert_eq!(problems(&format!("{KRAFT}{running}"), &format!("{ZOOKEEPER}{next}"), (2, 8)), expected);
+    }
+}
+
+#[test]
+fn shorter_default_retention_of_an_old_release_is_a_change() {
+    assert_eq!(
+        problems(KRAFT, ZOOKEEPER, (1, 1)),
+        "Blocker node 1: the default, 10080 would become the default, 1440"
+    );
+    assert_eq!(problems(KRAFT, ZOOKEEPER, (2, 1)), "");
+}
+
+#[test]
+fn settings_of_a_mode_are_compared_within_that_mode() {
+    for (mode, line) in [
+        (KRAFT, "metadata.log.dir=/m"),
+        (KRAFT, "listener.name.c.plain.sasl.jaas.config=x;"),
+        (ZOOKEEPER, "zookeeper.set.acl=true"),
+    ] {
+        let running = format!("{mode}{line}");
+        for next in [KRAFT, ZOOKEEPER] {
+            assert_eq!(
+                problems(&running, next, (3, 9)).starts_with("Blocker"),
+                next == mode,
+                "{line}"
+            );
+        }
+    }
+}
+
+#[test]
+fn protocol_version_may_only_be_raised() {
+    let [low, high] =
+        ["2.8", "3.9"].map(|version| format!("{ZOOKEEPER}inter.broker.protocol.version={version}"));
+    assert_eq!(problems(&low, &high, (3, 9)), "");
+    assert!(problems(&high, &low, (3, 9)).starts_with("Blocker"));
+}
+
+#[test]
+fn controller_settings_return_to_the_brokers() {
+    let controller = "process.roles=controller\nnum.io.threads=1\ndelete.topic.enable=false";
+    assert_eq!(
+        problems(controller, ZOOKEEPER, (2, 8)),
+        "Blocker node 1: delete.topic.enable=false would become the default, true"
+    );
+}
+
+#[test]
+fn accepted_change_of_the_plan_does_not_cover_a_later_one() {
+    let [planned, next] = ["log.retention.hours=48", "log.retention.hours=24"].map(file);
+    for (running, code) in [
+        ("log.retention.hours=48", Code::RetentionReduced),
+        ("log.retention.hours=-1", Code::RestartChangesSetting),
+    ] {
+        assert_eq!(
+            node(&described(running)).compare(&next, (3, 9), Some(&planned))[0].code,
+            code
+        );
+    }
+}
+
+#[test]
+fn edit_without_a_restart_is_reported_unless_the_next_file_has_it() {
+    let (config, edited) = (described(""), file("log.retention.hours=-1"));
+    assert_eq!(
+        node(&config).ineffective_edits(Path::new("f"), &edited, &edited),
+        []
+    );
+    assert_eq!(
+        node(&config).ineffective_edits(Path::new("f"), &edited, &file(""))[0].code,
+        Code::FileNotInEffect
+    );
+}

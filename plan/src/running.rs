@@ -1,0 +1,296 @@
+//! The configuration that a node runs with, which can differ from every file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV0};
+use serde::{Deserialize, Serialize};
+
+use crate::check::definitions::{Key, history, normalized};
+use crate::check::{entry, key_finding};
+use crate::document::Document;
+use crate::generate::PROTOCOL_VERSION;
+
+/// Stands for a value that a node does not reveal. Like a config provider reference, it cannot be compared.
+const HIDDEN: &str = "${hidden}";
+/// Kafka reports both keys if either is set.
+const IDS: [&str; 2] = ["broker.id", "node.id"];
+
+/// Keys with their values.
+type Settings = BTreeMap<String, String>;
+
+/// The settings of a running node. It can contain secrets.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RunningConfig {
+    /// The keys that the node was started with.
+    statics: Settings,
+    /// The dynamic configs that override them.
+    pub dynamic: Settings,
+    /// The effective `inter.broker.protocol.version`, even if it is the default; `None` if it is not reported.
+    pub protocol: Option<String>,
+    /// True if `statics` lacks the keys that Kafka does not declare, such as `super.users`.
+    is_partial: bool,
+}
+
+/// Returns true if a value is hidden or refers to a config provider.
+pub(crate) fn is_opaque(value: &str) -> bool {
+    value.contains("${")
+}
+
+fn shown(value: Option<&String>) -> String {
+    value.map_or(HIDDEN, |value| value.trim()).to_owned()
+}
+
+impl RunningConfig {
+    /// Reads a DescribeConfigs response with synonyms (KIP-226).
+    pub fn from_described(configs: &[DescribedConfig]) -> RunningConfig {
+        let from = |source| {
+            configs.iter().filter_map(move |config| {
+                let mut synonyms = config.synonyms.iter();
+                let own = synonyms.find(|other| other.name == config.name && other.source == source)?;
+                Some((own.name.clone(), shown(own.value.as_ref())))
+            })
+        };
+        RunningConfig {
+            statics: from(ConfigSource::StaticBroker).collect(),
+            dynamic: from(ConfigSource::DefaultBroker)
+                .chain(from(ConfigSource::Broker))
+                .collect(),
+            protocol: configs
+                .iter()
+                .find(|config| config.name == PROTOCOL_VERSION)
+                .and_then(|config| config.value.clone()),
+            is_partial: false,
+        }
+    }
+
+    /// Reads the DescribeConfigs response of Kafka 0.11 or 1.0.
+    pub fn from_described_v0(configs: &[DescribedConfigV0]) -> RunningConfig {
+        let set = configs.iter().filter(|config| !config.is_default);
+        RunningConfig {
+            statics: set
+                .map(|config| (config.name.clone(), shown(config.value.as_ref())))
+                .collect(),
+            is_partial: true,
+            ..RunningConfig::default()
+        }
+    }
+
+    /// Takes the settings from a file.
+    pub fn from_file(file: &Properties) -> RunningConfig {
+        let entries = file.with_prefix("");
+        RunningConfig {
+            statics: entries
+                .map(|(key, value)| (key.to_owned(), value.to_owned()))
+                .collect(),
+            ..RunningConfig::default()
+        }
+    }
+
+    /// Sets the `absolute` log directories if the configured ones depend on a default or on the working directory.
+    pub fn resolve_log_dirs(&mut self, absolute: &[&str]) {
+        let configured = log_dirs(&self.properties()).unwrap_or_default();
+        let resolve = |path: &Path| {
+            let path = path.strip_prefix(".").unwrap_or(path);
+            let candidates = absolute.iter().filter(|other| Path::new(other).ends_with(path));
+            candidates.min_by_key(|other| other.len()).copied()
+        };
+        let resolved: Option<Vec<&str>> = configured.iter().map(|path| resolve(path)).collect();
+        let is_default = !self.statics.contains_key("log.dirs") && !self.statics.contains_key("log.dir");
+        if let Some(paths) =
+            resolved.filter(|_| is_default || configured.iter().any(|path| path.is_relative()))
+        {
+            self.statics.insert("log.dirs".to_owned(), paths.join(","));
+        }
+    }
+
+    /// Takes the values that the node does not reveal from the file and the command line of its process. Config
+    /// provider references are taken too, because the next file has them unresolved.
+    pub fn complete(&mut self, process: &RunningConfig) {
+        for (key, value) in &process.statics {
+            let is_needed = match self.statics.get(key) {
+                Some(own) => own == HIDDEN || is_opaque(value),
+                None => !self.would_list(key),
+            };
+            if is_needed {
+                self.statics.insert(key.clone(), value.clone());
+            }
+        }
+        self.is_partial = false;
+    }
+
+    /// Returns true if every static value is known.
+    pub fn is_complete(&self) -> bool {
+        !self.is_partial && self.hidden_keys().next().is_none()
+    }
+
+    /// Returns true if the node may have keys that it does not list.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
+    }
+
+    /// Returns the static settings.
+    pub fn properties(&self) -> Properties {
+        let entries = self.statics.iter();
+        Properties::default().with_overrides(entries.map(|(key, value)| (key.as_str(), value.as_str())))
+    }
+
+    /// Returns the static settings, in which each key of `file` that the node would not list is hidden.
+    pub(crate) fn properties_for(&self, file: &Properties) -> Properties {
+        let unlisted = file.keys().filter(|key| !self.would_list(key));
+        self.properties()
+            .with_overrides(unlisted.map(|key| (key, HIDDEN)))
+    }
+
+    /// Returns the keys that are set to an unknown value.
+    pub(crate) fn hidden_keys(&self) -> impl Iterator<Item = &str> {
+        let hidden = self.statics.iter().filter(|(_, value)| *value == HIDDEN);
+        hidden.map(|(key, _)| key.as_str())
+    }
+
+    /// Returns true if the node lists `key` whenever it is set.
+    fn would_list(&self, key: &str) -> bool {
+        let is_declared = || {
+            history(key)
+                .first()
+                .is_some_and(|config| *config.releases.start() <= (0, 11))
+        };
+        !self.is_partial || self.statics.contains_key(key) || is_declared()
+    }
+
+    /// Returns the keys whose value is known to differ in `file`.
+    pub(crate) fn differing_keys<'a>(&'a self, file: &'a Properties) -> Vec<&'a str> {
+        let keys: BTreeSet<&str> = file
+            .keys()
+            .chain(self.statics.keys().map(String::as_str))
+            .collect();
+        let differs = |key: &&str| match (self.statics.get(*key), file.get(key)) {
+            (None, _) => self.would_list(key),
+            (Some(own), _) if own == HIDDEN => false,
+            (Some(own), Some(other)) if is_opaque(other) => is_opaque(own) && own != other,
+            (Some(own), other) => {
+                let normalize = |value| normalized(Key::parse(key).name, value, 1);
+                other.map(normalize) != Some(normalize(own))
+            }
+        };
+        keys.into_iter()
+            .filter(|key| !IDS.contains(key))
+            .filter(differs)
+            .collect()
+    }
+
+    /// Describes a key's running value and its value in `file`, without secrets.
+    pub(crate) fn describe(&self, key: &str, file: &Properties) -> String {
+        let [running, written] = [self.statics.get(key).map(String::as_str), file.get(key)]
+            .map(|value| value.map_or_else(|| format!("no {key}"), |value| entry(key, value)));
+        format!("runs with {running}, but the file has {written}")
+    }
+
+    /// Writes the known running values into the file of node `id`, and reports each that differed.
+    pub fn update(&self, document: &mut Document, id: NodeId) -> Vec<Finding> {
+        let file = document.values().clone();
+        let mut findings = Vec::new();
+        document.heading("Settings of the running node that its file did not have");
+        for key in self.differing_keys(&file) {
+            match self.statics.get(key) {
+                Some(value) => document.set(key, value),
+                None => document.remove(|other| other == key),
+            }
+            let problem = format!("node {id} {}", self.describe(key, &file));
+            findings.push(key_finding(Code::RunningValueUsed, file.path(), key, problem));
+        }
+        findings
+    }
+}
+
+/// Prints only the keys, since values may be secrets.
+impl std::fmt::Debug for RunningConfig {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.statics.keys()).finish()
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use kraft_bridge_protocol::rpc::ConfigSynonym;
+
+    use super::*;
+
+    fn document(text: &str) -> Document {
+        Document::parse(Path::new("f.properties"), text.as_bytes()).unwrap()
+    }
+
+    /// Returns what a node reports that was started with these lines. `?` is a sensitive value.
+    pub(crate) fn described(text: &str) -> RunningConfig {
+        let config = |(key, value): (&str, &str)| DescribedConfig {
+            name: key.to_owned(),
+            synonyms: vec![ConfigSynonym {
+                name: key.to_owned(),
+                value: (value != "?").then(|| value.to_owned()),
+                source: ConfigSource::StaticBroker,
+                ..Default::default()
+            }],
+            ..Default::default()
+        };
+        RunningConfig::from_described(&Vec::from_iter(
+            document(text).values().with_prefix("").map(config),
+        ))
+    }
+
+    #[test]
+    fn update_keeps_secrets_references_and_equal_lines() {
+        let kept = "broker.rack=${env:RACK}\nssl.key.password=a\ndelete.topic.enable = TRUE\n";
+        let mut file = document(&format!("{kept}log.retention.hours=168\nlog.retention.bytes=1\n"));
+        let running = described(
+            "node.id=1\nbroker.rack=r\nssl.key.password=?\ndelete.topic.enable=true\nlog.retention.hours=-1",
+        );
+
+        let findings = running.update(&mut file, NodeId(1));
+
+        assert_eq!(
+            file.to_bytes(),
+            format!("{kept}log.retention.hours=-1\n").as_bytes()
+        );
+        assert_eq!(
+            Vec::from_iter(findings.iter().map(|finding| &finding.problem)),
+            [
+                "node 1 runs with no log.retention.bytes, but the file has log.retention.bytes=1",
+                "node 1 runs with log.retention.hours=-1, but the file has log.retention.hours=168",
+            ]
+        );
+    }
+
+    #[test]
+    fn process_supplies_only_what_the_node_hides() {
+        let mut running = described("super.users=?\nlog.retention.hours=5");
+        assert!(!running.is_complete());
+
+        running.complete(&described(
+            "super.users=User:a\nlog.retention.hours=1\nnum.io.threads=1",
+        ));
+
+        assert!(running.is_complete());
+        assert_eq!(
+            running.statics,
+            described("super.users=User:a\nlog.retention.hours=5").statics
+        );
+    }
+
+    #[test]
+    fn version_0_does_not_show_that_an_undeclared_key_is_unset() {
+        let file = document("super.users=User:a\nlog.retention.hours=1");
+        let running = RunningConfig::from_described_v0(&[]);
+        assert_eq!(running.differing_keys(file.values()), ["log.retention.hours"]);
+    }
+
+    #[test]
+    fn relative_log_dirs_become_absolute_in_their_order() {
+        let mut running = described("log.dirs=./b,/a");
+        running.resolve_log_dirs(&["/a", "/opt/./b"]);
+        assert_eq!(running.statics["log.dirs"], "/opt/./b,/a");
+    }
+}

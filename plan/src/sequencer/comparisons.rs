@@ -1,0 +1,98 @@
+//! The restarts that remain, and when their configurations are compared.
+//!
+//! All nodes are compared before a run's first change, and on both sides of a confirmation. A node is compared again
+//! immediately before its stop.
+
+use kraft_bridge_protocol::NodeId;
+
+use super::history::Process;
+use super::situation::Situation;
+use super::step::{Group, Step};
+use super::{Action, Goal, Launch};
+use crate::{Method, Node};
+
+/// A node whose configuration is to be compared with those that replace it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Restart {
+    /// Its last launch.
+    pub running: Launch,
+    /// Its remaining launches, in order. For a controller that is removed, those of the brokers that take over.
+    pub next: Vec<Launch>,
+    /// True if the plan has stopped it, and it is not up again. Its configuration is the one from before that stop.
+    pub is_interrupted: bool,
+}
+
+/// The comparisons of this run that are still valid.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Compared {
+    /// True once all nodes were compared.
+    pub(super) has_all: bool,
+    /// The nodes that were compared since the last action or wait.
+    pub(super) recent: Vec<NodeId>,
+}
+
+impl Situation<'_> {
+    /// Returns the comparisons that must pass before `action`, or before the confirmation if it is `None`.
+    pub(super) fn due_comparisons(&self, action: Option<&Action>, compared: &Compared) -> Vec<Restart> {
+        let mut nodes = match action.filter(|_| compared.has_all) {
+            None => Group::All.ids(self.manifest),
+            Some(Action::Stop(nodes)) => nodes.clone(),
+            Some(_) => Vec::new(),
+        };
+        nodes.retain(|node| !compared.recent.contains(node));
+        self.restarts(&nodes)
+    }
+
+    /// Returns those of `nodes` that have run, and whose configuration a remaining step replaces.
+    fn restarts(&self, nodes: &[NodeId]) -> Vec<Restart> {
+        let restart = |&id: &NodeId| {
+            let (node, running) = (self.manifest.node(id)?, *self.history.launches.get(&id)?);
+            let next = if node.broker.is_none() && self.returns_to_zookeeper() {
+                self.manifest
+                    .brokers()
+                    .filter_map(|broker| self.launches(broker).pop())
+                    .collect()
+            } else {
+                self.launches(node)
+            };
+            let is_interrupted = self.history.process(id) != Process::Ready && !self.is_listening(id);
+            // A controller's last launch may belong to an attempt that was rolled back.
+            let has_run = node.broker.is_some() || self.history.attempt.handled.contains(&id);
+            (has_run && !next.is_empty()).then_some(Restart {
+                running,
+                next,
+                is_interrupted,
+            })
+        };
+        nodes.iter().filter_map(restart).collect()
+    }
+
+    /// Returns true if the brokers take over the decisions that the controllers have been making.
+    fn returns_to_zookeeper(&self) -> bool {
+        matches!(
+            (self.history.goal, self.manifest.method),
+            (Goal::Revert(_), _) | (Goal::RollBack, Method::Online)
+        )
+    }
+
+    /// Returns the launches of a node in the remaining steps.
+    fn launches(&self, node: &Node) -> Vec<Launch> {
+        let history = self.history;
+        let last = history.launches.get(&node.id).copied();
+        let is_broker = node.broker.is_some();
+        let launches = history.remaining().iter().filter_map(|step| match *step {
+            Step::StartBrokers(setup) | Step::RestartBrokers(setup) => {
+                is_broker.then(|| setup.launch(node.id))
+            }
+            Step::StartControllers(setup) | Step::RestartControllers(setup) => {
+                (!is_broker).then(|| setup.launch(node.id))
+            }
+            Step::Resume(group) => last.filter(|_| is_broker == (group == Group::Brokers)),
+            _ => None,
+        });
+        let keeps_running = history.process(node.id) == Process::Ready && self.is_listening(node.id);
+        launches
+            .skip_while(|launch| keeps_running && Some(*launch) == last)
+            .collect()
+    }
+}

@@ -1,0 +1,150 @@
+//! Changes of a node's configuration behind the plan's back, at arbitrary points of every goal.
+
+use std::collections::BTreeMap;
+
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::actions::Violation;
+use super::driver::Driver;
+use crate::sequencer::{Effect, Ending, Goal, Launch, Restart};
+use crate::{Method, Stage};
+
+const DIFFERENCE: &str = "a setting differs";
+
+/// One setting of each node. A missing entry is the original value.
+#[derive(Clone, Debug, Default)]
+pub(super) struct SettingsModel {
+    /// The value that each node runs with, or last ran with.
+    running: BTreeMap<NodeId, u32>,
+    files: BTreeMap<(NodeId, Stage), u32>,
+    /// One in this many waits and actions is followed by a change; 0 for none.
+    pub(super) change_interval: u32,
+    reported: usize,
+}
+
+impl SettingsModel {
+    /// Returns true if a launch keeps the node's value.
+    pub(super) fn is_kept(&self, launch: Launch) -> bool {
+        self.running.get(&launch.node) == self.files.get(&(launch.node, launch.stage))
+    }
+
+    /// Compares the running nodes. The operator then copies each reported value into the reported file.
+    pub(super) fn compare(&mut self, restarts: &[Restart], goal: Goal) -> Result<(), String> {
+        let before = self.reported;
+        for restart in restarts {
+            let Launch { node, stage, .. } = restart.running;
+            let Some(&value) = self.running.get(&node) else {
+                continue;
+            };
+            if matches!(goal, Goal::Revert(_)) && !restart.is_interrupted {
+                self.files.insert((node, stage), value);
+            }
+            for launch in restart.next.iter().filter(|launch| launch.node == node) {
+                self.reported += usize::from(self.files.insert((node, launch.stage), value) != Some(value));
+            }
+        }
+        if self.reported == before {
+            Ok(())
+        } else {
+            Err(DIFFERENCE.to_owned())
+        }
+    }
+}
+
+impl Driver {
+    /// Lets a running node get another value.
+    pub(super) fn maybe_change_setting(&mut self) {
+        let cluster = &mut self.cluster;
+        let interval = cluster.settings.change_interval;
+        if interval == 0 || cluster.rng.u32(..interval) > 0 {
+            return;
+        }
+        let node = cluster.rng.choice(cluster.processes.keys().copied());
+        if let Some(node) = node.filter(|&node| cluster.is_listening(node)) {
+            *cluster.settings.running.entry(node).or_default() += 1;
+        }
+    }
+
+    /// Repeats a goal until no difference stops it.
+    fn run_past_differences(&mut self, goal: Goal) -> Option<Ending> {
+        for _ in 0..100 {
+            self.maybe_change_setting();
+            match self.run(goal).unwrap() {
+                Some(Ending::Failed { problem, .. }) => assert_eq!(problem, DIFFERENCE),
+                ending => return ending,
+            }
+        }
+        panic!("{goal:?} does not end");
+    }
+}
+
+/// Rolls back, or migrates, undoes a revert and reverts, while settings change.
+fn run_all_goals(mut driver: Driver, rolls_back: bool) -> Driver {
+    driver.cluster.settings.change_interval = 8;
+    driver.answer = !rolls_back;
+    driver.run_past_differences(Goal::Migrate);
+    if rolls_back {
+        assert_eq!(
+            driver.run_past_differences(Goal::RollBack),
+            Some(Ending::RolledBack)
+        );
+        return driver;
+    }
+    let release = driver.cluster.manifest.revert_release(None).unwrap();
+    driver.kill_before = Some(|effect| format!("{effect:?}").starts_with("Execute(Run(Revert(Apply)"));
+    assert_eq!(driver.run_past_differences(Goal::Revert(release)), None);
+    assert_eq!(
+        driver.run_past_differences(Goal::UndoRevert),
+        Some(Ending::RevertUndone)
+    );
+    assert_eq!(
+        driver.run_past_differences(Goal::Revert(release)),
+        Some(Ending::Reverted { release })
+    );
+    driver
+}
+
+fn drivers() -> impl Iterator<Item = (Driver, bool)> {
+    let cases = itertools::iproduct!(0..15, [Method::Offline, Method::Online], [false, true]);
+    cases.map(|(seed, method, rolls_back)| (Driver::new(&Scenario::standard(method), seed), rolls_back))
+}
+
+#[test]
+fn no_goal_undoes_a_changed_setting_silently() {
+    let mut reported = 0;
+    for (case, (driver, rolls_back)) in drivers().enumerate() {
+        let cluster = run_all_goals(driver, rolls_back).cluster;
+        assert_eq!(cluster.violation, None, "case {case}");
+        reported += cluster.settings.reported;
+    }
+    assert!(reported > 100, "{reported}");
+}
+
+#[test]
+fn comparing_only_all_nodes_at_once_loses_a_setting() {
+    let is_detected = drivers().any(|(mut driver, rolls_back)| {
+        driver.mutant.effects = Some(|effect| match effect {
+            Effect::CompareSettings(restarts) if restarts.len() == 1 => {
+                vec![Effect::CompareSettings(Vec::new())]
+            }
+            other => vec![other],
+        });
+        run_all_goals(driver, rolls_back).cluster.violation == Some(Violation::LostSetting)
+    });
+    assert!(is_detected);
+}
+
+#[test]
+fn dry_run_compares_every_node() {
+    for goal in [Goal::Migrate, Goal::RollBack] {
+        let mut driver = Driver::new(&Scenario::standard(Method::Online), 1);
+        driver.answer = false;
+        assert_eq!(driver.run(Goal::Migrate), Ok(Some(Ending::Paused)));
+        driver.cluster.settings.running.insert(NodeId(3), 1);
+        driver.is_dry_run = true;
+        assert!(
+            matches!(driver.run(goal), Ok(Some(Ending::Failed { problem, .. })) if problem == DIFFERENCE)
+        );
+    }
+}

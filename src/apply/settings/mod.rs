@@ -1,0 +1,99 @@
+//! Compares the configuration that each node runs with the files that it will restart with.
+
+mod read;
+
+use std::fs;
+
+use kraft_bridge_config::Properties;
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_plan::check::RunningNode;
+use kraft_bridge_plan::document::Document;
+use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
+use kraft_bridge_raft::storage::atomic_file::{self, FileError};
+
+use self::read::Reading;
+use super::Driver;
+use crate::accept::{accept, key_of, parse_accepted};
+
+impl Driver<'_> {
+    /// Reports each setting that the restarts would change, and each that is unknown.
+    pub(super) fn compare_settings(&mut self, goal: Goal, restarts: &[Restart]) -> anyhow::Result<()> {
+        let accepted = parse_accepted(&self.plan.manifest)?;
+        for (restart, reading) in restarts.iter().zip(self.read_settings(restarts)?) {
+            let mut findings = self.differences(goal, restart, &reading)?;
+            findings.extend(reading.doubt.clone());
+            accept(&mut findings, &accepted);
+            // `preflight` has reported the changes that the plan itself makes.
+            findings.retain(|finding| {
+                finding.severity == Severity::Blocker
+                    || ![Code::SettingChanged, Code::RetentionReduced].contains(&finding.code)
+            });
+            let check = format!("settings of node {}", restart.running.node);
+            if restart.is_interrupted {
+                self.console.note(&findings);
+            } else {
+                self.console.findings.replace(&check, findings);
+            }
+            if matches!(goal, Goal::Revert(_)) && !restart.is_interrupted && self.dry_run.is_none() {
+                self.keep_for_undo(&reading)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn differences(&self, goal: Goal, restart: &Restart, reading: &Reading) -> anyhow::Result<Vec<Finding>> {
+        let manifest = &self.plan.manifest;
+        let node = RunningNode::new(manifest, reading.launch, &reading.config);
+        let planned = Some(self.file(reading.launch)?).filter(|_| goal == Goal::Migrate);
+        let mut findings = Vec::new();
+        for &launch in &restart.next {
+            let release = launch.program.newest_release(manifest);
+            findings.extend(node.compare(&self.file(launch)?, release, planned.as_ref()));
+        }
+        if let Some(&first) = restart.next.first().filter(|launch| launch.node == node.id) {
+            let (next, mut edits) = (self.file(first)?, Vec::new());
+            // A rollback returns to the planned file, with the keys that the next mode does not have.
+            if let Some(file) = &planned {
+                edits.extend(node.ineffective_edits(file.path(), file, &next));
+            }
+            if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
+                edits.extend(node.ineffective_edits(&process.path, &process.settings.properties(), &next));
+            }
+            edits.retain(|edit| {
+                findings
+                    .iter()
+                    .all(|other| key_of(&other.path) != key_of(&edit.path))
+            });
+            findings.extend(edits);
+        }
+        Ok(findings)
+    }
+
+    /// Writes the running values into the node's KRaft-mode file, which `revert --undo` starts it with.
+    fn keep_for_undo(&mut self, reading: &Reading) -> anyhow::Result<()> {
+        let mut document = self.document(reading.launch)?;
+        let path = document.values().path().to_owned();
+        let changes = reading.config.update(&mut document, reading.launch.node);
+        if !changes.is_empty() && reading.config.properties().non_empty("process.roles").is_some() {
+            atomic_file::replace(&path, &document.to_bytes())?;
+            let impact = "this file now has the running value, for `revert --undo`";
+            self.console.note(&Vec::from_iter(
+                changes.into_iter().map(|change| change.with_advice(impact, "")),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Reads the file of a launch. Its config providers stay unresolved, because they refer to another host.
+    fn file(&self, launch: Launch) -> anyhow::Result<Properties> {
+        Ok(self.document(launch)?.values().clone())
+    }
+
+    fn document(&self, launch: Launch) -> anyhow::Result<Document> {
+        let path = self.plan.config(self.node(launch.node)?, launch.stage);
+        Ok(Document::parse(
+            &path,
+            &fs::read(&path).map_err(FileError::at(&path, "read"))?,
+        )?)
+    }
+}

@@ -1,0 +1,145 @@
+//! Brokers that run with other settings than the plan's files.
+
+use std::fs;
+
+use kraft_bridge_harness::tools::{Tool, WITNESS};
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedOptions, Tools, cluster_lock};
+
+use crate::plan::migration::{APPLY, Migration};
+
+impl Migration {
+    fn edit(&self, from: &str, to: &str, (old, new): (&str, &str)) {
+        let text = fs::read_to_string(self.cluster.dir.join(from)).unwrap();
+        assert!(text.contains(old), "{from} has no {old}");
+        fs::write(self.cluster.dir.join(to), text.replace(old, new)).unwrap();
+    }
+
+    fn edit_plan(&self, stages: &[&str], change: (&str, &str)) {
+        for file in stages
+            .iter()
+            .map(|stage| format!("plan/nodes/1/{stage}.properties"))
+        {
+            self.edit(&file, &file, change);
+        }
+    }
+
+    fn restart_broker(&self, program: &str, file: &str) {
+        let hook = &self.cluster.hook;
+        hook.stop(&[1]).unwrap();
+        hook.start(1, program, &self.cluster.dir.join(file)).unwrap();
+        hook.wait_until_started(1).unwrap();
+    }
+
+    /// Asserts that a command reports a difference, and stops no node.
+    fn assert_blocked(&self, arguments: &str, expected: &str) {
+        let history = self.history();
+        let output = itertools::join(self.run(arguments, 1).split_whitespace(), " ");
+        assert!(
+            output.contains("error[restart-changes-setting]") && output.contains(expected),
+            "{expected}"
+        );
+        assert_eq!(self.history(), history);
+    }
+
+    fn assert_broker_has(&self, setting: &str) {
+        let call = self
+            .cluster
+            .clients
+            .admin(Tool::Configs, "--describe --broker 1 --all");
+        let output = Tools::new(WITNESS).unwrap().run(&[call]).unwrap().concat();
+        assert!(output.contains(&format!(" {setting} ")), "{output}");
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn overrides_of_the_old_broker_are_kept() {
+    let _guard = cluster_lock();
+    let mut options = HookedOptions::new("1.1.1", 1);
+    options.zookeeper_version = Some("3.4.14");
+    options.additional = options
+        .additional
+        .with("authorizer.class.name", "kafka.security.auth.SimpleAclAuthorizer");
+    let migration = Migration::start("plan-overrides", options, &[3000]);
+    let overrides = "\"$1\" --override log.retention.hours=-1 --override num.partitions=4 \
+                     --override 'super.users=User:admin;User:broker;User:backup'";
+    migration.edit("programs/kafka-old", "programs/kafka-old", ("\"$1\"", overrides));
+    migration.edit(
+        "broker-1.properties",
+        "broker-1.properties",
+        ("num.partitions=4", ""),
+    );
+    migration.restart_broker("kafka-old", "broker-1.properties");
+    migration.plan("offline", "");
+
+    // Only the broker's host shows this value.
+    migration.assert_blocked(APPLY, "node 1: super.users would no longer contain User:backup");
+    let users = ("User:broker", "User:broker;User:backup");
+    migration.edit("broker-1.properties", "broker-1.properties", users);
+    fs::remove_dir_all(migration.cluster.dir.join("plan")).unwrap();
+    migration.plan("offline", "");
+    migration.apply();
+
+    migration.assert_broker_has("log.retention.hours=-1");
+    migration.cluster.clients.check_unchanged().unwrap();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn retention_that_was_raised_on_the_host_is_kept_in_every_direction() {
+    let _guard = cluster_lock();
+    let migration = Migration::start("plan-settings", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
+    migration.plan("online", "");
+    assert!(migration.run(APPLY, 1).contains("paused"));
+
+    let raised = ("log.retention.hours=72", "log.retention.hours=720");
+    migration.edit("plan/nodes/1/kraft.properties", "host.properties", raised);
+    migration.restart_broker("kafka-old", "host.properties");
+    for command in [
+        "apply plan --yes",
+        "finalize plan",
+        "rollback plan",
+        "rollback plan --apply",
+    ] {
+        migration.assert_blocked(
+            command,
+            "node 1: log.retention.hours=720 would become log.retention.hours=72",
+        );
+    }
+    migration.edit_plan(&["original", "migration", "kraft", "server"], raised);
+    migration.apply();
+    migration.assert_broker_has(raised.1);
+
+    revert_keeps_a_later_change(&migration);
+}
+
+fn revert_keeps_a_later_change(migration: &Migration) {
+    let raised = ("log.retention.hours=720", "log.retention.hours=-1");
+    migration.edit("plan/nodes/1/server.properties", "host.properties", raised);
+    migration.restart_broker("kafka-new", "host.properties");
+    for command in ["revert plan", "revert plan --apply --yes"] {
+        migration.assert_blocked(
+            command,
+            "node 1: log.retention.hours=-1 would become log.retention.hours=720",
+        );
+    }
+    migration.edit_plan(&["original"], raised);
+
+    let (secure, plain) = ("EXTERNAL:SASL_SSL", "EXTERNAL:SASL_PLAINTEXT");
+    migration.edit_plan(&["original"], (secure, plain));
+    migration.assert_blocked("revert plan", &format!("from {secure} to {plain}"));
+    migration.edit_plan(&["original"], (plain, secure));
+
+    let (stop, failing) = ("  stop) stop", "  stop) [ \"$2\" = 1 ] || exit 1; stop");
+    migration.edit("hook", "hook", (stop, failing));
+    migration.run("revert plan --apply --yes", 1);
+    migration.assert_running(&[1], None);
+    migration.edit("hook", "hook", (failing, stop));
+    migration.run("revert plan --undo", 0);
+    migration.assert_broker_has(raised.1);
+
+    migration.run("revert plan --apply --yes", 0);
+    migration.assert_broker_has(raised.1);
+    migration.cluster.clients.check_unchanged().unwrap();
+}
