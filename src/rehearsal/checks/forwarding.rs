@@ -71,7 +71,7 @@ impl Cluster<'_> {
         }
         let results = self.forward(broker, builder).await?;
         if results.is_empty() {
-            return not_checked("the rehearsal has no credentials that its listeners and the class accept");
+            return not_checked("none of its listeners responded to a client with the credentials at hand");
         }
         let Some(error) = results.iter().find(|error| !DECISIONS.contains(error)) else {
             return Ok(None);

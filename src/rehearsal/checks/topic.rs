@@ -24,7 +24,7 @@ use crate::rehearsal::sandbox::{ADMIN_USER, CONTROLLER_ADMIN, SandboxNode};
 pub(super) const NAME: &str = "new-topic";
 
 const TOPIC: &str = "kraft-bridge-rehearsal";
-/// Timeout for a broker to learn of the topic.
+/// Timeout for an election, and for a broker to learn of the topic.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
 /// Topic configs whose built-in default depends on the old release, so that a plan may set them to preserve it.
 const CHANGED_DEFAULTS: [&str; 3] = [
@@ -35,17 +35,11 @@ const CHANGED_DEFAULTS: [&str; 3] = [
 
 impl Cluster<'_> {
     pub(super) async fn check_new_topic(&self) -> anyhow::Result<Check> {
-        // The request is not forwarded, since the controllers may not deserialize the principals of an added listener.
-        let controller = self.leader()?;
-        let created = async {
-            let connection = self.connect(controller, CONTROLLER_ADMIN, ADMIN_USER).await?;
-            create_topic(connection, &creation_request()).await
+        let (controller, topic) = match self.create_on_leader().await {
+            Ok(created) => created,
+            Err(error) => return self.request_failure(NAME, self.leader()?, error.to_string()),
         };
-        let topic = match created.await {
-            Ok(topic) => topic,
-            Err(error) => return self.request_failure(NAME, controller, error.to_string()),
-        };
-        let problem = topic.error_message.as_deref().unwrap_or_default();
+        let problem = topic.error_message.as_deref().unwrap_or("see the log");
         match topic.error_code {
             ErrorCode::None => {}
             ErrorCode::PolicyViolation => {
@@ -103,6 +97,23 @@ impl Cluster<'_> {
             counted(replicas, "replica", "replicas")
         );
         Ok(Check::new(NAME, Status::Passed, message))
+    }
+
+    /// Creates the topic on the active controller, which may have changed since the start. The request is not
+    /// forwarded, because the controllers' principal builder may not match that of a broker's added listener.
+    async fn create_on_leader(&self) -> anyhow::Result<(&SandboxNode<'_>, CreatableTopicResult)> {
+        let deadline = Instant::now() + PROPAGATION_TIMEOUT;
+        loop {
+            for controller in self.controllers() {
+                let connection = self.connect(controller, CONTROLLER_ADMIN, ADMIN_USER).await?;
+                let topic = create_topic(connection, &creation_request()).await?;
+                if topic.error_code != ErrorCode::NotController {
+                    return Ok((controller, topic));
+                }
+            }
+            ensure!(Instant::now() < deadline, "no controller is active");
+            sleep(POLL_INTERVAL).await;
+        }
     }
 
     /// Returns the topic's effective configs on a broker.

@@ -52,7 +52,6 @@ cases! {
     principal_builder_without_serde,
     quota_under_unescaped_name,
     registration_restored_from_backup,
-    reporter_missing_in_new_release,
     setting_outside_the_file,
     topic_id_dropped_by_tool,
     topic_id_reassigned,
@@ -61,6 +60,7 @@ cases! {
     [soak]
     plugins_built_for_old_release,
     principal_builder_with_own_format,
+    reporter_missing_in_new_release,
 }
 
 #[test]
