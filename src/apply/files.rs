@@ -5,6 +5,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
@@ -32,9 +33,13 @@ pub(super) fn tasks(plan: &Plan) -> PathBuf {
     plan.state().join("tasks")
 }
 
-/// Returns the file with the findings that the confirmation shows.
-pub(super) fn findings(plan: &Plan) -> PathBuf {
-    plan.state().join("findings.json")
+/// Returns the file with the findings of a goal's steps.
+pub(super) fn findings(plan: &Plan, goal: Goal) -> PathBuf {
+    plan.state().join(match goal {
+        Goal::Migrate => "findings.json",
+        Goal::RollBack => "rollback-findings.json",
+        Goal::Revert(_) | Goal::UndoRevert => "revert-findings.json",
+    })
 }
 
 /// Returns the file with the settings that a node last ran with.

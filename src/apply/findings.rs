@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_migration::finding::{Notice, Severity};
@@ -16,6 +16,7 @@ type Reported = (Notice, Option<NodeId>);
 /// The latest findings of each step or check.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
+    path: PathBuf,
     /// The findings by the title of their step, or by the name of a check that several steps run.
     by_source: BTreeMap<String, BTreeSet<Reported>>,
     /// The title of the current step.
@@ -33,16 +34,20 @@ impl Findings {
         let by_source = serde_json::from_slice(bytes.as_deref().unwrap_or(b"{}"))
             .with_context(|| format!("{} is invalid; restore or delete it", path.display()))?;
         Ok(Findings {
+            path: path.to_owned(),
             by_source,
             ..Findings::default()
         })
     }
 
-    pub(super) fn save(&self, path: &Path) -> anyhow::Result<()> {
-        Ok(atomic_file::replace(path, &serde_json::to_vec(&self.by_source)?)?)
+    pub(super) fn save(&self) -> anyhow::Result<()> {
+        Ok(atomic_file::replace(
+            &self.path,
+            &serde_json::to_vec(&self.by_source)?,
+        )?)
     }
 
-    /// Drops the earlier findings of a step that runs again. The first step drops those of the previous goal.
+    /// Drops the earlier findings of a step that runs again. The first step drops those of an earlier attempt.
     pub(super) fn begin_step(&mut self, number: usize, title: &str) {
         self.by_source.retain(|source, _| number > 1 && source != title);
         self.step = title.to_owned();
@@ -160,7 +165,7 @@ mod tests {
             first.begin_step(number, title);
             first.add(None, [warning("a", title)]);
         }
-        first.save(&path).unwrap();
+        first.save().unwrap();
 
         let mut second = Findings::load(&path).unwrap();
         second.begin_step(2, "verify");

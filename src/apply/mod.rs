@@ -144,7 +144,7 @@ impl<'a> Driver<'a> {
             console: Console {
                 lines: out.lines(),
                 is_confirmed: options.is_confirmed,
-                findings: Findings::load(&files::findings(plan))?,
+                findings: Findings::load(&files::findings(plan, goal))?,
             },
             revert,
             dry_run: None,
@@ -226,7 +226,7 @@ impl<'a> Driver<'a> {
 
     /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.
     fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Input> {
-        self.console.findings.save(&files::findings(self.plan))?;
+        self.console.findings.save()?;
         // A dry run continues after blockers, to report all of them.
         let blockers = match self.dry_run {
             Some(_) => None,

@@ -56,6 +56,8 @@ pub struct Sequencer {
     history: History,
     /// False until the cluster was found to match. A run that is rejected leaves the goal unchanged.
     has_begun: bool,
+    /// The beginning of a rollback, until another entry follows. If its checks fail, the migration can continue.
+    deferred: Option<Entry>,
     /// True if the goal was reached before this run.
     is_complete: bool,
     /// True if the last action of an earlier run did not report success.
@@ -105,6 +107,7 @@ impl Sequencer {
             is_dry_run: false,
             history,
             has_begun: false,
+            deferred: None,
             is_complete,
             was_interrupted,
             needs_finalized,
@@ -467,8 +470,18 @@ impl Sequencer {
             event,
         };
         self.history.apply(&self.manifest, &entry);
-        if !self.is_dry_run {
-            self.effects.push(Effect::Record(entry));
+        match entry.event {
+            _ if self.is_dry_run => {}
+            Event::Began {
+                goal: Goal::RollBack, ..
+            } if self.history.step().is_some() => self.deferred = Some(entry),
+            _ => self.effects.extend(
+                self.deferred
+                    .take()
+                    .into_iter()
+                    .chain([entry])
+                    .map(Effect::Record),
+            ),
         }
     }
 

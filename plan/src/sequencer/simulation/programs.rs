@@ -26,6 +26,14 @@ fn missing_program_stops_each_goal_before_its_first_change() {
 }
 
 #[test]
+fn migration_continues_after_a_rollback_failed_its_checks() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
+    driver.missing_program = Some(Program::KafkaOld);
+    driver.fail(Goal::RollBack);
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+}
+
+#[test]
 fn broken_new_release_does_not_block_a_revert() {
     let mut driver = migrated(&Scenario::standard(Method::Offline));
     driver.missing_program = Some(Program::KafkaNew);
