@@ -1,5 +1,8 @@
 //! Kafka's definitions of broker configs: which keys a release has, and which values are valid or equal.
 
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
 use crate::controller_keys::SUPER_USERS;
 use itertools::Itertools;
 use kraft_bridge_controller::{BrokerConfig, ReleaseLine, broker_config_history, release_line};
@@ -48,10 +51,16 @@ pub(crate) fn line(release: Release) -> ReleaseLine {
 
 /// Returns the lines from `source` to 3.9 at which definitions start or end. Lines in between were not read.
 pub(super) fn source_lines(source: ReleaseLine) -> Vec<ReleaseLine> {
-    let configs = broker_config_history().iter();
-    let lines = configs.flat_map(|config| [*config.releases.start(), *config.releases.end()]);
-    let lines = lines.filter(|line| (source.min(LAST_SOURCE)..=LAST_SOURCE).contains(line));
-    lines.sorted().dedup().collect()
+    static LINES: LazyLock<BTreeSet<ReleaseLine>> = LazyLock::new(|| {
+        let configs = broker_config_history().iter();
+        configs
+            .flat_map(|config| [*config.releases.start(), *config.releases.end()])
+            .collect()
+    });
+    LINES
+        .range(source.min(LAST_SOURCE)..=LAST_SOURCE)
+        .copied()
+        .collect()
 }
 
 /// Returns `release` if its definitions were read, and otherwise the next such release.
