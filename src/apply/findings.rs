@@ -94,6 +94,8 @@ impl Findings {
         let mut all = self.take_unprinted();
         all.retain(|(notice, _)| self.blockers.contains(notice));
         all.extend(self.by_source.values().flatten().cloned());
+        self.added
+            .extend(all.iter().map(|reported| (reported.clone(), true)));
         merge(all)
     }
 

@@ -270,13 +270,15 @@ impl<'a> Runner<'a> {
     }
 
     /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
-    fn report(&mut self, findings: Vec<Notice>) -> anyhow::Result<()> {
+    fn report(&mut self, mut findings: Vec<Notice>) -> anyhow::Result<()> {
         let text = FindingsText::for_run(&findings).to_string();
         let is_clear = findings
             .iter()
             .all(|finding| finding.severity < Severity::Blocker);
         ensure!(is_clear, "blockers were found:\n{text}");
         self.response.log += &text;
+        // Preflight reports those that are not the principal of a node.
+        findings.retain(|finding| !finding.is(Code::SuperUsersAdded));
         self.response
             .findings
             .extend(findings.into_iter().filter(needs_review));
