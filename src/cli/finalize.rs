@@ -9,6 +9,7 @@ use kraft_bridge_protocol::rpc::MigrationAction;
 use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::plan_args::AcceptArgs;
 use super::preview::Preview;
 use super::target::Target;
 use crate::apply::quoted;
@@ -42,6 +43,8 @@ pub(crate) struct Finalize {
     #[arg(long, requires = "apply", conflicts_with = "confirm")]
     yes: bool,
     #[command(flatten)]
+    accept: AcceptArgs,
+    #[command(flatten)]
     executor: ExecutorArgs,
 }
 
@@ -51,6 +54,7 @@ impl Finalize {
         match self.migration.target.resolve()? {
             Target::Quorum(quorum) => {
                 self.executor.reject_for_quorum()?;
+                self.accept.reject_for_quorum()?;
                 ensure!(
                     !apply || self.confirm.is_some(),
                     "--apply requires --confirm <TOKEN>; run the command without --apply to get the token"
@@ -60,8 +64,18 @@ impl Finalize {
             }
             Target::Plan(_) if self.confirm.is_some() => bail!("a plan takes no --confirm; use --yes"),
             Target::Plan(plan) => match unfinished_steps(&plan)? {
-                None if apply => self.executor.resume(&plan, Goal::Migrate, self.yes, out),
-                None => Preview::new(&plan, Goal::Migrate, &self.executor, out)?.print(out),
+                None if apply => {
+                    self.executor
+                        .resume(&self.accept.add_to(plan, true)?, Goal::Migrate, self.yes, out)
+                }
+                None => Preview::new(
+                    &self.accept.add_to(plan, false)?,
+                    Goal::Migrate,
+                    &self.accept,
+                    &self.executor,
+                    out,
+                )?
+                .print(out),
                 Some(problem) => Preview::blocked(problem).print(out),
             },
         }

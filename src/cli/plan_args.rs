@@ -1,4 +1,4 @@
-//! The arguments of `rehearse` and `apply` that specify a plan.
+//! The arguments that specify a plan, and the blockers that it accepts.
 
 use std::path::PathBuf;
 
@@ -14,7 +14,14 @@ use crate::Acceptance;
 #[derive(Debug, Args)]
 pub(super) struct PlanArgs {
     /// The directory that `plan` wrote.
-    plan: PathBuf,
+    pub(super) plan: PathBuf,
+    #[command(flatten)]
+    pub(super) accept: AcceptArgs,
+}
+
+/// Blockers to add to those that a plan accepts.
+#[derive(Debug, Args)]
+pub(super) struct AcceptArgs {
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key. The plan
     /// remembers it, except in a dry run; can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
@@ -28,24 +35,30 @@ impl PlanArgs {
     ///
     /// Fails if `plan.json` cannot be read or written.
     pub(super) fn load(&self) -> anyhow::Result<Plan> {
-        let plan = self.read()?;
-        if !self.accept.is_empty() {
+        self.accept.add_to(Plan::load(&self.plan)?, true)
+    }
+}
+
+impl AcceptArgs {
+    /// Returns the plan with the accepted blockers, which only a real run (`is_saved`) writes to `plan.json`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if that file cannot be written.
+    pub(super) fn add_to(&self, mut plan: Plan, is_saved: bool) -> anyhow::Result<Plan> {
+        let accepted = plan.manifest.accepted.iter().chain(&self.accept);
+        plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
+        if is_saved && !self.accept.is_empty() {
             let manifest = serde_json::to_string_pretty(&plan.manifest)? + "\n";
             atomic_file::replace(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
         }
         Ok(plan)
     }
 
-    /// Loads the plan, and adds the accepted blockers in memory only.
-    ///
-    /// # Errors
-    ///
-    /// Fails if `plan.json` cannot be read.
-    pub(super) fn read(&self) -> anyhow::Result<Plan> {
-        let mut plan = Plan::load(&self.plan)?;
-        let accepted = plan.manifest.accepted.iter().chain(&self.accept);
-        plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
-        Ok(plan)
+    /// Fails if a blocker was specified, because those of a quorum cannot be accepted.
+    pub(super) fn reject_for_quorum(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(self.accept.is_empty(), "--accept requires a plan, not a quorum");
+        Ok(())
     }
 
     /// Returns the options as they are written on a command line, each with a leading space.

@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
+use super::plan_args::AcceptArgs;
 use super::rollback::RehearsedChanges;
 use crate::apply::{DryRun, dry_run, quoted};
 use crate::journal;
@@ -25,7 +26,7 @@ pub(super) struct Preview {
     pub(super) rehearsal: Option<RehearsedChanges>,
     /// The command that runs the steps. It repeats the options, because a dry run does not save them.
     #[serde(skip)]
-    pub(super) command: String,
+    command: String,
 }
 
 impl Preview {
@@ -37,6 +38,7 @@ impl Preview {
     pub(super) fn new(
         plan: &Plan,
         goal: Goal,
+        accept: &AcceptArgs,
         executor: &ExecutorArgs,
         out: &mut Output,
     ) -> anyhow::Result<Preview> {
@@ -58,7 +60,11 @@ impl Preview {
             steps,
             result: dry_run(plan, goal, &executor.or_last_used(plan, false)?, out)?,
             rehearsal: None,
-            command: format!("kraft-bridge {command}{}", executor.arguments()),
+            command: format!(
+                "kraft-bridge {command}{}{}",
+                accept.arguments(),
+                executor.arguments()
+            ),
         })
     }
 

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position};
 
 use super::Outcome;
@@ -48,11 +49,8 @@ pub(crate) struct Revert {
 
 impl Revert {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let plan = if self.apply {
-            self.plan.load()?
-        } else {
-            self.plan.read()?
-        };
+        let PlanArgs { plan, accept } = &self.plan;
+        let plan = accept.add_to(Plan::load(plan)?, self.apply)?;
         let entries = journal::read(&plan)?;
         let undo = Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default());
         match undo.err() {
@@ -74,8 +72,6 @@ impl Revert {
         if self.apply {
             return self.executor.resume(&plan, Goal::Revert(release), self.yes, out);
         }
-        let mut preview = Preview::new(&plan, Goal::Revert(release), &self.executor, out)?;
-        preview.command += &self.plan.arguments();
-        preview.print(out)
+        Preview::new(&plan, Goal::Revert(release), accept, &self.executor, out)?.print(out)
     }
 }

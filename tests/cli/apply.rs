@@ -124,6 +124,18 @@ fn accepted_blocker_is_saved_in_the_plan() {
 }
 
 #[test]
+fn rollback_saves_an_accepted_blocker_only_with_apply() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    let options = ["--accept", "setting-changed", "--hook", "missing", "--apply"];
+    for (options, is_saved) in [(&options[..4], false), (&options[..], true)] {
+        run("rollback", &plan, options);
+        let manifest = fs::read_to_string(plan.join("plan.json")).unwrap();
+        assert_eq!(manifest.contains(options[1]), is_saved);
+    }
+}
+
+#[test]
 fn controller_tasks_can_be_repeated_and_undone() {
     let dir = tempfile::tempdir().unwrap();
     let (plan, log_dir) = (offline_plan(dir.path()), dir.path().join("controllers/3000"));

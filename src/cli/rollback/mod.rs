@@ -18,6 +18,7 @@ use self::rehearsal::simulate_rollback;
 use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::plan_args::AcceptArgs;
 use super::preview::Preview;
 use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
@@ -52,6 +53,8 @@ pub(crate) struct Rollback {
     #[command(flatten)]
     source: Option<SourceArgs>,
     #[command(flatten)]
+    accept: AcceptArgs,
+    #[command(flatten)]
     executor: ExecutorArgs,
 }
 
@@ -61,13 +64,25 @@ impl Rollback {
         match self.migration.target.resolve()? {
             Target::Quorum(quorum) => {
                 self.executor.reject_for_quorum()?;
+                self.accept.reject_for_quorum()?;
                 run_on_quorum(&quorum, apply, self.source.as_ref(), out)
             }
             Target::Plan(_) if self.source.is_some() => bail!("a plan names its own source; omit --from"),
-            Target::Plan(plan) if apply => self.executor.resume(&plan, Goal::RollBack, false, out),
-            Target::Plan(plan) => {
-                rehearse(&plan, Preview::new(&plan, Goal::RollBack, &self.executor, out)?)?.print(out)
+            Target::Plan(plan) if apply => {
+                self.executor
+                    .resume(&self.accept.add_to(plan, true)?, Goal::RollBack, false, out)
             }
+            Target::Plan(plan) => rehearse(
+                &plan,
+                Preview::new(
+                    &self.accept.add_to(plan.clone(), false)?,
+                    Goal::RollBack,
+                    &self.accept,
+                    &self.executor,
+                    out,
+                )?,
+            )?
+            .print(out),
         }
     }
 }
