@@ -237,10 +237,7 @@ impl<'a> Driver<'a> {
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<()> {
-        if !matches!(
-            action,
-            Action::Cluster(Operation::Preflight) | Action::Run(Task::Check, _)
-        ) {
+        if !action.is_check() {
             open_for_append(&self.plan.started())?;
         }
         self.check_action(&action)?;

@@ -250,7 +250,7 @@ impl Program {
 
 impl Action {
     /// Returns true if the action changes nothing, so that a dry run executes it.
-    pub(super) fn is_check(&self) -> bool {
+    pub fn is_check(&self) -> bool {
         match *self {
             Action::Stop(_) | Action::Start(_) => false,
             Action::Run(task, _) => Step::Run(task, Group::All).is_check(),
