@@ -17,7 +17,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::summary::Summary;
 use super::Outcome;
-use super::plan_args::acceptance;
+use super::plan_args::{acceptance, is_lasting};
 use crate::Source;
 use crate::accept::parse_accepted;
 use crate::output::Output;
@@ -93,7 +93,12 @@ impl Plan {
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
                 has_command_config: self.command_config.is_some(),
-                accepted: self.accept,
+                accepted: self
+                    .accept
+                    .iter()
+                    .filter(|text| is_lasting(text))
+                    .cloned()
+                    .collect(),
             },
             broker_configs: self.broker_config,
             from: self.from,
@@ -101,7 +106,8 @@ impl Plan {
             command_config: self.command_config,
             source_release: self.source_release,
         };
-        let (plan, generated) = create_plan(&request, &self.output)?;
+        let (mut plan, generated) = create_plan(&request, &self.output)?;
+        plan.manifest.accepted = self.accept;
         let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
         let report = check_plan_with(&plan, &source, &[]).with_context(|| {
             format!(

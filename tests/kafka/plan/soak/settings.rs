@@ -107,6 +107,18 @@ fn retention_that_was_raised_on_the_host_is_kept_in_every_direction() {
             "node 1: log.retention.hours=720 would become log.retention.hours=72",
         );
     }
+    let accept = "--accept restart-changes-setting@log.retention.hours";
+    assert!(
+        migration
+            .run(&format!("rollback plan {accept}"), 0)
+            .contains(&format!("--apply {accept}"))
+    );
+    assert!(
+        migration
+            .run(&format!("finalize plan --apply {accept}"), 1)
+            .contains("paused")
+    );
+    migration.assert_blocked("finalize plan", "log.retention.hours=720");
     migration.edit_plan(&["original", "migration", "kraft", "server"], raised);
     migration.apply();
     migration.assert_broker_has(raised.1);
