@@ -7,6 +7,7 @@
 //! controller-client.properties   how kraft-bridge connects to the controllers
 //! zookeeper-jaas.conf            how it authenticates to ZooKeeper, if that is required
 //! runbook.md, alerts.yml         for the operator and for Prometheus
+//! warnings.json                  the warnings that only `plan` can find, for the confirmation
 //! state/                         written by `apply` and `revert`: the journal, the capture, offsets, reports and logs
 //! ```
 
@@ -116,6 +117,11 @@ impl Plan {
     /// Returns that path if the file exists.
     pub fn existing_zookeeper_jaas(&self) -> Option<PathBuf> {
         Some(self.zookeeper_jaas()).filter(|file| file.exists())
+    }
+
+    /// Returns the path of the warnings about the inputs of `plan`, which the generated files do not show.
+    pub fn warnings(&self) -> PathBuf {
+        self.path.join("warnings.json")
     }
 
     /// Returns the path of the directory that `apply` writes.

@@ -7,6 +7,7 @@ use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
@@ -69,11 +70,19 @@ pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<
         "`preflight` found blockers:\n{}",
         strip_str(&report.to_string())
     );
+    findings.replace("plan", plan_warnings(plan)?);
     findings.replace("preflight", report.for_review());
     Ok(atomic_file::replace(
         &files::checked_digest(plan),
         digest.as_bytes(),
     )?)
+}
+
+fn plan_warnings(plan: &Plan) -> anyhow::Result<Vec<Notice>> {
+    let path = plan.warnings();
+    let bytes = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+    serde_json::from_slice(bytes.as_deref().unwrap_or(b"[]"))
+        .with_context(|| format!("{} is invalid; restore or delete it", path.display()))
 }
 
 /// Captures the live ensemble to `file`, replacing an earlier capture.

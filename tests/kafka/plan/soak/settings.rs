@@ -79,7 +79,7 @@ fn overrides_of_the_old_broker_are_kept() {
     migration.edit("broker-1.properties", "broker-1.properties", users);
     fs::remove_dir_all(migration.cluster.dir.join("plan")).unwrap();
     migration.plan("offline", "");
-    migration.apply();
+    assert!(migration.apply().contains("warning[running-value-used]"));
 
     migration.assert_broker_has("log.retention.hours=-1");
     migration.cluster.clients.check_unchanged().unwrap();
