@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV0};
 use serde::{Deserialize, Serialize};
 
 use crate::check::definitions::{Key, history, normalized};
-use crate::check::{entry, key_finding};
+use crate::check::{entry, is_retention, key_finding};
 use crate::document::Document;
 use crate::generate::PROTOCOL_VERSION;
 
@@ -32,6 +33,8 @@ pub struct RunningConfig {
     pub dynamic: Settings,
     /// The effective `inter.broker.protocol.version`, even if it is the default; `None` if it is not reported.
     pub protocol: Option<String>,
+    /// The values that config provider references now have on the node's host. Never secrets.
+    references: Settings,
     /// True if `statics` lacks the keys that Kafka does not declare, such as `super.users`.
     is_partial: bool,
 }
@@ -64,7 +67,7 @@ impl RunningConfig {
                 .iter()
                 .find(|config| config.name == PROTOCOL_VERSION)
                 .and_then(|config| config.value.clone()),
-            is_partial: false,
+            ..RunningConfig::default()
         }
     }
 
@@ -108,12 +111,17 @@ impl RunningConfig {
         }
     }
 
-    /// Takes the values that the node does not reveal from the file and the command line of its process. Config
-    /// provider references are taken too, because the next file has them unresolved.
+    /// Takes the values that the node does not reveal from the file and the command line of its process. A
+    /// reference that the host cannot resolve is taken too, so that it equals the same reference in the next file.
+    /// Retention is too important for that assumption.
     pub fn complete(&mut self, process: &RunningConfig) {
+        self.references.clone_from(&process.references);
         for (key, value) in &process.statics {
             let is_needed = match self.statics.get(key) {
-                Some(own) => own == HIDDEN || is_opaque(value),
+                Some(own) => {
+                    own == HIDDEN
+                        || is_opaque(value) && !self.references.contains_key(value) && !is_retention(key)
+                }
                 None => !self.would_list(key),
             };
             if is_needed {
@@ -121,6 +129,36 @@ impl RunningConfig {
             }
         }
         self.is_partial = false;
+    }
+
+    /// Takes over the edits from `before` to `after` of a stopped node's file. The node may have run with them.
+    pub fn apply_edits(&mut self, before: &RunningConfig, after: &RunningConfig) {
+        self.references.clone_from(&after.references);
+        for key in before.statics.keys().chain(after.statics.keys()) {
+            match after.statics.get(key) {
+                value if value == before.statics.get(key) => None,
+                Some(value) => self.statics.insert(key.clone(), value.clone()),
+                None => self.statics.remove(key),
+            };
+        }
+    }
+
+    /// Notes the values that this host's config providers return for the references in `file`, except for secrets.
+    pub fn add_references(&mut self, file: &Properties) {
+        let resolved = file.clone().resolved();
+        for ((key, reference), (_, value)) in file.with_prefix("").zip(resolved.with_prefix("")) {
+            if is_opaque(reference) && !is_opaque(value) && !is_sensitive_broker_config(key) {
+                self.references.insert(reference.to_owned(), value.to_owned());
+            }
+        }
+    }
+
+    /// Returns `file` with the values that the node would get for its references, as far as they are known.
+    pub(crate) fn resolve(&self, file: &Properties) -> Properties {
+        let entries = file.with_prefix("");
+        file.with_overrides(
+            entries.filter_map(|(key, value)| Some((key, self.references.get(value)?.as_str()))),
+        )
     }
 
     /// Returns true if every static value is known.
@@ -278,6 +316,13 @@ pub(crate) mod tests {
             running.statics,
             described("super.users=User:a\nlog.retention.hours=5").statics
         );
+    }
+
+    #[test]
+    fn only_edits_since_the_stop_replace_running_values() {
+        let mut running = described("a=running\nb=1\nc=1");
+        running.apply_edits(&described("a=1\nb=1\nc=1"), &described("a=1\nb=2\nd=2"));
+        assert_eq!(running.statics, described("a=running\nb=2\nd=2").statics);
     }
 
     #[test]

@@ -23,6 +23,7 @@ mod settings;
 mod summary;
 mod tasks;
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
@@ -74,6 +75,8 @@ struct Driver<'a> {
     has_paused: bool,
     /// True once this run has checked that all brokers are prepared.
     has_checked_brokers: bool,
+    /// The nodes whose settings this run has read.
+    read_nodes: BTreeSet<NodeId>,
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
@@ -138,6 +141,7 @@ impl<'a> Driver<'a> {
             plan,
             has_paused: !journal.entries().is_empty(),
             has_checked_brokers: false,
+            read_nodes: BTreeSet::new(),
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
             executor: Executor::new(plan, &options.executor, options.hook_timeout),

@@ -99,7 +99,7 @@ fn without_secrets(other: &Properties, own: &Properties) -> String {
 }
 
 /// Reads a file without resolving config providers, which would add this host's secrets.
-fn unresolved(path: &Path) -> anyhow::Result<Properties> {
+pub(super) fn unresolved(path: &Path) -> anyhow::Result<Properties> {
     Ok(Properties::decode(path, &read(path)?)?)
 }
 

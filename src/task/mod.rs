@@ -34,7 +34,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::command::BuildingBlock;
 use self::revert::{DirectoryChanges, RevertInput, Stamp};
 use self::runner::Runner;
-pub(crate) use self::settings::ProcessConfig;
+pub(crate) use self::settings::{CommandLine, ProcessConfig};
 use self::workspace::Workspace;
 use crate::output::error_message;
 use crate::signal::interruption;
@@ -50,6 +50,8 @@ pub(crate) struct Request {
     task: Task,
     /// `None` unless the task is part of a revert.
     pub(crate) revert: Option<RevertInput>,
+    /// [`Task::ReadSettings`]: the command line that a stopped node last had.
+    pub(crate) last_command_line: Option<CommandLine>,
     node: NodeId,
     /// The plan's directory on the host that runs `apply`, for messages.
     plan: PathBuf,
@@ -120,6 +122,7 @@ impl Request {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             task,
             revert: None,
+            last_command_line: None,
             node: node.id,
             plan: plan.path.clone(),
             manifest: plan.manifest.clone(),
@@ -175,7 +178,8 @@ impl Request {
             manifest: self.manifest,
         };
         let mut response = Response::default();
-        let result = Runner::new(&plan, node, &mut response).run(self.task, self.revert);
+        let result =
+            Runner::new(&plan, node, &mut response).run(self.task, self.revert, self.last_command_line);
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
         for finding in &mut response.findings {

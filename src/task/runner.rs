@@ -17,7 +17,7 @@ use serde::Deserialize;
 use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
 use super::revert::RevertInput;
-use super::{BuildingBlock, Response, directories, settings};
+use super::{BuildingBlock, CommandLine, Response, directories};
 use crate::accept::{accept, parse_accepted};
 use crate::broker_dir::{JOURNAL, read_logs};
 use crate::offline::log_dir_paths;
@@ -45,7 +45,12 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs the task, and adds its output to the response.
-    pub(super) fn run(mut self, task: Task, revert: Option<RevertInput>) -> anyhow::Result<()> {
+    pub(super) fn run(
+        mut self,
+        task: Task,
+        revert: Option<RevertInput>,
+        last: Option<CommandLine>,
+    ) -> anyhow::Result<()> {
         match task {
             Task::Check => self.check(),
             Task::Recheck => self.recheck(),
@@ -63,7 +68,7 @@ impl<'a> Runner<'a> {
             Task::CheckKraft => self.run_prepare_broker(self.prepare_broker(Stage::Kraft)?.flag("--online")),
             Task::Undo => self.undo(),
             Task::ReadSettings => {
-                let settings = settings::read(&self.load(Stage::Final)?);
+                let settings = self.read_settings(last);
                 self.response.settings = Some(settings.map_err(|error| error_message(&error)));
                 Ok(())
             }

@@ -5,12 +5,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail};
-use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_plan::RunningConfig;
+use kraft_bridge_plan::{RunningConfig, Stage};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde::{Deserialize, Serialize};
 
+use super::inputs::unresolved;
 use super::process::{self, Lookup};
+use super::runner::Runner;
 
 /// `USER_HZ`, the unit of the times in `/proc`.
 const TICKS_PER_SECOND: i64 = 100;
@@ -21,36 +22,70 @@ const ROUNDING_SECONDS: i64 = 2;
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ProcessConfig {
-    /// The file as the command line names it.
-    pub(crate) path: PathBuf,
-    /// Its content, with the values of `--override`.
+    pub(crate) command_line: CommandLine,
+    /// The content of the file, with the values of `--override`.
     pub(crate) settings: RunningConfig,
     /// True unless the file is known to be older than the process.
     pub(crate) is_modified: bool,
 }
 
-/// Reads the configuration of the process that uses the log directories of `config`.
-pub(super) fn read(config: &KafkaConfig) -> anyhow::Result<ProcessConfig> {
-    let process = match process::find(config) {
-        Lookup::Running(process) => process,
-        Lookup::NotRunning => bail!("no process uses its log directories"),
-        Lookup::Unknown(reason) => bail!(reason),
-    };
-    let (path, readable) = (process.config_path.zip(process.readable_path))
-        .with_context(|| format!("the command line of process {} has an unknown form", process.pid))?;
-    let content = fs::read(&readable).map_err(FileError::at(&path, "read"))?;
-    let modified = fs::metadata(&readable)
-        .map_err(FileError::at(&path, "stat"))?
-        .mtime();
-    let overrides = process
-        .overrides
-        .iter()
-        .map(|(key, value)| (key.as_str(), value.as_str()));
-    Ok(ProcessConfig {
-        settings: RunningConfig::from_file(&Properties::decode(&path, &content)?.with_overrides(overrides)),
-        is_modified: start_time(process.pid).is_none_or(|start| modified > start + ROUNDING_SECONDS),
-        path,
-    })
+/// The arguments that configure a node. They can contain secrets.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct CommandLine {
+    /// The absolute path of the configuration file, as the node sees it.
+    pub(crate) path: PathBuf,
+    overrides: Vec<(String, String)>,
+}
+
+/// Prints only the path, since an override may be a secret.
+impl std::fmt::Debug for CommandLine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.path.fmt(f)
+    }
+}
+
+impl Runner<'_> {
+    /// Reads the configuration of the node's process, or else the file in its `last` command line.
+    pub(super) fn read_settings(&self, last: Option<CommandLine>) -> anyhow::Result<ProcessConfig> {
+        let (command_line, readable, start) = match (process::find(&self.load(Stage::Final)?), last) {
+            (Lookup::Running(process), _) => {
+                let (pid, overrides) = (process.pid, process.overrides);
+                let (path, readable) = (process.config_path.zip(process.readable_path))
+                    .with_context(|| format!("the command line of process {pid} has an unknown form"))?;
+                let directory = fs::read_link(format!("/proc/{pid}/cwd"))
+                    .with_context(|| format!("cannot read process {pid}"))?;
+                (
+                    CommandLine {
+                        path: directory.join(path),
+                        overrides,
+                    },
+                    readable,
+                    start_time(pid),
+                )
+            }
+            (_, Some(last)) => (last.clone(), last.path, None),
+            (Lookup::NotRunning, None) => bail!("no process uses its log directories"),
+            (Lookup::Unknown(reason), None) => bail!(reason),
+        };
+        let modified = fs::metadata(&readable)
+            .map_err(FileError::at(&command_line.path, "stat"))?
+            .mtime();
+        let overrides = command_line
+            .overrides
+            .iter()
+            .map(|(key, value)| (key.as_str(), value.as_str()));
+        let file = unresolved(&readable)?.with_overrides(overrides);
+        let mut settings = RunningConfig::from_file(&file);
+        settings.add_references(&file);
+        for stage in self.plan.manifest.stages(self.node) {
+            settings.add_references(&unresolved(&self.config(stage))?);
+        }
+        Ok(ProcessConfig {
+            command_line,
+            settings,
+            is_modified: start.is_none_or(|start| modified > start + ROUNDING_SECONDS),
+        })
+    }
 }
 
 /// Returns the start of a process in seconds since the epoch.

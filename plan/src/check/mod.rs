@@ -55,7 +55,7 @@ use self::file::{File, config_finding, error_finding};
 pub(crate) use self::keys::entry;
 pub use self::running::{RunningNode, reverted_broker};
 pub use self::security::access_control_evidence;
-pub(crate) use self::settings::is_critical;
+pub(crate) use self::settings::{is_critical, is_retention};
 use crate::{Node, Plan, Stage};
 
 /// Checks every file of a plan, and that the plan matches the cluster. Of the stores that the brokers already

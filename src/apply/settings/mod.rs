@@ -57,7 +57,11 @@ impl Driver<'_> {
                 edits.extend(node.ineffective_edits(file.path(), file, &next));
             }
             if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
-                edits.extend(node.ineffective_edits(&process.path, &process.settings.properties(), &next));
+                edits.extend(node.ineffective_edits(
+                    &process.command_line.path,
+                    &process.settings.properties(),
+                    &next,
+                ));
             }
             edits.retain(|edit| {
                 findings

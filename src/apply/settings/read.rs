@@ -2,7 +2,7 @@
 //!
 //! 1. DescribeConfigs and DescribeLogDirs.
 //! 2. The command line and the file of the node's process.
-//! 3. For a node that the plan has stopped, the reading from before that stop.
+//! 3. For a node that the plan has stopped, the reading from before that stop, with any later edits of its file.
 //! 4. The plan's file, which is reported as not checked.
 
 use std::collections::BTreeMap;
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::{RunningConfigs, running_configs};
 use crate::apply::{Driver, files, plain_text, tasks};
-use crate::task::{ProcessConfig, Request};
+use crate::task::{CommandLine, ProcessConfig, Request};
 
 type Processes = BTreeMap<NodeId, Result<ProcessConfig, String>>;
 
@@ -29,7 +29,6 @@ pub(super) struct Reading {
     /// The node's last launch at the time of the reading.
     pub(super) launch: Launch,
     pub(super) config: RunningConfig,
-    #[serde(skip)]
     pub(super) process: Option<ProcessConfig>,
     /// The reason why `config` may be wrong.
     #[serde(skip)]
@@ -53,21 +52,64 @@ impl Driver<'_> {
             responding.retain(|node| !described[&node.id].as_ref().is_ok_and(RunningConfig::is_complete));
         }
         for group in [responding, silent].iter().filter(|group| !group.is_empty()) {
-            processes.extend(self.read_processes(group)?);
+            processes.extend(self.read_processes(group, &BTreeMap::new())?);
         }
         let read = |restart: &Restart| {
             let launch = restart.running;
             match described.remove(&launch.node) {
-                Some(described) => {
-                    self.save(self.combine(launch, described, processes.remove(&launch.node))?)
-                }
+                Some(described) => self.combine(launch, described, processes.remove(&launch.node)),
                 None => self.saved(launch),
             }
         };
-        restarts.iter().map(read).collect()
+        let mut readings = restarts.iter().map(read).collect::<anyhow::Result<Vec<_>>>()?;
+        self.add_edits(restarts, &mut readings)?;
+        for reading in &readings {
+            let path = files::settings(self.plan, reading.launch.node);
+            atomic_file::replace(&path, &serde_json::to_vec(reading)?)?;
+            self.read_nodes.insert(reading.launch.node);
+        }
+        Ok(readings)
     }
 
-    fn describe(&self, nodes: &[&Node]) -> RunningConfigs {
+    /// Reads the files of the nodes that an earlier run stopped again, unless a start has replaced them.
+    fn add_edits(&mut self, restarts: &[Restart], readings: &mut [Reading]) -> anyhow::Result<()> {
+        let last: BTreeMap<NodeId, CommandLine> = (restarts.iter().zip(&*readings))
+            .filter(|(restart, reading)| restart.is_interrupted && restart.running == reading.launch)
+            .filter_map(|(_, reading)| {
+                Some((
+                    reading.launch.node,
+                    reading.process.as_ref()?.command_line.clone(),
+                ))
+            })
+            .filter(|(id, _)| !self.read_nodes.contains(id))
+            .collect();
+        if last.is_empty() {
+            return Ok(());
+        }
+        let nodes = last
+            .keys()
+            .map(|id| self.node(*id))
+            .collect::<anyhow::Result<Vec<_>>>()?;
+        let mut current = self.read_processes(&nodes, &last)?;
+        for reading in readings {
+            let id = reading.launch.node;
+            match (current.remove(&id), &mut reading.process) {
+                (Some(Ok(after)), Some(before)) => {
+                    reading.config.apply_edits(&before.settings, &after.settings);
+                    *before = after;
+                }
+                (Some(Err(reason)), _) => {
+                    let finding = Code::SettingsNotChecked.at(format!("node {id}"), reason);
+                    let impact = "changes since the plan stopped the node are not compared";
+                    reading.doubt = Some(finding.with_severity(Severity::Warning).with_advice(impact, ""));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn describe(&self, nodes: &[&Node]) -> RunningConfigs {
         let brokers = nodes
             .iter()
             .filter_map(|node| Some((node.id, node.broker.as_ref()?)));
@@ -80,10 +122,18 @@ impl Driver<'_> {
         described
     }
 
-    fn read_processes(&mut self, nodes: &[&Node]) -> anyhow::Result<Processes> {
+    fn read_processes(
+        &mut self,
+        nodes: &[&Node],
+        last: &BTreeMap<NodeId, CommandLine>,
+    ) -> anyhow::Result<Processes> {
         let plan = self.plan;
         files::recreate(&files::tasks(plan))?;
-        let request = |node: &Node| Request::new(plan, Task::ReadSettings, node, None);
+        let request = |node: &Node| {
+            let mut request = Request::new(plan, Task::ReadSettings, node, None)?;
+            request.last_command_line = last.get(&node.id).cloned();
+            Ok(request)
+        };
         Ok(
             match tasks::exchange(plan, &self.executor, nodes, &request, &mut self.console) {
                 Ok(responses) => responses
@@ -107,9 +157,12 @@ impl Driver<'_> {
         let (id, file) = (launch.node, self.file(launch)?);
         let process = process.unwrap_or_else(|| Err("it was not read".to_owned()));
         let on_host = match &process {
-            Ok(process) => process
-                .is_modified
-                .then(|| format!("{} was modified after the start", process.path.display())),
+            Ok(process) => process.is_modified.then(|| {
+                format!(
+                    "{} was modified after the start",
+                    process.command_line.path.display()
+                )
+            }),
             Err(reason) => Some(reason.clone()),
         };
         let (config, cause) = match (described, &process) {
@@ -143,12 +196,6 @@ impl Driver<'_> {
             process: process.ok(),
             doubt,
         })
-    }
-
-    fn save(&self, reading: Reading) -> anyhow::Result<Reading> {
-        let path = files::settings(self.plan, reading.launch.node);
-        atomic_file::replace(&path, &serde_json::to_vec(&reading)?)?;
-        Ok(reading)
     }
 
     /// Returns the last reading of a node, or its file if it has never been ready.

@@ -105,6 +105,7 @@ impl<'a> RunningNode<'a> {
     }
 
     fn changes(&self, old: &Properties, next: &Properties, release: ReleaseLine) -> Vec<Finding> {
+        let (old, next) = (&self.config.resolve(old), &self.config.resolve(next));
         let cluster = LegacyCluster {
             broker_configs: [(Some(self.id), self.config.dynamic.clone())].into(),
             ..LegacyCluster::default()

@@ -133,3 +133,31 @@ fn edit_without_a_restart_is_reported_unless_the_next_file_has_it() {
         Code::FileNotInEffect
     );
 }
+
+#[test]
+fn same_reference_is_compared_by_its_current_value() {
+    let directory = tempfile::tempdir().unwrap();
+    let values = directory.path().join("values");
+    let next = file(&format!(
+        "config.providers=f\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n\
+         log.retention.ms=${{f:{}:ms}}",
+        values.display()
+    ));
+    for (content, expected) in [
+        ("ms=-1", None),
+        ("ms=1000", Some(Code::RestartChangesSetting)),
+        ("", Some(Code::SettingsNotChecked)),
+    ] {
+        std::fs::write(&values, content).unwrap();
+        let (mut config, mut process) = (described("log.retention.ms=-1"), RunningConfig::from_file(&next));
+        process.add_references(&next);
+        config.complete(&process);
+        assert_eq!(
+            node(&config)
+                .compare(&next, (4, 4), None)
+                .pop()
+                .map(|found| found.code),
+            expected
+        );
+    }
+}

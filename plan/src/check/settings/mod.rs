@@ -40,11 +40,10 @@ const RETENTION: [&str; 3] = [
     "log.retention.ms",
     "offsets.retention.minutes",
 ];
-/// Parts of the names of the keys that concern retention or security.
+/// Parts of the names of the keys that concern security.
 #[rustfmt::skip]
-const CRITICAL: [&str; 11] = [
-    "retention", "cleanup.policy", "ssl.", "sasl.", "authorizer", "principal", "password", "secret",
-    "delegation.token.", ALLOW_EVERYONE, SUPER_USERS,
+const SECURITY: [&str; 9] = [
+    "ssl.", "sasl.", "authorizer", "principal", "password", "secret", "delegation.token.", ALLOW_EVERYONE, SUPER_USERS,
 ];
 /// Keys that a controller needs while it connects to ZooKeeper.
 const ZOOKEEPER_CONNECTION: [&str; 4] = [
@@ -132,7 +131,11 @@ fn unsupported(
 
 /// Returns true if a key concerns retention or security, so that an unknown value is a blocker.
 pub(crate) fn is_critical(key: &str) -> bool {
-    CRITICAL.iter().any(|part| key.contains(part))
+    is_retention(key) || SECURITY.iter().any(|part| key.contains(part))
+}
+
+pub(crate) fn is_retention(key: &str) -> bool {
+    key.contains("retention") || key == "log.cleanup.policy"
 }
 
 fn not_comparable(file: &File<'_>, key: &str) -> Finding {
@@ -241,7 +244,11 @@ fn change(
     }
     let is_reference = |value: &Value| is_opaque(&value.text);
     if context.scope == Scope::Restart && now.key.is_some() && (is_reference(&was) || is_reference(&now)) {
-        return Some(not_comparable(file, &key));
+        let mut finding = not_comparable(file, &key);
+        if !is_reference(&was) {
+            finding.problem += &format!("; the node runs with {was}");
+        }
+        return Some(finding);
     }
     let problem = match (was.to_string(), now.to_string()) {
         (was, now) if was == now => format!("{key} would differ from its old value"),

@@ -148,6 +148,12 @@ fn revert_keeps_a_later_change(migration: &Migration) {
     migration.run("revert plan --apply --yes", 1);
     migration.assert_running(&[1], None);
     migration.edit("hook", "hook", (failing, stop));
+    let edited = ("num.io.threads=4", "num.io.threads=5");
+    migration.edit("host.properties", "host.properties", edited);
+    for command in ["revert plan", "revert plan --undo"] {
+        migration.assert_blocked(command, "num.io.threads=5 would become num.io.threads=4");
+    }
+    migration.edit_plan(&["original", "server"], edited);
     migration.run("revert plan --undo", 0);
     migration.assert_broker_has(raised.1);
 
