@@ -205,6 +205,10 @@ impl<'a> Driver<'a> {
                         let result = self.compare_settings(goal, &restarts);
                         input = Some(self.conclude(result)?);
                     }
+                    Effect::CheckStarted(launches) => {
+                        let result = self.check_started(&launches);
+                        input = Some(self.conclude(result)?);
+                    }
                     Effect::CheckAction(action) => {
                         let result = self.check_action(&action);
                         input = Some(self.conclude(result)?);

@@ -1,13 +1,13 @@
 //! The restarts that remain, and when their configurations are compared.
 //!
 //! All nodes are compared before a run's first change, and on both sides of a confirmation. A node is compared again
-//! immediately before its stop.
+//! immediately before its stop, and with its own file once it is up.
 
 use kraft_bridge_protocol::NodeId;
 
 use super::history::Process;
 use super::situation::Situation;
-use super::step::{Group, Step};
+use super::step::{Group, Step, combined_nodes_needed};
 use super::{Action, Goal, Launch};
 use crate::{Method, Node};
 
@@ -41,6 +41,21 @@ impl Situation<'_> {
         };
         nodes.retain(|node| !compared.recent.contains(node));
         self.restarts(&nodes)
+    }
+
+    /// Returns the launches of those ready `nodes` that have not been compared with their files.
+    pub(super) fn unchecked_starts(&self, nodes: &[NodeId]) -> Vec<Launch> {
+        let is_due = |id: &&NodeId| {
+            // Controllers whose quorum needs combined nodes do not respond yet.
+            let responds =
+                combined_nodes_needed(self.manifest) == 0 || Group::Brokers.ids(self.manifest).contains(id);
+            responds
+                && matches!(self.history.process(**id), Process::Starting { .. })
+                && !self.done.checked.contains(id)
+        };
+        let due = nodes.iter().filter(is_due);
+        due.filter_map(|id| self.history.launches.get(id).copied())
+            .collect()
     }
 
     /// Returns those of `nodes` that have run, and whose configuration a remaining step replaces.

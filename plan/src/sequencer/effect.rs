@@ -6,7 +6,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Entry, Observation, Programs, Restart, Scope};
+use super::{Action, Entry, Launch, Observation, Programs, Restart, Scope};
 
 /// The direction of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +66,8 @@ pub enum Effect {
     CheckPrograms(Programs),
     /// Compare the configurations that nodes run with those that they will restart with.
     CompareSettings(Vec<Restart>),
+    /// Check that nodes which have started run with the settings in their files.
+    CheckStarted(Vec<Launch>),
     /// In a dry run: check the preconditions of the first change, without executing it.
     CheckAction(Action),
     /// Show this question to the operator.

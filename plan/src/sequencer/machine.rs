@@ -233,6 +233,9 @@ impl Sequencer {
                 }
                 Ok(Decision::Fail(problem)) => return self.fail(problem),
                 Ok(Decision::Record(Event::Finalized)) => self.finish(Event::Finalized),
+                Ok(Decision::Record(Event::Ready { nodes })) if self.check_started(observation, &nodes) => {
+                    return;
+                }
                 Ok(Decision::Record(event)) => {
                     self.done.has_ordered |= matches!(event, Event::Ordered(_));
                     self.record(event);
@@ -270,6 +273,18 @@ impl Sequencer {
             .extend(restarts.iter().map(|restart| restart.running.node));
         self.pending = Pending::Check;
         self.effects.push(Effect::CompareSettings(restarts));
+        true
+    }
+
+    /// Requests the check of the settings that `nodes` have started with. Returns false if none is due.
+    fn check_started(&mut self, observation: &Observation, nodes: &[NodeId]) -> bool {
+        let launches = self.situation(observation).unchecked_starts(nodes);
+        if launches.is_empty() {
+            return false;
+        }
+        self.done.checked.extend(nodes);
+        self.pending = Pending::Check;
+        self.effects.push(Effect::CheckStarted(launches));
         true
     }
 

@@ -38,6 +38,8 @@ pub(super) struct Done {
     pub(super) started: BTreeSet<NodeId>,
     /// For each node that was looked up, the time at which its process was found; `None` if it has none.
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
+    /// The nodes whose settings were checked after their start.
+    pub(super) checked: BTreeSet<NodeId>,
     pub(super) has_ordered: bool,
 }
 

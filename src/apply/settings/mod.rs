@@ -41,6 +41,28 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Reports the settings that nodes have started with although their files have others.
+    pub(super) fn check_started(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
+        let nodes = launches.iter().map(|launch| self.node(launch.node));
+        let described = self.describe(&nodes.collect::<anyhow::Result<Vec<_>>>()?);
+        let (manifest, mut findings) = (&self.plan.manifest, Vec::new());
+        for &launch in launches {
+            match &described[&launch.node] {
+                Ok(config) => {
+                    findings.extend(RunningNode::new(manifest, launch, config).overrides(&self.file(launch)?))
+                }
+                Err(reason) => {
+                    let finding = Code::SettingsNotChecked.at(format!("node {}", launch.node), reason);
+                    let impact = "the node may have started with other settings than its file has";
+                    findings.push(finding.with_severity(Severity::Warning).with_advice(impact, ""));
+                }
+            }
+        }
+        accept(&mut findings, &parse_accepted(manifest)?);
+        self.console.note(&findings);
+        Ok(())
+    }
+
     fn differences(&self, goal: Goal, restart: &Restart, reading: &Reading) -> anyhow::Result<Vec<Finding>> {
         let manifest = &self.plan.manifest;
         let node = RunningNode::new(manifest, reading.launch, &reading.config);

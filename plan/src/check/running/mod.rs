@@ -93,6 +93,29 @@ impl<'a> RunningNode<'a> {
         sorted(findings)
     }
 
+    /// Reports the settings that the node has started with instead of those in its `file`.
+    pub fn overrides(&self, file: &Properties) -> Vec<Finding> {
+        let running = self.config.properties_for(file);
+        let changes = self.changes(file, &running, self.release);
+        let finding = |key: &str| {
+            let change = changes
+                .iter()
+                .find(|change| change.path.ends_with(&format!(": {key}")))?;
+            let problem = format!("node {} {}", self.id, self.config.describe(key, file));
+            let finding = key_finding(Code::RestartChangesSetting, file.path(), key, problem);
+            Some(finding.with_severity(change.severity).with_advice(
+                "the node has started with this value. With a shorter retention, it begins to delete messages \
+                 30 seconds after its start",
+                "stop the node now, and remove the value from its start command or image",
+            ))
+        };
+        self.config
+            .differing_keys(file)
+            .into_iter()
+            .filter_map(finding)
+            .collect()
+    }
+
     /// Reports the keys of `file` whose value the node neither runs with nor gets from `next`. `name` locates the file.
     pub fn ineffective_edits(&self, name: &Path, file: &Properties, next: &Properties) -> Vec<Finding> {
         let changed = self.config.differing_keys(file).into_iter();

@@ -161,3 +161,13 @@ fn same_reference_is_compared_by_its_current_value() {
         );
     }
 }
+
+#[test]
+fn override_of_a_start_command_is_reported_if_it_has_an_effect() {
+    let config = described("log.retention.hours=9\nlog.retention.ms=1\nnum.io.threads=8\nsuper.users=?");
+    let findings = node(&config).overrides(&file("log.retention.hours=9\nsuper.users=User:a"));
+    assert_eq!(
+        findings.iter().map(|found| &found.problem).join(""),
+        "node 1 runs with log.retention.ms=1, but the file has no log.retention.ms"
+    );
+}

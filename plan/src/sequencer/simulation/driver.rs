@@ -205,7 +205,7 @@ impl Driver {
             Effect::CompareSettings(restarts) => {
                 return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
             }
-            Effect::CheckAction(_) => return Some(Input::Executed(Ok(()))),
+            Effect::CheckAction(_) | Effect::CheckStarted(_) => return Some(Input::Executed(Ok(()))),
             Effect::CheckPrograms(programs) => {
                 let is_missing = programs
                     .required

@@ -79,7 +79,14 @@ fn overrides_of_the_old_broker_are_kept() {
     migration.edit("broker-1.properties", "broker-1.properties", users);
     fs::remove_dir_all(migration.cluster.dir.join("plan")).unwrap();
     migration.plan("offline", "");
-    assert!(migration.apply().contains("warning[running-value-used]"));
+    let (plain, overriding) = ("\"$1\"", "\"$1\" --override log.retention.hours=24");
+    migration.edit("programs/kafka-new", "programs/kafka-new", (plain, overriding));
+    let output = migration.run(&format!("{APPLY} --yes"), 1);
+    assert!(output.contains("warning[running-value-used]"));
+    assert!(output.contains("node 3000 runs with log.retention.hours=24"));
+    migration.cluster.hook.stop(&[3000]).unwrap();
+    migration.edit("programs/kafka-new", "programs/kafka-new", (overriding, plain));
+    migration.apply();
 
     migration.assert_broker_has("log.retention.hours=-1");
     migration.cluster.clients.check_unchanged().unwrap();
