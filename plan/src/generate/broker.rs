@@ -129,7 +129,9 @@ impl BrokerFile {
             "the broker would restart without it",
             "copy the value from the broker's command line or its own file into this file, and plan again",
         );
-        if is_critical(key) {
+        let uses_tls = listener_protocols(&self.resolved)
+            .is_ok_and(|all| all.values().any(|name| name.ends_with("SSL")));
+        if is_critical(key) && (uses_tls || !key.starts_with("ssl.")) {
             finding
         } else {
             finding.with_severity(Severity::Warning)

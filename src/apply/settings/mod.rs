@@ -74,15 +74,21 @@ impl Driver<'_> {
         }
         if let Some(&first) = restart.next.first().filter(|launch| launch.node == node.id) {
             let (next, mut edits) = (self.file(first)?, Vec::new());
-            // A rollback returns to the planned file, with the keys that the next mode does not have.
-            if let Some(file) = &planned {
-                edits.extend(node.ineffective_edits(file.path(), file, &next));
+            // This covers the values that have no effect now, or in the next mode. A revert keeps them for its undo.
+            if !matches!(goal, Goal::Revert(_)) {
+                let file = self.file(reading.launch)?;
+                let unplanned = node.ineffective_edits(file.path(), &file, None).into_iter();
+                let (impact, fix) = (
+                    "a restart with this file would undo the running value",
+                    Code::FileNotInEffect.info().fix,
+                );
+                edits.extend(unplanned.map(|edit| edit.with_advice(impact, fix)));
             }
             if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
                 edits.extend(node.ineffective_edits(
                     &process.command_line.path,
                     &process.settings.properties(),
-                    &next,
+                    Some(&next),
                 ));
             }
             edits.retain(|edit| {

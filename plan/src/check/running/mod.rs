@@ -10,7 +10,7 @@ use std::path::Path;
 use kraft_bridge_config::Properties;
 use kraft_bridge_controller::{ReleaseLine, release_line};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
@@ -81,12 +81,19 @@ impl<'a> RunningNode<'a> {
             .unwrap_or_default();
         let mut findings = self.changes(&self.config.properties_for(next), next, release);
         for finding in &mut findings {
-            if finding.code != Code::SettingsNotChecked && !known.contains(finding) {
+            if [Code::SettingChanged, Code::RetentionReduced].contains(&finding.code)
+                && !known.contains(finding)
+            {
                 let info = Code::RestartChangesSetting.info();
                 if finding.code != Code::RetentionReduced {
                     finding.impact = info.impact;
                 }
-                (finding.code, finding.fix) = (Code::RestartChangesSetting, info.fix.into());
+                let fix = if finding.severity == Severity::Blocker {
+                    info.fix
+                } else {
+                    ""
+                };
+                (finding.code, finding.fix) = (Code::RestartChangesSetting, fix.into());
             }
             finding.problem = format!("node {}: {}", self.id, finding.problem);
         }
@@ -117,9 +124,14 @@ impl<'a> RunningNode<'a> {
     }
 
     /// Reports the keys of `file` whose value the node neither runs with nor gets from `next`. `name` locates the file.
-    pub fn ineffective_edits(&self, name: &Path, file: &Properties, next: &Properties) -> Vec<Finding> {
+    pub fn ineffective_edits(
+        &self,
+        name: &Path,
+        file: &Properties,
+        next: Option<&Properties>,
+    ) -> Vec<Finding> {
         let changed = self.config.differing_keys(file).into_iter();
-        let lost = changed.filter(|key| file.get(key) != next.get(key));
+        let lost = changed.filter(|key| next.is_none_or(|next| file.get(key) != next.get(key)));
         let finding = |key| {
             let problem = format!("node {} {}", self.id, self.config.describe(key, file));
             key_finding(Code::FileNotInEffect, name, key, problem)
@@ -143,6 +155,13 @@ impl<'a> RunningNode<'a> {
         findings.extend(settings::access_changes(&file, old, self.node_principals));
         findings.extend(addresses::changes(&file, old, &context));
         findings.extend(other_id(&file));
+        // `preflight` reports the defaults of a newer release.
+        if file.line() < self.release {
+            let defaults = settings::changed_defaults(&[file], &context);
+            findings.extend(defaults.map(|finding| {
+                finding.with_advice("the old defaults apply", "to keep a default, set it in this file")
+            }));
+        }
         findings
     }
 

@@ -30,7 +30,8 @@ fn problems(running: &str, next: &str, release: ReleaseLine) -> String {
         node_principals: &principals,
         ..node(&config)
     };
-    let findings = node.compare(&file(&format!("{BROKER}{next}")), release, None);
+    let mut findings = node.compare(&file(&format!("{BROKER}{next}")), release, None);
+    findings.retain(|found| found.code != Code::DefaultChanged);
     findings
         .iter()
         .map(|found| format!("{:?} {}", found.severity, found.problem))
@@ -125,11 +126,11 @@ fn accepted_change_of_the_plan_does_not_cover_a_later_one() {
 fn edit_without_a_restart_is_reported_unless_the_next_file_has_it() {
     let (config, edited) = (described(""), file("log.retention.hours=-1"));
     assert_eq!(
-        node(&config).ineffective_edits(Path::new("f"), &edited, &edited),
+        node(&config).ineffective_edits(Path::new("f"), &edited, Some(&edited)),
         []
     );
     assert_eq!(
-        node(&config).ineffective_edits(Path::new("f"), &edited, &file(""))[0].code,
+        node(&config).ineffective_edits(Path::new("f"), &edited, Some(&file("")))[0].code,
         Code::FileNotInEffect
     );
 }
@@ -170,4 +171,22 @@ fn override_of_a_start_command_is_reported_if_it_has_an_effect() {
         findings.iter().map(|found| &found.problem).join(""),
         "node 1 runs with log.retention.ms=1, but the file has no log.retention.ms"
     );
+}
+
+#[test]
+fn older_release_has_other_defaults_and_lacks_dynamic_configs() {
+    let mut config = described(KRAFT);
+    config
+        .dynamic
+        .insert("max.connections".to_owned(), "500".to_owned());
+    let text = node(&config)
+        .compare(&file(ZOOKEEPER), (1, 1), None)
+        .iter()
+        .join("\n");
+    for expected in [
+        "max.connections=500 has no equivalent",
+        "message.max.bytes from 1048588 to 1000012",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
 }

@@ -16,8 +16,8 @@ use crate::check::file::File;
 pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'_>) -> Option<Finding> {
     let file = files
         .iter()
-        .find(|file| file.is_broker && file.stage == Stage::Final)?;
-    let source = *definitions::source_lines(context.source).first()?;
+        .find(|file| file.is_broker && (file.stage == Stage::Final || context.scope == Scope::Restart))?;
+    let source = definitions::nearest(context.source);
     let describe = |name| {
         let setting = Setting::new(name, vec![String::new()]);
         let is_set = |properties: &Properties| {
@@ -30,7 +30,7 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
             setting.lookup(LAST_SOURCE, get).is_some()
         };
         let mut deciders = files.iter().filter(|other| {
-            other.stage == Stage::Final
+            other.stage == file.stage
                 && (other.id == file.id || other.is_controller && CONTROLLERS_ONLY.contains(&name))
         });
         let [was, now] = [source, file.line()].map(|line| setting.default(line).normalized);
@@ -41,16 +41,17 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
             && is_used
             && !deciders.any(|other| is_set(&other.properties));
         is_changed.then(|| {
-            format!(
-                "{name} from {} to {now}",
-                if was.is_empty() { "none" } else { &was }
-            )
+            let [was, now] = [&was, &now].map(|value| if value.is_empty() { "none" } else { value.as_str() });
+            format!("{name} from {was} to {now}")
         })
     };
     let names = definitions::names(file.line())
         .filter(|name| settings_of(name) == [*name] && is_compared_default(name));
     let changes = names.filter_map(describe).join("; ");
-    let problem = format!("Kafka {} changes these defaults: {changes}", file.release);
+    let problem = match context.scope {
+        Scope::Restart => format!("the older release has other defaults: {changes}"),
+        _ => format!("Kafka {} changes these defaults: {changes}", file.release),
+    };
     (!changes.is_empty())
         .then(|| Code::DefaultChanged.at(file.properties.path().display().to_string(), problem))
 }

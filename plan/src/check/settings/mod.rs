@@ -87,6 +87,15 @@ pub(super) fn of_node(file: &File<'_>, old: &Properties, context: &Context<'_>) 
             .or(is_encrypted.then_some("[encrypted]"))
     };
     let keys = old.keys().chain(file.properties.keys()).chain(RETENTION);
+    let keys = keys.chain(
+        cluster
+            .broker_configs
+            .get(&Some(file.id))
+            .into_iter()
+            .flatten()
+            .map(|(key, _)| key.as_str())
+            .filter(|_| file.line() < context.source),
+    );
     let names = keys.map(|key| {
         Some(Key::parse(key).name)
             .filter(|name| is_per_listener(name))
