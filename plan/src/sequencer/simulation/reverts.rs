@@ -11,7 +11,8 @@ use crate::restart::RestartPoint;
 use crate::sequencer::step::Setup;
 use crate::sequencer::testing::manifest;
 use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Operation, Rejection, RevertOperation, RevertTask, Task, position,
+    Action, Effect, Ending, Entry, Goal, Operation, Progress, Rejection, RevertOperation, RevertTask, Task,
+    position,
 };
 use crate::{Method, Stage};
 
@@ -196,11 +197,12 @@ fn unfinished_migration_is_reverted_or_continues_after_an_undo() {
 
         let mut driver = killed(driver, is_broker_write);
         assert_eq!(driver.run(Goal::Migrate), Err(Rejection::RevertInProgress));
+        let (problem, _) = driver.fail(Goal::UndoRevert);
+        // The driver drops parts of some observations, so the last reason may be another.
+        let is_reason = |effect: &Effect| matches!(effect, Effect::Report(Progress::Waiting(text)) if text.contains("node 2 is not accepting"));
         assert!(
-            driver
-                .fail(Goal::UndoRevert)
-                .0
-                .contains("node 2 is not accepting")
+            problem.starts_with("timed out") && driver.effects.iter().any(is_reason),
+            "{problem}"
         );
         assert_eq!(driver.run(Goal::Migrate), Err(Rejection::UndoInProgress));
         assert_eq!(driver.clone().finish(REVERT), REVERTED);
