@@ -30,7 +30,8 @@ use std::time::Duration;
 use anyhow::Context;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
-    self, Action, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation, Sequencer, Task,
+    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation,
+    Sequencer, Task,
 };
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
@@ -197,20 +198,8 @@ impl<'a> Driver<'a> {
                         let result = self.execute(action);
                         input = Some(self.conclude(result)?);
                     }
-                    Effect::CheckPrograms(programs) => {
-                        let result = self.check_programs(&programs);
-                        input = Some(self.conclude(result)?);
-                    }
-                    Effect::CompareSettings(restarts) => {
-                        let result = self.compare_settings(goal, &restarts);
-                        input = Some(self.conclude(result)?);
-                    }
-                    Effect::CheckStarted(launches) => {
-                        let result = self.check_started(&launches);
-                        input = Some(self.conclude(result)?);
-                    }
-                    Effect::CheckAction(action) => {
-                        let result = self.check_action(&action);
+                    Effect::Check(check) => {
+                        let result = self.check(goal, &check);
                         input = Some(self.conclude(result)?);
                     }
                     Effect::Confirm(question) => {
@@ -242,6 +231,15 @@ impl<'a> Driver<'a> {
         };
         let problem = result.err().map(|error| plain_text(&error)).or(blockers);
         Ok(Input::Executed(problem.map_or(Ok(()), Err)))
+    }
+
+    fn check(&mut self, goal: Goal, check: &Check) -> anyhow::Result<()> {
+        match check {
+            Check::Programs(programs) => self.check_programs(programs),
+            Check::Settings(restarts) => self.compare_settings(goal, restarts),
+            Check::Started(launches) => self.check_started(launches),
+            Check::FirstChange(action) => self.check_action(action),
+        }
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<()> {

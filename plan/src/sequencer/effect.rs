@@ -39,7 +39,7 @@ pub enum Input {
     Observed(Observation),
     /// The result of [`Effect::FindProcesses`]: the nodes whose processes run.
     Found(Result<Vec<NodeId>, String>),
-    /// The result of [`Effect::Execute`], or of an effect that checks.
+    /// The result of [`Effect::Execute`] or [`Effect::Check`].
     Executed(Result<(), String>),
     /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
     Reordered(Vec<Vec<NodeId>>),
@@ -62,20 +62,27 @@ pub enum Effect {
     FindProcesses(Vec<NodeId>),
     /// Execute an action.
     Execute(Action),
-    /// Check that programs can start, without starting them.
-    CheckPrograms(Programs),
-    /// Compare the configurations that nodes run with those that they will restart with.
-    CompareSettings(Vec<Restart>),
-    /// Check that nodes which have started run with the settings in their files.
-    CheckStarted(Vec<Launch>),
-    /// In a dry run: check the preconditions of the first change, without executing it.
-    CheckAction(Action),
+    /// Run a check.
+    Check(Check),
     /// Show this question to the operator.
     Confirm(String),
     /// Wait.
     Sleep(Duration),
     /// End the run.
     Exit(Ending),
+}
+
+/// A check that is not a step. It is never journaled, because its result is valid only for the next action.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Check {
+    /// The programs can start. None is started.
+    Programs(Programs),
+    /// The nodes will restart with the settings that they run with.
+    Settings(Vec<Restart>),
+    /// The nodes have started with the settings in their files.
+    Started(Vec<Launch>),
+    /// The preconditions of this action hold. A dry run ends here, without executing it.
+    FirstChange(Action),
 }
 
 /// The progress of a run.

@@ -1,6 +1,7 @@
 //! Turns decisions into effects: journal entries, progress, polling and timeouts.
 
 use std::mem;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use kraft_bridge_migration::health::Phase;
@@ -8,13 +9,15 @@ use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::comparisons::Compared;
-use super::gates::Wait;
+use super::gates::{Gate, Wait};
 use super::history::History;
 use super::journal::{Event, outline};
 use super::mismatch::{Mismatch, stale_capture};
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::Step;
-use super::{Action, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope};
+use super::{
+    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope,
+};
 use crate::{Manifest, Method};
 
 /// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
@@ -40,7 +43,7 @@ enum Pending {
     FindProcesses(Vec<NodeId>),
     Execute(Action),
     Check,
-    CheckAction,
+    LastCheck,
     Confirm,
     Sleep(Scope),
     Exit,
@@ -152,7 +155,11 @@ impl Sequencer {
                 self.progress_at = now;
                 self.observe(Scope::Nodes);
             }
-            (Pending::Observe(scope), Input::Observed(observation)) => self.advance(&observation, scope),
+            (Pending::Observe(scope), Input::Observed(observation)) => {
+                if let Err(wait) = self.advance(&observation) {
+                    self.wait(wait, scope);
+                }
+            }
             (Pending::FindProcesses(nodes), Input::Found(Ok(running))) => self.handle_lookup(nodes, &running),
             (Pending::FindProcesses(_), Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
@@ -161,12 +168,12 @@ impl Sequencer {
                 self.handle_success(action);
             }
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
-            (Pending::CheckAction, Input::Executed(Ok(()))) => self.exit(),
+            (Pending::LastCheck, Input::Executed(Ok(()))) => self.exit(),
             (Pending::Check, Input::Executed(Ok(()))) => {
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
-            (Pending::CheckAction | Pending::Check, Input::Executed(Err(problem))) => self.fail(problem),
+            (Pending::LastCheck | Pending::Check, Input::Executed(Err(problem))) => self.fail(problem),
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
@@ -178,114 +185,119 @@ impl Sequencer {
         mem::take(&mut self.effects)
     }
 
-    /// Makes decisions from one observation, until one of them needs an input.
-    fn advance(&mut self, observation: &Observation, scope: Scope) {
-        if let Some(mismatch) = self.situation(observation).mismatch() {
-            return self.reject(mismatch);
+    /// Makes decisions from one observation, until one of them needs an input or a gate is closed.
+    fn advance(&mut self, observation: &Observation) -> Gate {
+        if let Some(mismatch) = self.mismatch(observation)? {
+            self.reject(mismatch);
+            return Ok(());
         }
         if !self.has_begun {
-            let interrupted_at = self.was_interrupted.then_some(self.progress_at);
-            if let Err(wait) = self.situation(observation).can_begin(interrupted_at) {
-                return self.wait(wait, scope);
-            }
-            if self.needs_finalized {
-                let situation = self.situation(observation);
-                match situation.controllers().and(situation.phase()) {
-                    Ok(Phase::Finalized) => {}
-                    Ok(_) => return self.fail(Rejection::BeforeRevert.to_string()),
-                    Err(wait) => return self.wait(wait, scope),
-                }
-            }
             self.begin();
         }
         while let Some(step) = self.history.step() {
             self.announce(step);
             if self.history.is_program_check_due(step, self.programs_checked_at) {
-                return self.check_programs();
+                self.programs_checked_at = Some(self.history.next);
+                self.check(Check::Programs(self.history.programs(&self.manifest)));
+                return Ok(());
             }
-            match self.situation(observation).decide(step) {
-                Err(wait) => return self.wait(wait, scope),
-                Ok(Decision::Execute(action, _))
-                    if !action.is_check() && self.compare(observation, Some(&action)) =>
-                {
-                    return;
-                }
-                Ok(Decision::Execute(action, warnings)) if self.is_dry_run && !action.is_check() => {
-                    if self.pass_later_gates(observation, scope) {
-                        self.warn(warnings);
-                        self.pending = Pending::CheckAction;
-                        self.effects.push(Effect::CheckAction(action));
-                    }
-                    return;
-                }
-                Ok(Decision::Execute(action, warnings)) => return self.execute(action, warnings),
-                Ok(Decision::Confirm(_))
-                    if self.situation(observation).later_gates().is_ok()
-                        && self.compare(observation, None) =>
-                {
-                    return;
-                }
-                Ok(Decision::Confirm(_)) if !self.pass_later_gates(observation, scope) => return,
-                Ok(Decision::Confirm(_)) if self.is_dry_run => self.finish(Event::Finished { step }),
-                Ok(Decision::Confirm(question)) => {
-                    self.pending = Pending::Confirm;
-                    return self.effects.push(Effect::Confirm(question));
-                }
-                Ok(Decision::Fail(problem)) => return self.fail(problem),
-                Ok(Decision::Record(Event::Finalized)) => self.finish(Event::Finalized),
-                Ok(Decision::Record(Event::Ready { nodes })) if self.check_started(observation, &nodes) => {
-                    return;
-                }
-                Ok(Decision::Record(event)) => {
-                    self.done.has_ordered |= matches!(event, Event::Ordered(_));
-                    self.record(event);
-                    self.note_progress();
-                }
-                Ok(Decision::Finish) => self.finish(Event::Finished { step }),
+            let decision = self.situation(observation).decide(step)?;
+            if let Some(check) = self.due_check(observation, &decision)? {
+                self.check(check);
+                return Ok(());
+            }
+            if self.carry_out(step, decision).is_break() {
+                return Ok(());
             }
         }
         self.exit();
+        Ok(())
     }
 
-    /// Reports the warnings of the later steps. Returns false, and waits, if one of their gates is closed.
-    fn pass_later_gates(&mut self, observation: &Observation, scope: Scope) -> bool {
-        let gates = self.situation(observation).later_gates();
-        let is_open = gates.is_ok();
-        match gates {
-            Ok(warnings) => self.warn(warnings),
-            Err(wait) => self.wait(wait, scope),
+    /// Returns the reason why the run must not continue on this cluster. Before the run begins, waits until the
+    /// observation can show it.
+    fn mismatch(&self, observation: &Observation) -> Gate<Option<Mismatch>> {
+        let situation = self.situation(observation);
+        let mismatch = situation.mismatch();
+        if mismatch.is_some() || self.has_begun {
+            return Ok(mismatch);
         }
-        is_open
+        situation.can_begin(self.was_interrupted.then_some(self.progress_at))?;
+        let is_too_early =
+            self.needs_finalized && situation.controllers().and(situation.phase())? != Phase::Finalized;
+        Ok(is_too_early.then(|| Mismatch::Other(Rejection::BeforeRevert.to_string())))
     }
 
-    /// Requests the comparisons of settings that must precede an action or the confirmation. Returns false if
-    /// none is due.
-    fn compare(&mut self, observation: &Observation, action: Option<&Action>) -> bool {
+    /// Returns the next check that must pass before a decision is carried out.
+    fn due_check(&mut self, observation: &Observation, decision: &Decision) -> Gate<Option<Check>> {
+        match decision {
+            Decision::Execute(action, warnings) if !action.is_check() => {
+                let comparison = self.due_comparison(observation, Some(action));
+                if comparison.is_some() || !self.is_dry_run {
+                    return Ok(comparison);
+                }
+                self.warn(self.situation(observation).later_gates()?);
+                self.warn(warnings.clone());
+                Ok(Some(Check::FirstChange(action.clone())))
+            }
+            Decision::Confirm(_) => {
+                let warnings = self.situation(observation).later_gates()?;
+                let comparison = self.due_comparison(observation, None);
+                if comparison.is_none() {
+                    self.warn(warnings);
+                }
+                Ok(comparison)
+            }
+            Decision::Record(Event::Ready { nodes }) => {
+                let launches = self.situation(observation).unchecked_starts(nodes);
+                self.done
+                    .checked
+                    .extend(launches.iter().map(|launch| launch.node));
+                Ok((!launches.is_empty()).then_some(Check::Started(launches)))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns the comparison of settings that must precede `action`, or the confirmation if that is `None`.
+    fn due_comparison(&mut self, observation: &Observation, action: Option<&Action>) -> Option<Check> {
         let restarts = self
             .situation(observation)
             .due_comparisons(action, &self.compared);
         let is_repeated = mem::replace(&mut self.compared.has_all, true);
         if restarts.is_empty() || self.is_dry_run && is_repeated {
-            return false;
+            return None;
         }
-        self.compared
-            .recent
-            .extend(restarts.iter().map(|restart| restart.running.node));
-        self.pending = Pending::Check;
-        self.effects.push(Effect::CompareSettings(restarts));
-        true
+        let nodes = restarts.iter().map(|restart| restart.running.node);
+        self.compared.recent.extend(nodes);
+        Some(Check::Settings(restarts))
     }
 
-    /// Requests the check of the settings that `nodes` have started with. Returns false if none is due.
-    fn check_started(&mut self, observation: &Observation, nodes: &[NodeId]) -> bool {
-        let launches = self.situation(observation).unchecked_starts(nodes);
-        if launches.is_empty() {
-            return false;
+    /// Breaks if the decision ends the run or needs an input.
+    fn carry_out(&mut self, step: Step, decision: Decision) -> ControlFlow<()> {
+        match decision {
+            Decision::Execute(action, warnings) => {
+                self.execute(action, warnings);
+                return ControlFlow::Break(());
+            }
+            Decision::Confirm(question) if !self.is_dry_run => {
+                self.pending = Pending::Confirm;
+                self.effects.push(Effect::Confirm(question));
+                return ControlFlow::Break(());
+            }
+            Decision::Fail(problem) => {
+                self.fail(problem);
+                return ControlFlow::Break(());
+            }
+            Decision::Confirm(_) | Decision::Finish => self.finish(Event::Finished { step }),
+            Decision::Record(Event::Finalized) => self.finish(Event::Finalized),
+            Decision::Record(event) => {
+                self.done.has_ordered |= matches!(event, Event::Ordered(_));
+                self.record(event);
+                self.note_progress();
+            }
         }
-        self.done.checked.extend(nodes);
-        self.pending = Pending::Check;
-        self.effects.push(Effect::CheckStarted(launches));
-        true
+        ControlFlow::Continue(())
     }
 
     fn situation<'a>(&'a self, observation: &'a Observation) -> Situation<'a> {
@@ -349,11 +361,12 @@ impl Sequencer {
         self.effects.push(Effect::Execute(action));
     }
 
-    fn check_programs(&mut self) {
-        self.programs_checked_at = Some(self.history.next);
-        self.pending = Pending::Check;
-        self.effects
-            .push(Effect::CheckPrograms(self.history.programs(&self.manifest)));
+    fn check(&mut self, check: Check) {
+        self.pending = match check {
+            Check::FirstChange(_) => Pending::LastCheck,
+            _ => Pending::Check,
+        };
+        self.effects.push(Effect::Check(check));
     }
 
     fn handle_confirmation(&mut self) {

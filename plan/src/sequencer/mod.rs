@@ -34,7 +34,7 @@ pub(crate) mod testing;
 
 pub use action::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
 pub use comparisons::Restart;
-pub use effect::{Effect, Ending, Goal, Input, Options, Progress};
+pub use effect::{Check, Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};

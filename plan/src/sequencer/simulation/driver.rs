@@ -13,7 +13,7 @@ use crate::restart::RestartPoint;
 use crate::sequencer::situation::LATE_EFFECT_PERIOD;
 use crate::sequencer::step::Group;
 use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
+    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
     RevertTask, Scope, Sequencer, Task,
 };
 
@@ -202,11 +202,11 @@ impl Driver {
                 return Some(Input::Reordered(brokers.rev().map(|id| vec![id]).collect()));
             }
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
-            Effect::CompareSettings(restarts) => {
+            Effect::Check(Check::Settings(restarts)) => {
                 return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
             }
-            Effect::CheckAction(_) | Effect::CheckStarted(_) => return Some(Input::Executed(Ok(()))),
-            Effect::CheckPrograms(programs) => {
+            Effect::Check(Check::FirstChange(_) | Check::Started(_)) => return Some(Input::Executed(Ok(()))),
+            Effect::Check(Check::Programs(programs)) => {
                 let is_missing = programs
                     .required
                     .iter()

@@ -4,7 +4,7 @@ use super::Scenario;
 use super::driver::Driver;
 use super::dry_runs::REVERT;
 use super::procedures::migrated;
-use crate::sequencer::{Action, Effect, Ending, Goal};
+use crate::sequencer::{Action, Check, Effect, Ending, Goal};
 use crate::{Method, Program};
 
 fn assert_stops_unchanged(mut driver: Driver, goal: Goal, missing: Program) {
@@ -38,7 +38,7 @@ fn broken_new_release_does_not_block_a_revert() {
     let mut driver = migrated(&Scenario::standard(Method::Offline));
     driver.missing_program = Some(Program::KafkaNew);
     assert!(matches!(driver.finish(REVERT), Ending::Reverted { .. }));
-    let is_check = |effect: &&Effect| matches!(effect, Effect::CheckPrograms(_));
+    let is_check = |effect: &&Effect| matches!(effect, Effect::Check(Check::Programs(_)));
     assert_eq!(
         driver.effects.iter().filter(is_check).count(),
         4,

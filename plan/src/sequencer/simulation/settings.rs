@@ -7,7 +7,7 @@ use kraft_bridge_protocol::NodeId;
 use super::Scenario;
 use super::actions::Violation;
 use super::driver::Driver;
-use crate::sequencer::{Effect, Ending, Goal, Launch, Restart};
+use crate::sequencer::{Check, Effect, Ending, Goal, Launch, Restart};
 use crate::{Method, Stage};
 
 const DIFFERENCE: &str = "a setting differs";
@@ -125,8 +125,8 @@ fn no_goal_undoes_a_changed_setting_silently() {
 fn comparing_only_all_nodes_at_once_loses_a_setting() {
     let is_detected = drivers().any(|(mut driver, rolls_back)| {
         driver.mutant.effects = Some(|effect| match effect {
-            Effect::CompareSettings(restarts) if restarts.len() == 1 => {
-                vec![Effect::CompareSettings(Vec::new())]
+            Effect::Check(Check::Settings(restarts)) if restarts.len() == 1 => {
+                vec![Effect::Check(Check::Settings(Vec::new()))]
             }
             other => vec![other],
         });
