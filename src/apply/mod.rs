@@ -317,10 +317,7 @@ impl<'a> Driver<'a> {
     }
 
     fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {
-        let nodes = nodes
-            .into_iter()
-            .map(|id| self.node(id))
-            .collect::<anyhow::Result<Vec<_>>>()?;
+        let nodes = self.nodes(nodes)?;
         match task {
             Task::Revert(task) => {
                 in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console)
@@ -346,6 +343,10 @@ impl<'a> Driver<'a> {
             })
         };
         launches.iter().map(service).collect()
+    }
+
+    fn nodes(&self, ids: impl IntoIterator<Item = NodeId>) -> anyhow::Result<Vec<&'a Node>> {
+        ids.into_iter().map(|id| self.node(id)).collect()
     }
 
     fn node(&self, id: NodeId) -> anyhow::Result<&'a Node> {

@@ -43,8 +43,7 @@ impl Driver<'_> {
 
     /// Reports the settings that nodes have started with although their files have others.
     pub(super) fn check_started(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
-        let nodes = launches.iter().map(|launch| self.node(launch.node));
-        let described = self.describe(&nodes.collect::<anyhow::Result<Vec<_>>>()?);
+        let described = self.describe(&self.nodes(launches.iter().map(|launch| launch.node))?);
         let (manifest, mut findings) = (&self.plan.manifest, Vec::new());
         for &launch in launches {
             match &described[&launch.node] {
@@ -52,9 +51,12 @@ impl Driver<'_> {
                     findings.extend(RunningNode::new(manifest, launch, config).overrides(&self.file(launch)?))
                 }
                 Err(reason) => {
-                    let finding = Code::SettingsNotChecked.at(format!("node {}", launch.node), reason);
                     let impact = "the node may have started with other settings than its file has";
-                    findings.push(finding.with_severity(Severity::Warning).with_advice(impact, ""));
+                    findings.push(not_checked(
+                        format!("node {}", launch.node),
+                        reason.clone(),
+                        impact,
+                    ));
                 }
             }
         }
@@ -73,24 +75,7 @@ impl Driver<'_> {
             findings.extend(node.compare(&self.file(launch)?, release, planned.as_ref()));
         }
         if let Some(&first) = restart.next.first().filter(|launch| launch.node == node.id) {
-            let (next, mut edits) = (self.file(first)?, Vec::new());
-            // This covers the values that have no effect now, or in the next mode. A revert keeps them for its undo.
-            if !matches!(goal, Goal::Revert(_)) {
-                let file = self.file(reading.launch)?;
-                let unplanned = node.ineffective_edits(file.path(), &file, None).into_iter();
-                let (impact, fix) = (
-                    "a restart with this file would undo the running value",
-                    Code::FileNotInEffect.info().fix,
-                );
-                edits.extend(unplanned.map(|edit| edit.with_advice(impact, fix)));
-            }
-            if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
-                edits.extend(node.ineffective_edits(
-                    &process.command_line.path,
-                    &process.settings.properties(),
-                    Some(&next),
-                ));
-            }
+            let mut edits = self.lost_edits(goal, reading, first)?;
             edits.retain(|edit| {
                 findings
                     .iter()
@@ -99,6 +84,25 @@ impl Driver<'_> {
             findings.extend(edits);
         }
         Ok(findings)
+    }
+
+    /// Reports the edits that `next` would undo although they have no effect now, or in the next mode.
+    fn lost_edits(&self, goal: Goal, reading: &Reading, next: Launch) -> anyhow::Result<Vec<Finding>> {
+        let node = RunningNode::new(&self.plan.manifest, reading.launch, &reading.config);
+        let mut edits = Vec::new();
+        // A revert keeps the running values for its undo.
+        if !matches!(goal, Goal::Revert(_)) {
+            let file = self.file(reading.launch)?;
+            edits = node.ineffective_edits(file.path(), &file, None);
+            for edit in &mut edits {
+                edit.impact = "a restart with this file would undo the running value";
+            }
+        }
+        if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
+            let (path, file) = (&process.command_line.path, process.settings.properties());
+            edits.extend(node.ineffective_edits(path, &file, Some(&self.file(next)?)));
+        }
+        Ok(edits)
     }
 
     /// Writes the running values into the node's KRaft-mode file, which `revert --undo` starts it with.
@@ -128,4 +132,10 @@ impl Driver<'_> {
             &fs::read(&path).map_err(FileError::at(&path, "read"))?,
         )?)
     }
+}
+
+/// Returns a `settings-not-checked` finding that does not block.
+fn not_checked(path: String, problem: String, impact: &'static str) -> Finding {
+    let finding = Code::SettingsNotChecked.at(path, problem);
+    finding.with_severity(Severity::Warning).with_advice(impact, "")
 }

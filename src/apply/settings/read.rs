@@ -9,14 +9,15 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use anyhow::Context;
-use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_plan::sequencer::{Launch, Restart, Task};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 use serde::{Deserialize, Serialize};
 
+use super::not_checked;
 use crate::admin::{RunningConfigs, running_configs};
 use crate::apply::{Driver, files, plain_text, tasks};
 use crate::task::{CommandLine, ProcessConfig, Request};
@@ -35,29 +36,83 @@ pub(super) struct Reading {
     pub(super) doubt: Option<Finding>,
 }
 
+impl Reading {
+    /// Combines the sources of a running node's settings. `file` is the plan's file for `launch`.
+    fn new(
+        launch: Launch,
+        file: &Properties,
+        described: Result<RunningConfig, String>,
+        process: Result<ProcessConfig, String>,
+    ) -> Reading {
+        let doubt = doubt(launch.node, file, &described, &process);
+        let process = process.ok();
+        let config = match (described, &process) {
+            (Ok(mut config), Some(process)) => {
+                config.complete(&process.settings);
+                config
+            }
+            (Ok(config), None) => config,
+            (Err(_), Some(process)) => process.settings.clone(),
+            (Err(_), None) => RunningConfig::from_file(file),
+        };
+        Reading {
+            launch,
+            config,
+            process,
+            doubt,
+        }
+    }
+}
+
+/// Returns a finding if neither the node nor its host shows all of its settings.
+fn doubt(
+    id: NodeId,
+    file: &Properties,
+    described: &Result<RunningConfig, String>,
+    process: &Result<ProcessConfig, String>,
+) -> Option<Finding> {
+    let on_host = match process {
+        Ok(process) if !process.is_modified => return None,
+        Ok(process) => format!(
+            "{} was modified after the start",
+            process.command_line.path.display()
+        ),
+        Err(reason) => reason.clone(),
+    };
+    let (cause, is_blocker) = match described {
+        Ok(config) if config.is_complete() => return None,
+        // The comparison reports each hidden key, but it cannot name those that a node does not list.
+        Ok(config) => (
+            "DescribeConfigs hides some values",
+            config.is_partial() && process.is_err(),
+        ),
+        Err(reason) => (reason.as_str(), true),
+    };
+    let path = file.path().display().to_string();
+    let problem = format!("node {id}: {cause}; on its host: {on_host}");
+    if is_blocker {
+        return Some(Code::SettingsNotChecked.at(path, problem));
+    }
+    let impact = "the hidden values, such as passwords and super users, may differ from the running ones";
+    Some(not_checked(path, problem, impact))
+}
+
 impl Driver<'_> {
     /// Returns a reading for each restart.
     pub(super) fn read_settings(&mut self, restarts: &[Restart]) -> anyhow::Result<Vec<Reading>> {
         let running = restarts.iter().filter(|restart| !restart.is_interrupted);
-        let nodes = running
-            .map(|restart| self.node(restart.running.node))
-            .collect::<anyhow::Result<Vec<_>>>()?;
+        let nodes = self.nodes(running.map(|restart| restart.running.node))?;
         let mut described = self.describe(&nodes);
-        let mut processes = Processes::new();
-        // A host that is down must not fail the task for the nodes that respond.
-        let (mut responding, silent): (Vec<_>, Vec<_>) =
-            nodes.into_iter().partition(|node| described[&node.id].is_ok());
-        if self.executor.has_manual_tasks() {
-            // Each task on another host is work for the operator.
-            responding.retain(|node| !described[&node.id].as_ref().is_ok_and(RunningConfig::is_complete));
-        }
-        for group in [responding, silent].iter().filter(|group| !group.is_empty()) {
-            processes.extend(self.read_processes(group, &BTreeMap::new())?);
-        }
+        let mut processes = self.read_running_processes(nodes, &described)?;
         let read = |restart: &Restart| {
             let launch = restart.running;
             match described.remove(&launch.node) {
-                Some(described) => self.combine(launch, described, processes.remove(&launch.node)),
+                Some(described) => {
+                    let process = processes
+                        .remove(&launch.node)
+                        .unwrap_or_else(|| Err("it was not read".to_owned()));
+                    Ok(Reading::new(launch, &self.file(launch)?, described, process))
+                }
                 None => self.saved(launch),
             }
         };
@@ -71,25 +126,37 @@ impl Driver<'_> {
         Ok(readings)
     }
 
+    fn read_running_processes(
+        &mut self,
+        nodes: Vec<&Node>,
+        described: &RunningConfigs,
+    ) -> anyhow::Result<Processes> {
+        // A host that is down must not fail the task for the nodes that respond.
+        let (mut responding, silent): (Vec<_>, Vec<_>) =
+            nodes.into_iter().partition(|node| described[&node.id].is_ok());
+        if self.executor.has_manual_tasks() {
+            // Each task on another host is work for the operator.
+            responding.retain(|node| !described[&node.id].as_ref().is_ok_and(RunningConfig::is_complete));
+        }
+        let mut processes = self.read_processes(&responding, &BTreeMap::new())?;
+        processes.extend(self.read_processes(&silent, &BTreeMap::new())?);
+        Ok(processes)
+    }
+
     /// Reads the files of the nodes that an earlier run stopped again, unless a start has replaced them.
     fn add_edits(&mut self, restarts: &[Restart], readings: &mut [Reading]) -> anyhow::Result<()> {
-        let last: BTreeMap<NodeId, CommandLine> = (restarts.iter().zip(&*readings))
-            .filter(|(restart, reading)| restart.is_interrupted && restart.running == reading.launch)
-            .filter_map(|(_, reading)| {
-                Some((
-                    reading.launch.node,
-                    reading.process.as_ref()?.command_line.clone(),
-                ))
-            })
-            .filter(|(id, _)| !self.read_nodes.contains(id))
-            .collect();
-        if last.is_empty() {
-            return Ok(());
+        let mut last = BTreeMap::new();
+        for (restart, reading) in restarts.iter().zip(&*readings) {
+            let id = reading.launch.node;
+            if let Some(process) = &reading.process
+                && restart.is_interrupted
+                && restart.running == reading.launch
+                && !self.read_nodes.contains(&id)
+            {
+                last.insert(id, process.command_line.clone());
+            }
         }
-        let nodes = last
-            .keys()
-            .map(|id| self.node(*id))
-            .collect::<anyhow::Result<Vec<_>>>()?;
+        let nodes = self.nodes(last.keys().copied())?;
         let mut current = self.read_processes(&nodes, &last)?;
         for reading in readings {
             let id = reading.launch.node;
@@ -99,9 +166,8 @@ impl Driver<'_> {
                     *before = after;
                 }
                 (Some(Err(reason)), _) => {
-                    let finding = Code::SettingsNotChecked.at(format!("node {id}"), reason);
                     let impact = "changes since the plan stopped the node are not compared";
-                    reading.doubt = Some(finding.with_severity(Severity::Warning).with_advice(impact, ""));
+                    reading.doubt = Some(not_checked(format!("node {id}"), reason, impact));
                 }
                 _ => {}
             }
@@ -127,6 +193,9 @@ impl Driver<'_> {
         nodes: &[&Node],
         last: &BTreeMap<NodeId, CommandLine>,
     ) -> anyhow::Result<Processes> {
+        if nodes.is_empty() {
+            return Ok(Processes::new());
+        }
         let plan = self.plan;
         files::recreate(&files::tasks(plan))?;
         let request = |node: &Node| {
@@ -134,79 +203,32 @@ impl Driver<'_> {
             request.last_command_line = last.get(&node.id).cloned();
             Ok(request)
         };
-        Ok(
-            match tasks::exchange(plan, &self.executor, nodes, &request, &mut self.console) {
-                Ok(responses) => responses
-                    .into_iter()
-                    .filter_map(|(node, response)| Some((node.id, response.settings?)))
-                    .collect(),
-                Err(error) => nodes
+        let responses = match tasks::exchange(plan, &self.executor, nodes, &request, &mut self.console) {
+            Ok(responses) => responses.into_iter(),
+            Err(error) => {
+                return Ok(nodes
                     .iter()
                     .map(|node| (node.id, Err(plain_text(&error))))
-                    .collect(),
-            },
-        )
-    }
-
-    fn combine(
-        &self,
-        launch: Launch,
-        described: Result<RunningConfig, String>,
-        process: Option<Result<ProcessConfig, String>>,
-    ) -> anyhow::Result<Reading> {
-        let (id, file) = (launch.node, self.file(launch)?);
-        let process = process.unwrap_or_else(|| Err("it was not read".to_owned()));
-        let on_host = match &process {
-            Ok(process) => process.is_modified.then(|| {
-                format!(
-                    "{} was modified after the start",
-                    process.command_line.path.display()
-                )
-            }),
-            Err(reason) => Some(reason.clone()),
-        };
-        let (config, cause) = match (described, &process) {
-            (Ok(mut config), _) => {
-                // The comparison reports each hidden key, but it cannot name those that a node does not list.
-                let is_blocker = config.is_partial() && process.is_err();
-                let cause = (!config.is_complete())
-                    .then(|| ("DescribeConfigs hides some values".to_owned(), is_blocker));
-                if let Ok(process) = &process {
-                    config.complete(&process.settings);
-                }
-                (config, cause)
+                    .collect());
             }
-            (Err(reason), Ok(process)) => (process.settings.clone(), Some((reason, true))),
-            (Err(reason), Err(_)) => (RunningConfig::from_file(&file), Some((reason, true))),
         };
-        let doubt = cause.zip(on_host).map(|((cause, is_blocker), on_host)| {
-            let problem = format!("node {id}: {cause}; on its host: {on_host}");
-            let finding = Code::SettingsNotChecked.at(file.path().display().to_string(), problem);
-            if is_blocker {
-                finding
-            } else {
-                let impact =
-                    "the hidden values, such as passwords and super users, may differ from the running ones";
-                finding.with_severity(Severity::Warning).with_advice(impact, "")
-            }
-        });
-        Ok(Reading {
-            launch,
-            config,
-            process: process.ok(),
-            doubt,
-        })
+        Ok(responses
+            .filter_map(|(node, response)| Some((node.id, response.settings?)))
+            .collect())
     }
 
     /// Returns the last reading of a node, or its file if it has never been ready.
     fn saved(&self, launch: Launch) -> anyhow::Result<Reading> {
         let path = files::settings(self.plan, launch.node);
-        Ok(
-            match if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))? {
-                Some(bytes) => serde_json::from_slice(&bytes)
-                    .with_context(|| format!("{} is invalid; restore or delete it", path.display()))?,
-                None => self.combine(launch, Ok(RunningConfig::from_file(&self.file(launch)?)), None)?,
-            },
-        )
+        match if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))? {
+            Some(bytes) => serde_json::from_slice(&bytes)
+                .with_context(|| format!("{} is invalid; restore or delete it", path.display())),
+            None => Ok(Reading {
+                launch,
+                config: RunningConfig::from_file(&self.file(launch)?),
+                process: None,
+                doubt: None,
+            }),
+        }
     }
 }
