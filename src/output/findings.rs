@@ -30,8 +30,9 @@ pub(crate) struct FindingsText<'a> {
     groups: BTreeMap<Group<'a>, Vec<(&'a str, &'a str)>>,
     /// True if the command takes `--accept`.
     offers_accept: bool,
-    /// True to show `not checked` in place of the severity of a check that had no result.
-    marks_not_checked: bool,
+    /// True for a plan's run, which the operator confirms. It lists every distinct problem, and shows `not checked` in
+    /// place of the severity of a check that had no result.
+    is_for_run: bool,
 }
 
 impl<'a> FindingsText<'a> {
@@ -59,7 +60,7 @@ impl<'a> FindingsText<'a> {
     pub(crate) fn for_run(notices: &'a [Notice]) -> FindingsText<'a> {
         FindingsText {
             offers_accept: true,
-            marks_not_checked: true,
+            is_for_run: true,
             ..FindingsText::from_notices(notices)
         }
     }
@@ -91,8 +92,8 @@ impl fmt::Display for FindingsText<'_> {
             let has_note = Code::from_name(code).is_some_and(|code| !code.info().note.is_empty());
             let link =
                 (has_note && group.severity.0 > Severity::Info).then(|| format!("docs/findings.md#{code}"));
-            let mut diagnostic = describe(group, findings);
-            if self.marks_not_checked && is_not_checked(code) && group.severity.0 < Severity::Blocker {
+            let mut diagnostic = describe(group, findings, self.is_for_run);
+            if self.is_for_run && is_not_checked(code) && group.severity.0 < Severity::Blocker {
                 diagnostic = diagnostic.title("not checked");
             }
             let diagnostic = diagnostic
@@ -118,7 +119,7 @@ pub(crate) fn needs_review(notice: &Notice) -> bool {
 }
 
 /// Returns a diagnostic with the headline and the locations of a non-empty group.
-fn describe(group: &Group<'_>, findings: &[(&str, &str)]) -> Diagnostic {
+fn describe(group: &Group<'_>, findings: &[(&str, &str)], lists_all: bool) -> Diagnostic {
     let bounded = |text: &str| Escaped(text).truncated(LINE_MAX);
     let (severity, (path, problem)) = (group.severity.0, findings[0]);
     let count = counted(findings.len(), "finding", "findings");
@@ -126,17 +127,21 @@ fn describe(group: &Group<'_>, findings: &[(&str, &str)]) -> Diagnostic {
         return Diagnostic::new(severity, bounded(problem)).line("at", bounded(path));
     }
     let mut diagnostic;
+    let mut listed = EXAMPLES_MAX;
     if findings.iter().all(|(_, other)| *other == problem) {
         let paths = short_list(findings.iter().map(|(path, _)| bounded(path)));
         diagnostic = Diagnostic::new(severity, format!("{} ({count})", bounded(problem))).line("at", paths);
     } else {
         let summary = Code::from_name(group.code).map_or(group.code, |code| code.info().summary);
         diagnostic = Diagnostic::new(severity, format!("{summary} ({count})"));
-        for (path, problem) in findings.iter().take(EXAMPLES_MAX) {
+        if lists_all {
+            listed = findings.len();
+        }
+        for (path, problem) in findings.iter().take(listed) {
             diagnostic = diagnostic.line("at", format!("{}: {}", bounded(path), bounded(problem)));
         }
     }
-    if findings.len() > EXAMPLES_MAX {
+    if findings.len() > listed {
         diagnostic.line("", format!("use --json to list all {count}"))
     } else {
         diagnostic
@@ -164,6 +169,14 @@ fn accept_option(code: &str, path: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn run_lists_every_distinct_problem() {
+        let notice = |index| Notice::from(Code::UnknownQuota.at("/config/users/a", format!("key{index}")));
+        let notices = Vec::from_iter((0..7).map(notice));
+        let text = FindingsText::for_run(&notices).to_string();
+        assert!(text.contains("key6") && !text.contains("--json"), "{text}");
+    }
 
     #[test]
     fn findings_are_grouped_by_code_and_sorted_by_severity() {
