@@ -52,9 +52,9 @@ impl<'a> Runner<'a> {
         last: Option<CommandLine>,
     ) -> anyhow::Result<()> {
         match task {
-            Task::Check => self.check(),
+            Task::Check => self.check().map(|()| self.defer_voter_check()),
             Task::Recheck => self.recheck(),
-            Task::Prepare => self.prepare(),
+            Task::Prepare => self.prepare().map(|()| self.defer_voter_check()),
             Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
             Task::CheckPrepared | Task::CheckRestart => {
                 self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--check"))
@@ -95,6 +95,13 @@ impl<'a> Runner<'a> {
             self.migrate(true)?;
         }
         Ok(())
+    }
+
+    /// Drops the finding that the metadata log was not written yet. [`Task::CheckPrepared`] checks the voter.
+    fn defer_voter_check(&mut self) {
+        self.response
+            .findings
+            .retain(|finding| !finding.is(Code::VoterNotChecked));
     }
 
     fn recheck(&mut self) -> anyhow::Result<()> {

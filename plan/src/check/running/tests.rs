@@ -190,3 +190,16 @@ fn older_release_has_other_defaults_and_lacks_dynamic_configs() {
         assert!(text.contains(expected), "{text}");
     }
 }
+
+#[test]
+fn producer_id_expiration_is_lost_only_if_it_differs_from_the_shared_one() {
+    let problems = |millis: &str| {
+        problems(
+            &format!("{KRAFT}producer.id.expiration.ms={millis}"),
+            ZOOKEEPER,
+            (2, 8),
+        )
+    };
+    assert_eq!(problems("604800000"), "");
+    assert!(problems("1000").contains("has no equivalent"));
+}

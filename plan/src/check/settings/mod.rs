@@ -127,6 +127,14 @@ fn unsupported(
     was: &Value,
     context: &Context<'_>,
 ) -> Option<Finding> {
+    // Before Kafka 3.4, one setting covered both expirations (KIP-854).
+    let shared = Setting::new("transactional.id.expiration.ms", vec![String::new()]);
+    let shared = shared
+        .lookup(file.line(), |key| file.properties.get(key))
+        .unwrap_or_else(|| shared.default(file.line()));
+    if setting.name() == "producer.id.expiration.ms" && was.normalized == shared.normalized {
+        return None;
+    }
     let is_lost = file.line() < context.source
         && setting.exists(context.source)
         && was.normalized != setting.default(context.source).normalized;
