@@ -1,48 +1,69 @@
 //! Checks that the programs of the remaining steps can start.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::anyhow;
 use itertools::Itertools;
 use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_plan::RunningConfig;
+use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::sequencer::{Launch, Programs};
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Driver, plain_text};
+use crate::accept::{accept, parse_accepted};
+
+/// The name under which the findings are saved.
+const CHECK: &str = "programs";
 
 impl Driver<'_> {
-    /// Fails if a required program cannot start. Reports the other failures, and what the executor cannot check.
+    /// Fails if a required program cannot start. Reports the other failures, start commands that shorten retention,
+    /// and what the executor cannot check.
     pub(super) fn check_programs(&mut self, programs: &Programs) -> anyhow::Result<()> {
         let Programs { required, fallback } = programs;
+        self.console.findings.replace(CHECK, Vec::<Finding>::new());
+        let mut findings = Vec::new();
         // One call suffices unless it fails, and each playbook adds seconds to an outage.
-        let findings = match self.check_launches(&[required.as_slice(), fallback].concat()) {
-            Err(error) if !fallback.is_empty() => self.check_launches(required).map(|mut findings| {
-                let mut names = fallback.iter().map(|launch| launch.program).sorted().dedup();
-                let problem = plain_text(&error).split_whitespace().join(" ");
-                findings.push(Code::FallbackCannotStart.at(names.join(", "), problem));
-                findings
-            }),
-            result => result,
-        };
-        self.console
-            .findings
-            .replace("programs", findings.iter().flatten().cloned());
-        findings.map(drop).map_err(|error| {
+        let launches = [required.as_slice(), fallback].concat();
+        let mut outputs = self.executor.check(&self.services(&launches)?);
+        if let Err(error) = &outputs
+            && !fallback.is_empty()
+        {
+            let mut names = fallback.iter().map(|launch| launch.program).sorted().dedup();
+            let problem = plain_text(error).split_whitespace().join(" ");
+            findings.push(Code::FallbackCannotStart.at(names.join(", "), problem));
+            outputs = self.executor.check(&self.services(required)?);
+        }
+        let outputs = outputs.map_err(|error| {
             let problem = plain_text(&error);
-            anyhow::anyhow!(
-                "a program that the remaining steps need cannot start; install or repair it:\n{problem}"
-            )
-        })
+            anyhow!("a program that the remaining steps need cannot start; install or repair it:\n{problem}")
+        })?;
+        for (&launch, command) in required.iter().zip(&outputs) {
+            let unknown = RunningConfig::default();
+            let node = RunningNode::new(&self.plan.manifest, launch, &unknown);
+            findings.extend(
+                node.shortened_retention(&self.file(launch)?, command.as_deref().unwrap_or_default()),
+            );
+        }
+        findings.extend(not_checked(&launches, &outputs));
+        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+        self.console.findings.replace(CHECK, findings);
+        Ok(())
     }
+}
 
-    /// Returns a finding for each program that the executor did not check.
-    fn check_launches(&self, launches: &[Launch]) -> anyhow::Result<Vec<Finding>> {
-        let mut unchecked = self.executor.check(self.services(launches)?)?;
-        unchecked.sort_by_key(|service| (service.program, service.node.id));
-        let findings = unchecked
-            .chunk_by(|one, other| one.program == other.program)
-            .map(|services| {
-                let noun = if services.len() == 1 { "node" } else { "nodes" };
-                let nodes = short_list(services.iter().map(|service| service.node.id));
-                Code::ProgramNotChecked.summary_at(format!("{} on {noun} {nodes}", services[0].program))
-            });
-        Ok(findings.collect())
+/// Returns a finding for each program that the executor did not check.
+fn not_checked(launches: &[Launch], outputs: &[Option<String>]) -> impl Iterator<Item = Finding> {
+    let mut nodes = BTreeMap::<_, BTreeSet<_>>::new();
+    for (launch, _) in launches
+        .iter()
+        .zip(outputs)
+        .filter(|(_, output)| output.is_none())
+    {
+        nodes.entry(launch.program).or_default().insert(launch.node);
     }
+    nodes.into_iter().map(|(program, nodes)| {
+        let noun = if nodes.len() == 1 { "node" } else { "nodes" };
+        Code::ProgramNotChecked.summary_at(format!("{program} on {noun} {}", short_list(nodes)))
+    })
 }

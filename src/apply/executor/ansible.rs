@@ -11,8 +11,8 @@ use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde_json::{Value, json};
 
 use super::{Exchange, Service, Verb};
-use crate::apply::files::{logs, recreate, tasks};
-use crate::apply::process::{Job, Supervisor};
+use crate::apply::files::logs;
+use crate::apply::process::Job;
 
 macro_rules! embed {
     ($($name:literal),* $(,)?) => {
@@ -48,24 +48,14 @@ pub(super) fn control(
     )
 }
 
-/// Checks that the services can start, and returns those for which the role wrote no response.
-pub(super) fn check<'s>(
-    plan: &Plan,
-    inventory: &Path,
-    supervisor: &Supervisor,
-    mut services: Vec<Service<'s>>,
-) -> anyhow::Result<Vec<Service<'s>>> {
-    let response =
-        |service: &Service<'_>| tasks(plan).join(format!("checked-{}-{}", service.node.id, service.program));
+/// Returns the job that checks that the services can start.
+pub(super) fn check(plan: &Plan, inventory: &Path, services: &[Service<'_>]) -> anyhow::Result<Job> {
     let nodes = services.iter().map(|service| {
         let mut variables = variables(service);
-        variables["response"] = json!(response(service));
+        variables["response"] = json!(service.check_output(plan));
         variables
     });
-    recreate(&tasks(plan))?;
-    supervisor.run(vec![job(plan, inventory, "check", nodes.collect())?])?;
-    services.retain(|service| !response(service).exists());
-    Ok(services)
+    job(plan, inventory, "check", nodes.collect())
 }
 
 fn variables(service: &Service<'_>) -> Value {

@@ -31,13 +31,15 @@ pub(super) fn check(
     plan: &Plan,
     script: &Path,
     supervisor: &Supervisor,
-    mut services: Vec<Service<'_>>,
+    services: &[Service<'_>],
 ) -> anyhow::Result<()> {
-    let job = |service: &Service<'_>| {
+    let job = |service: &&Service<'_>| {
         let job = control(plan, script, "check", service);
         let title = format!("KRAFT_BRIDGE_PROGRAM={} {}", service.program, job.title);
-        Job { title, ..job }
+        let output = Some(service.check_output(plan));
+        Job { title, output, ..job }
     };
+    let mut services = Vec::from_iter(services);
     services.sort_by_key(|service| service.program);
     let mut groups = services.chunk_by(|one, other| one.program == other.program);
     groups.try_for_each(|group| supervisor.run(group.iter().map(job).collect()))

@@ -17,6 +17,7 @@ use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 use serde::{Deserialize, Serialize};
 
 use super::console::Console;
+use super::files;
 use super::process::Supervisor;
 
 /// The executor options of the command line. With none of them, the operator performs the node actions.
@@ -62,6 +63,13 @@ pub(super) struct Executor<'a> {
     plan: &'a Plan,
     options: &'a ExecutorOptions,
     pub(super) supervisor: Supervisor,
+}
+
+impl Service<'_> {
+    /// Returns the file that receives the output of its check.
+    fn check_output(&self, plan: &Plan) -> PathBuf {
+        files::tasks(plan).join(format!("checked-{}-{}", self.node.id, self.program))
+    }
 }
 
 impl Verb {
@@ -173,17 +181,26 @@ impl<'a> Executor<'a> {
         self.supervisor.run(jobs)
     }
 
-    /// Fails if a service cannot start, and returns those that the executor cannot check. Starts nothing.
-    pub(super) fn check<'s>(&self, services: Vec<Service<'s>>) -> anyhow::Result<Vec<Service<'s>>> {
+    /// Fails if a service cannot start. Returns the output of each check, which can contain the start command, or
+    /// `None` if the executor cannot check the service. Starts nothing.
+    pub(super) fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
+        files::recreate(&files::tasks(self.plan))?;
         match (&self.options.ansible, &self.options.hook) {
             (Some(inventory), _) if !services.is_empty() => {
-                ansible::check(self.plan, inventory, &self.supervisor, services)
+                self.supervisor
+                    .run(vec![ansible::check(self.plan, inventory, services)?])?;
             }
             (None, Some(script)) if hook::has_check(script)? => {
-                hook::check(self.plan, script, &self.supervisor, services).map(|()| Vec::new())
+                hook::check(self.plan, script, &self.supervisor, services)?;
             }
-            _ => Ok(services),
+            _ => {}
         }
+        let read = |service: &Service<'_>| {
+            let path = service.check_output(self.plan);
+            let bytes = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+            Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+        };
+        services.iter().map(read).collect()
     }
 
     /// Delivers each request to its node, and returns when all responses have been written.

@@ -121,7 +121,7 @@ impl Driver<'_> {
     }
 
     /// Reads the file of a launch. Its config providers stay unresolved, because they refer to another host.
-    fn file(&self, launch: Launch) -> anyhow::Result<Properties> {
+    pub(super) fn file(&self, launch: Launch) -> anyhow::Result<Properties> {
         Ok(self.document(launch)?.values().clone())
     }
 

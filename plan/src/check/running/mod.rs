@@ -123,6 +123,32 @@ impl<'a> RunningNode<'a> {
             .collect()
     }
 
+    /// Reports each `--override` in the start `command` that would shorten the retention in `file`.
+    ///
+    /// A broker deletes messages soon after its start, so [`RunningNode::overrides`] can be too late. The quoting of
+    /// `command` is unknown, but these values need none.
+    pub fn shortened_retention(&self, file: &Properties, command: &str) -> Vec<Finding> {
+        let is_syntax = |c: char| c.is_whitespace() || "'\"\\;".contains(c);
+        let overrides = command.split("--override").skip(1).filter_map(|rest| {
+            let argument = rest
+                .trim_start_matches('=')
+                .split(is_syntax)
+                .find(|word| !word.is_empty())?;
+            argument
+                .split_once('=')
+                .filter(|(key, value)| settings::is_retention(key) && !value.contains('$'))
+        });
+        let mut findings = self.changes(file, &file.with_overrides(overrides), self.release);
+        findings.retain(|finding| finding.code == Code::RetentionReduced);
+        for finding in &mut findings {
+            finding.code = Code::RestartChangesSetting;
+            finding.problem = format!("node {}: {}, from --override", self.id, finding.problem);
+            finding.fix =
+                "remove the --override from the start command of the program that reads this file".into();
+        }
+        findings
+    }
+
     /// Reports the keys of `file` whose value the node neither runs with nor gets from `next`. `name` locates the file.
     pub fn ineffective_edits(
         &self,

@@ -203,3 +203,30 @@ fn producer_id_expiration_is_lost_only_if_it_differs_from_the_shared_one() {
     assert_eq!(problems("604800000"), "");
     assert!(problems("1000").contains("has no equivalent"));
 }
+
+#[test]
+fn start_command_must_not_shorten_retention() {
+    let (config, next) = (
+        RunningConfig::default(),
+        file(&format!("{BROKER}{KRAFT}log.retention.hours=72")),
+    );
+    for (command, expected) in [
+        (
+            "{ argv[]=start f --override a=b --override log.retention.hours=1 ; }",
+            1,
+        ),
+        ("start f --override \\\n 'log.retention.ms=1000'", 1),
+        ("start f --override=log.retention.bytes=1", 1),
+        (
+            "start f --override log.retention.hours=-1 --override num.partitions=2",
+            0,
+        ),
+        ("start f --override log.retention.hours=${HOURS} --override", 0),
+    ] {
+        assert_eq!(
+            node(&config).shortened_retention(&next, command).len(),
+            expected,
+            "{command}"
+        );
+    }
+}

@@ -81,11 +81,18 @@ fn overrides_of_the_old_broker_are_kept() {
     migration.plan("offline", "");
     let (plain, overriding) = ("\"$1\"", "\"$1\" --override log.retention.hours=24");
     migration.edit("programs/kafka-new", "programs/kafka-new", (plain, overriding));
+    migration.assert_blocked(
+        APPLY,
+        "log.retention.hours=-1 would become log.retention.hours=24, from --override",
+    );
+    // The hook's check does not show this value.
+    let hidden = "\"$1\" --override log.retention.hours=${HOURS-24}";
+    migration.edit("programs/kafka-new", "programs/kafka-new", (overriding, hidden));
     let output = migration.run(&format!("{APPLY} --yes"), 1);
     assert!(output.contains("warning[running-value-used]"));
     assert!(output.contains("node 3000 runs with log.retention.hours=24"));
     migration.cluster.hook.stop(&[3000]).unwrap();
-    migration.edit("programs/kafka-new", "programs/kafka-new", (overriding, plain));
+    migration.edit("programs/kafka-new", "programs/kafka-new", (hidden, plain));
     migration.apply();
 
     migration.assert_broker_has("log.retention.hours=-1");

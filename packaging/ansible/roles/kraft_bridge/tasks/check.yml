@@ -58,11 +58,16 @@
     [ -z "$KRAFT_BRIDGE_RELEASE" ] || sh -c "$RELEASE_CHECK" >/dev/null 2>&1 ||
       fail "The program kafka-revert is not Kafka $KRAFT_BRIDGE_RELEASE. Install that release, or set kraft_bridge_release_check_command."
     output=$(sh -c "$CHECK" 2>&1) || fail "kraft_bridge_check_command failed for $KRAFT_BRIDGE_PROGRAM: $output"
+    # Other arguments can be secrets, which Ansible would log.
+    grep -o -e '--override[^a-z]*log[.][^ ]*' -e '--override[^a-z]*offsets[.][^ ]*' <<END || true
+    $unit $START $output
+    END
   environment: "{{ kraft_bridge_environment | combine(kraft_bridge_jaas_environment, kraft_bridge_check_environment) }}"
   vars:
     kraft_bridge_paths: "{{ [kraft_bridge_config_path] + ([kraft_bridge_zookeeper_jaas_path] if kraft_bridge_needs_jaas else []) }}"
     kraft_bridge_check_environment:
       CHECK: "{{ kraft_bridge_check_command }}"
+      START: "{{ kraft_bridge_start_command }}"
       RELEASE_CHECK: "{{ kraft_bridge_release_check_command }}"
       OWNER: "{{ kraft_bridge_user }}"
       UNIT: "{{ '' if kraft_bridge_start_command else kraft_bridge_unit }}"
@@ -82,7 +87,7 @@
 # Nothing shows whether a start command works, unless it has a check command.
 - name: Report the programs that were checked
   ansible.builtin.copy:
-    content: checked
+    content: "checked {{ (kraft_bridge_check.results | selectattr('kraft_bridge_node', 'eq', kraft_bridge_node) | first).stdout }}"
     dest: "{{ kraft_bridge_node.response }}"
     mode: "0600"
   delegate_to: localhost

@@ -116,6 +116,14 @@ fn role_switches_systemd_units() {
         let node = fixture.node(1, &fixture.hosts.address("a"), program);
         fixture.play(action, &[node], "unused ansible_port=1").unwrap();
     });
+
+    let command = "tail /etc/kafka/kafka-new.properties --override ssl.key.password=made-up-secret --override log.retention.ms=1";
+    fixture.hosts.install_unit("a", "kafka-new", command);
+    fixture
+        .play("check", &[fixture.node(1, "a", "kafka-new")], "")
+        .unwrap();
+    let response = fs::read_to_string(fixture.dir.join("response-1")).unwrap();
+    assert_eq!(response, "checked --override log.retention.ms=1");
 }
 
 #[test]
