@@ -5,10 +5,10 @@ use std::time::Duration;
 use std::{fs, thread};
 
 use kraft_bridge_harness::tools::WITNESS;
-use kraft_bridge_harness::versions::KAFKA_NEWEST;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, cluster_lock, pause};
 
-use crate::plan::migration::Migration;
+use crate::plan::migration::{APPLY, Migration};
 
 const COORDINATOR: i32 = 1;
 /// The broker with the only replica of the topic `ledger`.
@@ -29,30 +29,56 @@ esac
 exec ./hook "$@"
 "#;
 
+/// Starts two brokers. `coordinators` lists the replicas of the transaction log.
+fn start(name: &str, version: &'static str, coordinators: &str) -> Migration {
+    let options = HookedOptions {
+        min_isr: 1,
+        additional: Properties::new().with("transaction.max.timeout.ms", 3_600_000),
+        ..HookedOptions::new(version, 2)
+    };
+    let migration = Migration::start(name, options, &[3000]);
+    let topics = [
+        format!("assign __transaction_state {coordinators};{coordinators} cleanup.policy=compact"),
+        format!("assign ledger {LEADER}"),
+        "assign replicated 1,2".to_owned(),
+    ];
+    let calls = topics.map(|command| migration.cluster.clients.witness("admin", &command));
+    Tools::new(WITNESS).unwrap().run(&calls).unwrap();
+    migration
+}
+
+#[test]
+#[ignore = "soak test"]
+fn exposed_transaction_blocks_both_methods() {
+    let _guard = cluster_lock();
+    let migration = start("plan-exposed-transactions", KAFKA_3_9, "1,2");
+    let dir = &migration.cluster.dir;
+    for (method, topic) in [("offline", "replicated"), ("online", "ledger")] {
+        migration.plan(method, "");
+        let output = during_transaction(&migration, WITNESS, topic, || {
+            let output = migration.run(&format!("{APPLY} --yes"), 1);
+            fs::remove_file(dir.join("open")).unwrap();
+            output
+        });
+        assert!(output.contains("error[transaction-in-progress]"), "{method}");
+        migration.assert_running(&[1, 2], Some("kafka-old"));
+        migration.run("rollback plan", 0);
+        fs::remove_dir_all(dir.join("plan")).unwrap();
+    }
+}
+
 #[test]
 #[ignore = "soak test"]
 fn committed_records_survive_a_late_broker() {
     let _guard = cluster_lock();
-    let options = HookedOptions {
-        min_isr: 1,
-        additional: Properties::new().with("transaction.max.timeout.ms", 3_600_000),
-        ..HookedOptions::new("2.8.2", 2)
-    };
-    let migration = Migration::start("plan-transactions", options, &[3000]);
+    let migration = start("plan-transactions", "2.8.2", &COORDINATOR.to_string());
     let (cluster, tools) = (&migration.cluster, Tools::new(WITNESS).unwrap());
-    let topics = [
-        format!("assign __transaction_state {COORDINATOR};{COORDINATOR} cleanup.policy=compact"),
-        format!("assign ledger {LEADER}"),
-    ];
-    tools
-        .run(&topics.map(|command| cluster.clients.witness("admin", &command)))
-        .unwrap();
     let hook = cluster.dir.join("late-hook");
     fs::write(&hook, LATE_HOOK).unwrap();
     fs::set_permissions(&hook, fs::Permissions::from_mode(0o755)).unwrap();
     migration.plan("offline", "");
 
-    let output = during_transaction(&migration, WITNESS, || {
+    let output = during_transaction(&migration, WITNESS, "ledger", || {
         migration.run("apply plan --hook ./late-hook --timeout 4m --yes", 0)
     });
     let calls = [
@@ -75,7 +101,7 @@ fn restart_leaves_a_hanging_transaction(migration: &Migration) {
         assert!(expected.iter().all(|text| output.contains(text)), "{expected:?}");
         assert!(!output.contains("transactions-not-checked"));
     };
-    during_transaction(migration, KAFKA_NEWEST, || {
+    during_transaction(migration, KAFKA_NEWEST, "ledger", || {
         run("verify plan", 0, &["transaction-outcome-not-checked"]);
         run(
             "revert plan --hook ./hook --apply --yes",
@@ -130,17 +156,26 @@ fn revert_starts_the_last_leader_first(migration: &Migration) {
     cluster.hook.stop(&[1]).unwrap();
     witness("produce unclean 5 100 5");
 
-    let output = migration.run("revert plan --apply --yes --accept revert-unclean-election", 0);
+    let output = migration.run(
+        "revert plan --apply --yes --accept revert-unclean-election --accept settings-not-checked",
+        0,
+    );
     assert!(output.contains("order: 2, then 1"), "{output}");
     assert!(witness("contents").contains("unclean-0: 5 records"));
 }
 
 /// Runs `work` while a transaction of ten records is open. Removing the file `open` commits it.
-fn during_transaction<T>(migration: &Migration, version: &'static str, work: impl FnOnce() -> T) -> T {
+fn during_transaction<T>(
+    migration: &Migration,
+    version: &'static str,
+    topic: &str,
+    work: impl FnOnce() -> T,
+) -> T {
     let cluster = &migration.cluster;
-    let call = cluster
-        .clients
-        .workload("admin", &format!("commit-later ledger {}", cluster.dir.display()));
+    let call = cluster.clients.workload(
+        "admin",
+        &format!("commit-later {topic} {}", cluster.dir.display()),
+    );
     let producer = thread::spawn(move || Tools::new(version).unwrap().run(&[call]).unwrap());
     while !cluster.dir.join("open").exists() {
         assert!(!producer.is_finished());
