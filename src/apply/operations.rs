@@ -7,6 +7,7 @@ use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::status::MigrationStatus;
@@ -24,9 +25,8 @@ use super::{Findings, files};
 use crate::accept::parse_accepted;
 use crate::admin::{QuorumUri, send_migration_request, upgrade_features};
 use crate::report::{ReportDocument, write_page};
-use crate::task::BuildingBlock;
 use crate::workflows::plan_check::check_plan;
-use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal};
+use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal, workflows};
 
 /// Runs an operation. Returns a warning for the operator, if there is one.
 ///
@@ -88,12 +88,13 @@ fn plan_warnings(plan: &Plan) -> anyhow::Result<Vec<Notice>> {
 /// Captures the live ensemble to `file`, replacing an earlier capture.
 pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
     if_exists(fs::remove_file(file)).map_err(FileError::at(file, "remove"))?;
-    let command = BuildingBlock::new("capture")?.option("--from", plan.old_config());
-    command
-        .option("--output", file)
-        .zookeeper_jaas(plan)
-        .run()
-        .map(drop)
+    let output = workflows::capture::capture(&Source::for_plan(plan), file, SecretsMode::Included)?;
+    ensure!(
+        output.unreadable.is_empty(),
+        "the capture failed:\n{}",
+        strip_str(&output.to_string())
+    );
+    Ok(())
 }
 
 pub(super) fn captured(plan: &Plan) -> Source {

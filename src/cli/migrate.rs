@@ -9,9 +9,9 @@ use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::Outcome;
-use super::capture::summary_text;
 use super::source::SourceArgs;
 use crate::output::{Column, Diagnostic, FindingsText, Level, Output, Terminal};
+use crate::workflows::capture::summary_text;
 use crate::{Acceptance, Destination, MigrateOptions, MigrateOutput, RecordSummary, Source};
 
 /// Convert a stopped cluster's metadata to KRaft.

@@ -14,9 +14,9 @@ use kraft_bridge_protocol::text::{counted, grouped};
 use serde::Serialize;
 
 use super::Outcome;
-use super::capture::summary_text;
 use super::source::SourceArgs;
 use crate::output::{Column, Diagnostic, FindingsText, Output, Terminal};
+use crate::workflows::capture::summary_text;
 use crate::workflows::plan_check::{PlanReport, check_plan_with};
 use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, ShadowStatus, Source};
 

@@ -1,6 +1,7 @@
 //! The library's workflows, which the commands of the same names call. They take plain options and return
 //! their results as data.
 
+pub(crate) mod capture;
 mod migrate;
 pub(crate) mod plan;
 pub(crate) mod plan_check;

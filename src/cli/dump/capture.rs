@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::LineWriter;
 use super::payload::{Payload, ZnodeLine};
-use crate::cli::capture::summary_text;
+use crate::workflows::capture::summary_text;
 use crate::workflows::source::passphrase;
 
 pub(super) fn dump(
