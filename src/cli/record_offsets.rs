@@ -1,19 +1,12 @@
 //! `kraft-bridge record-offsets`
 
-use std::fmt;
 use std::path::PathBuf;
 
-use anyhow::ensure;
 use clap::Args;
-use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::counted;
-use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
-use serde::Serialize;
 
 use super::Outcome;
-use crate::broker_dir::LogDir;
-use crate::data_check::BrokerOffsets;
-use crate::output::{Diagnostic, Output};
+use crate::output::Output;
+use crate::workflows::record_offsets::record_offsets;
 
 /// Record a stopped broker's offsets for `verify --offsets`.
 ///
@@ -32,50 +25,9 @@ pub(crate) struct RecordOffsets {
     output: PathBuf,
 }
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct RecordOffsetsOutput {
-    broker_id: NodeId,
-    file: PathBuf,
-    replicas: usize,
-    groups: usize,
-}
-
 impl RecordOffsets {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let offsets = BrokerOffsets::record(&self.config, require_zookeeper_mode)?;
-        out.print(&RecordOffsetsOutput {
-            broker_id: offsets.broker_id,
-            file: offsets.write_into(&self.output)?,
-            replicas: offsets.replicas.len(),
-            groups: offsets.replicas.iter().map(|replica| replica.groups.len()).sum(),
-        })?;
+        out.print(&record_offsets(&self.config, &self.output)?)?;
         Ok(Outcome::Done)
-    }
-}
-
-/// Fails if a log directory has changed since the ZooKeeper-mode broker stopped.
-fn require_zookeeper_mode(directory: &LogDir) -> anyhow::Result<()> {
-    let name = directory.path.display();
-    let metadata_log = directory.metadata_partition.as_ref();
-    ensure!(
-        !metadata_log.is_some_and(|log| log.has_records),
-        "{name} contains a used {METADATA_PARTITION}: this broker has run in KRaft mode, so its offsets at \
-         the shutdown can no longer be recorded. If that was an earlier attempt that was rolled back, run \
-         `kraft-bridge prepare-broker --apply` first"
-    );
-    Ok(())
-}
-
-impl fmt::Display for RecordOffsetsOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let headline = format!(
-            "broker {}: recorded the offsets of {} and {} in {}",
-            self.broker_id,
-            counted(self.replicas, "replica", "replicas"),
-            counted(self.groups, "consumer group", "consumer groups"),
-            self.file.display()
-        );
-        write!(f, "{}", Diagnostic::ok(headline))
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -19,7 +19,7 @@ use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::{Deserialize, Serialize};
 
-use super::runner::Runner;
+use super::runner::{Runner, read};
 use super::{BuildingBlock, directories};
 use crate::data_check::BrokerOffsets;
 use crate::offline::log_dir_paths;
@@ -178,8 +178,4 @@ fn stamp(files: Vec<PathBuf>) -> Result<Stamp, FileError> {
         }
     }
     Ok(stamp)
-}
-
-fn read(file: &Path) -> Result<String, FileError> {
-    fs::read_to_string(file).map_err(FileError::at(file, "read"))
 }

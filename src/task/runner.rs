@@ -1,8 +1,9 @@
 //! The work of each task on a broker, a controller or a combined node.
 
+use std::fmt::Display;
 use std::fs;
 use std::net::TcpListener;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
@@ -24,6 +25,7 @@ use crate::offline::log_dir_paths;
 use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::plan_check::EXPECTED;
+use crate::workflows::record_offsets::record_offsets;
 use crate::{MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
@@ -135,24 +137,14 @@ impl<'a> Runner<'a> {
         // The broker comes first, so that its undo journal has the original meta.properties.
         if self.node.broker.is_some() {
             self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--apply"))?;
-            self.record_offsets()?;
+            let output = record_offsets(&self.config(Stage::Final), &self.plan.path.join("offsets"))?;
+            self.log(&output);
+            self.response.offsets = Some(read(&output.file)?);
         }
         if self.node.controller.is_some() {
             self.clear_controller(&self.load(Stage::Final)?)?;
             self.migrate(false)?;
         }
-        Ok(())
-    }
-
-    fn record_offsets(&mut self) -> anyhow::Result<()> {
-        let directory = self.plan.path.join("offsets");
-        let command = BuildingBlock::new("record-offsets")?.option("--output", &directory);
-        self.execute(command.option("--config", self.config(Stage::Final)))?;
-        let file = fs::read_dir(&directory)?.next();
-        let file = file
-            .context("`kraft-bridge record-offsets` wrote no file")??
-            .path();
-        self.response.offsets = Some(fs::read_to_string(&file).map_err(FileError::at(&file, "read"))?);
         Ok(())
     }
 
@@ -269,6 +261,11 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
+    /// Adds the text of a result to the node's log.
+    pub(super) fn log(&mut self, output: &impl Display) {
+        self.response.log += &output.to_string();
+    }
+
     pub(super) fn execute(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
         self.response.log += &command.run()?;
         Ok(())
@@ -322,4 +319,8 @@ impl<'a> Runner<'a> {
         let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
         Ok(KafkaConfig::decode(properties)?)
     }
+}
+
+pub(super) fn read(file: &Path) -> Result<String, FileError> {
+    fs::read_to_string(file).map_err(FileError::at(file, "read"))
 }

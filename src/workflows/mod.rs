@@ -6,6 +6,7 @@ mod migrate;
 pub(crate) mod plan;
 pub(crate) mod plan_check;
 mod preflight;
+pub(crate) mod record_offsets;
 pub(crate) mod source;
 mod verify;
 
