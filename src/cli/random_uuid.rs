@@ -3,12 +3,12 @@
 use std::fmt;
 
 use clap::Args;
-use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::Uuid;
 use serde::Serialize;
 
 use super::Outcome;
 use crate::output::Output;
+use crate::workflows::format::random_uuid;
 
 /// Print a random UUID for `format --cluster-id`.
 #[derive(Debug, Args)]
@@ -29,19 +29,5 @@ impl RandomUuid {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         out.print(&RandomUuidOutput { uuid: random_uuid()? })?;
         Ok(Outcome::Done)
-    }
-}
-
-/// Generates a random UUID as Kafka does.
-///
-/// # Errors
-///
-/// Fails if the operating system provides no random bytes.
-pub(crate) fn random_uuid() -> anyhow::Result<Uuid> {
-    loop {
-        // A leading dash would look like an option to Kafka's tools.
-        if let Some(uuid) = Uuid::version_4(random_bytes()?).without_leading_dash() {
-            return Ok(uuid);
-        }
     }
 }

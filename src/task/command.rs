@@ -4,7 +4,6 @@ use std::ffi::OsStr;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_plan::Plan;
 use serde::de::DeserializeOwned;
 
 /// An invocation of `capture`, `format`, `prepare-broker`, `record-offsets` or `revert-broker`.
@@ -36,14 +35,6 @@ impl BuildingBlock {
     pub(crate) fn option(mut self, name: &str, value: impl AsRef<OsStr>) -> BuildingBlock {
         self.command.arg(name).arg(value);
         self
-    }
-
-    /// Adds `--zookeeper-jaas` if the plan has such a file.
-    pub(crate) fn zookeeper_jaas(self, plan: &Plan) -> BuildingBlock {
-        match plan.existing_zookeeper_jaas() {
-            Some(file) => self.option("--zookeeper-jaas", file),
-            None => self,
-        }
     }
 
     /// Runs the command with `--json`, and returns its output and whether it exited with 0.

@@ -23,10 +23,11 @@ use crate::accept::{accept, parse_accepted};
 use crate::broker_dir::{JOURNAL, read_logs};
 use crate::offline::log_dir_paths;
 use crate::output::{FindingsText, error_message, needs_review};
+use crate::workflows::format::{FormatOptions, format_node};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::plan_check::EXPECTED;
 use crate::workflows::record_offsets::record_offsets;
-use crate::{MigrateOptions, Source};
+use crate::{MigrateOptions, Release, Source};
 
 /// Runs tasks for one node, on its host.
 pub(super) struct Runner<'a> {
@@ -176,15 +177,20 @@ impl<'a> Runner<'a> {
 
     fn format(&mut self) -> anyhow::Result<()> {
         self.clear_controller(&self.load(Stage::Migration)?)?;
-        let mut command = BuildingBlock::new("format")?
-            .option("--config", self.config(Stage::Migration))
-            .option("--cluster-id", &self.plan.manifest.cluster_id)
-            .zookeeper_jaas(self.plan);
         let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
-        if let Some(version) = Properties::load(&broker)?.non_empty("inter.broker.protocol.version") {
-            command = command.option("--release-version", version);
-        }
-        self.execute(command)
+        let release = Properties::load(&broker)?
+            .non_empty("inter.broker.protocol.version")
+            .map(str::parse::<Release>)
+            .transpose();
+        self.log(&format_node(&FormatOptions {
+            config: self.config(Stage::Migration),
+            cluster_id: Some(self.plan.manifest.cluster_id.clone()),
+            release_version: release
+                .with_context(|| format!("{}: inter.broker.protocol.version", broker.display()))?,
+            zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
+            ..FormatOptions::default()
+        })?);
+        Ok(())
     }
 
     fn undo(&mut self) -> anyhow::Result<()> {

@@ -2,6 +2,7 @@
 //! their results as data.
 
 pub(crate) mod capture;
+pub(crate) mod format;
 mod migrate;
 pub(crate) mod plan;
 pub(crate) mod plan_check;

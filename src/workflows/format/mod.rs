@@ -1,4 +1,4 @@
-//! `kraft-bridge format`
+//! Formats a node's log directories, like `kafka-storage format`.
 
 mod online;
 
@@ -7,58 +7,34 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use anyhow::{Context, bail};
-use clap::Args;
 use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
 use serde::Serialize;
 
-use super::Outcome;
-use super::random_uuid::random_uuid;
 use crate::offline::{bootstrap_records, check_dynamic_voters, log_dir_paths, voter_record};
-use crate::output::{Diagnostic, Output};
+use crate::output::Diagnostic;
 
-/// Format a node's log directories, like kafka-storage format.
-///
-/// Use it for a new cluster or an online migration. An offline migration does not need it: `migrate` formats
-/// the controllers.
-///
-/// If the configuration sets zookeeper.metadata.migration.enable=true, the cluster id is read from ZooKeeper
-/// and the release from the brokers registered there. Values given on the command line must match them.
-#[derive(Debug, Args)]
-pub(crate) struct Format {
-    /// Configuration file that the node will be started with.
-    #[arg(long, value_name = "FILE")]
-    config: PathBuf,
-    /// Cluster id, the same on all nodes; create one with `random-uuid`. Required except for an online
-    /// migration.
-    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
-    cluster_id: Option<String>,
-    /// Oldest Kafka release that will run in the cluster. Default: the newest release; for an online
-    /// migration, the brokers' inter.broker.protocol.version.
-    #[arg(long, value_name = "RELEASE")]
-    release_version: Option<Release>,
-    /// JAAS file whose Client section authenticates to ZooKeeper, for an online migration.
-    #[arg(long, value_name = "FILE")]
-    zookeeper_jaas: Option<PathBuf>,
-    /// Make this controller the only initial voter of a dynamic quorum. Others can join later.
-    #[arg(long, group = "voters")]
-    standalone: bool,
-    /// Initial voters of a dynamic quorum, as a comma-separated list of id@host:port:directory-id.
-    #[arg(long, value_name = "LIST", value_delimiter = ',', group = "voters")]
-    initial_controllers: Vec<InitialController>,
-    /// Format a controller that will be added to an existing quorum.
-    #[arg(long, group = "voters")]
-    no_initial_controllers: bool,
+/// The inputs of [`format_node`]. Each field is the command-line option of the same name.
+#[derive(Debug, Default)]
+pub(crate) struct FormatOptions {
+    pub(crate) config: PathBuf,
+    pub(crate) cluster_id: Option<String>,
+    pub(crate) release_version: Option<Release>,
+    pub(crate) zookeeper_jaas: Option<PathBuf>,
+    pub(crate) standalone: bool,
+    pub(crate) initial_controllers: Vec<InitialController>,
+    pub(crate) no_initial_controllers: bool,
 }
 
 /// One entry of `--initial-controllers`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct InitialController {
+pub(crate) struct InitialController {
     id: NodeId,
     address: Endpoint,
     directory_id: Uuid,
@@ -89,9 +65,10 @@ impl FromStr for InitialController {
     }
 }
 
+/// The result of [`format_node`].
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct FormatOutput {
+pub(crate) struct FormatOutput {
     node_id: NodeId,
     cluster_id: String,
     metadata_version: &'static str,
@@ -105,46 +82,65 @@ struct Directory {
     directory_id: Uuid,
 }
 
-impl Format {
-    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let properties = Properties::load(&self.config)?.with_jaas_file(self.zookeeper_jaas.as_deref());
-        let config = KafkaConfig::decode(properties)?;
-        config.require_log_dirs()?;
-        config.check_principal_rules(None)?;
-        let (cluster_id, release) = self.identify(&config)?;
-        self.check_flags(&config, release)?;
-        let mut log_dirs = Vec::new();
-        for path in log_dir_paths(&config) {
-            let id = match self.given_directory_id(&config) {
-                Some(id) if path == config.metadata_log_dir => id,
-                _ => random_uuid()?,
-            };
-            log_dirs.push((path, id));
-        }
-        let metadata_version = release.metadata_version();
-        let node = NodeFormat {
-            node_id: config.node_id,
-            cluster_id,
-            metadata_log_dir: config.metadata_log_dir.clone(),
-            voters: self.voters(&config, &log_dirs)?,
-            log_dirs,
-            allow_topic_data: false,
-            timestamp: crate::clock::now()?,
-            bootstrap: bootstrap_records(metadata_version, release.default_features()),
+/// Formats a node's log directories with an empty metadata log.
+///
+/// # Errors
+///
+/// Fails if the options contradict the configuration or the cluster in ZooKeeper, or if a directory is not
+/// empty or cannot be written.
+pub(crate) fn format_node(options: &FormatOptions) -> anyhow::Result<FormatOutput> {
+    let properties = Properties::load(&options.config)?.with_jaas_file(options.zookeeper_jaas.as_deref());
+    let config = KafkaConfig::decode(properties)?;
+    config.require_log_dirs()?;
+    config.check_principal_rules(None)?;
+    let (cluster_id, release) = options.identify(&config)?;
+    options.check_flags(&config, release)?;
+    let mut log_dirs = Vec::new();
+    for path in log_dir_paths(&config) {
+        let id = match options.given_directory_id(&config) {
+            Some(id) if path == config.metadata_log_dir => id,
+            _ => random_uuid()?,
         };
-        format_empty(&node)?;
-        let directories = node.log_dirs.into_iter();
-        out.print(&FormatOutput {
-            node_id: node.node_id,
-            cluster_id: node.cluster_id,
-            metadata_version: metadata_version.name(),
-            directories: directories
-                .map(|(path, directory_id)| Directory { path, directory_id })
-                .collect(),
-        })?;
-        Ok(Outcome::Done)
+        log_dirs.push((path, id));
     }
+    let metadata_version = release.metadata_version();
+    let node = NodeFormat {
+        node_id: config.node_id,
+        cluster_id,
+        metadata_log_dir: config.metadata_log_dir.clone(),
+        voters: options.voters(&config, &log_dirs)?,
+        log_dirs,
+        allow_topic_data: false,
+        timestamp: crate::clock::now()?,
+        bootstrap: bootstrap_records(metadata_version, release.default_features()),
+    };
+    format_empty(&node)?;
+    let directories = node.log_dirs.into_iter();
+    Ok(FormatOutput {
+        node_id: node.node_id,
+        cluster_id: node.cluster_id,
+        metadata_version: metadata_version.name(),
+        directories: directories
+            .map(|(path, directory_id)| Directory { path, directory_id })
+            .collect(),
+    })
+}
 
+/// Generates a random UUID as Kafka does.
+///
+/// # Errors
+///
+/// Fails if the operating system provides no random bytes.
+pub(crate) fn random_uuid() -> anyhow::Result<Uuid> {
+    loop {
+        // A leading dash would look like an option to Kafka's tools.
+        if let Some(uuid) = Uuid::version_4(random_bytes()?).without_leading_dash() {
+            return Ok(uuid);
+        }
+    }
+}
+
+impl FormatOptions {
     /// Returns the cluster id and the release to format with.
     fn identify(&self, config: &KafkaConfig) -> anyhow::Result<(String, Release)> {
         let credentials = self.zookeeper_jaas.as_deref().map(zookeeper_credentials);
