@@ -15,8 +15,9 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::{DirLock, private};
 use rustix::fs::Access;
 
-use crate::broker_dir::{BrokerNode, LogDir, aside_name, log_dirs, ran_in_kraft_mode};
+use crate::broker_dir::{LogDir, aside_name, log_dirs, ran_in_kraft_mode};
 use crate::offline::log_dir_paths;
+use crate::workflows::broker::broker_node;
 
 /// Fails unless a controller's directories are absent or empty.
 pub(super) fn require_unused(config: &KafkaConfig) -> anyhow::Result<()> {
@@ -76,15 +77,11 @@ pub(super) fn set_aside_controller(config: &KafkaConfig, cluster_id: &str) -> an
 
 /// Returns true if a prepared broker has been started in KRaft mode.
 pub(super) fn has_run_in_kraft_mode(config: &KafkaConfig) -> anyhow::Result<bool> {
-    let node = BrokerNode {
-        id: config.node_id,
-        is_controller: config.roles.controller,
-    };
     let mut directories = log_dirs(config)?;
     directories.iter_mut().try_for_each(LogDir::scan)?;
     Ok(directories
         .iter()
-        .any(|directory| ran_in_kraft_mode(directory, node)))
+        .any(|directory| ran_in_kraft_mode(directory, broker_node(config))))
 }
 
 /// Removes the metadata log that `migrate` wrote for a combined node. Fails if the node has run with it.

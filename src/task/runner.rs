@@ -13,7 +13,6 @@ use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::FileError;
-use serde::Deserialize;
 
 use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
@@ -26,6 +25,7 @@ use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::format::{FormatOptions, format_node};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::plan_check::EXPECTED;
+use crate::workflows::prepare_broker::{PrepareMode, prepare_broker, undo_prepare};
 use crate::workflows::record_offsets::record_offsets;
 use crate::{MigrateOptions, Release, Source};
 
@@ -34,12 +34,6 @@ pub(super) struct Runner<'a> {
     pub(super) plan: &'a Plan,
     pub(super) node: &'a Node,
     pub(super) response: &'a mut Response,
-}
-
-/// The part of `prepare-broker --json` that a plan reports.
-#[derive(Deserialize)]
-struct PrepareOutput {
-    findings: Vec<Notice>,
 }
 
 impl<'a> Runner<'a> {
@@ -59,16 +53,14 @@ impl<'a> Runner<'a> {
             Task::Recheck => self.recheck(),
             Task::Prepare => self.prepare().map(|()| self.defer_voter_check()),
             Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
-            Task::CheckPrepared | Task::CheckRestart => {
-                self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--check"))
-            }
+            Task::CheckPrepared | Task::CheckRestart => self.prepare_broker(Stage::Final, PrepareMode::Check),
             Task::ReadCoordinators | Task::ReadProducers => {
                 let config = self.load(Stage::Final)?;
                 self.response.logs = Some(read_logs(&config.log_dirs, task == Task::ReadProducers)?);
                 Ok(())
             }
             Task::Format => self.format(),
-            Task::CheckKraft => self.run_prepare_broker(self.prepare_broker(Stage::Kraft)?.flag("--online")),
+            Task::CheckKraft => self.prepare_broker(Stage::Kraft, PrepareMode::Online),
             Task::Undo => self.undo(),
             Task::ReadSettings => {
                 let settings = self.read_settings(last);
@@ -89,7 +81,7 @@ impl<'a> Runner<'a> {
         self.require_no_blockers(findings)?;
         self.check_controller_port()?;
         if self.node.broker.is_some() {
-            self.run_prepare_broker(self.prepare_broker(Stage::Final)?)?;
+            self.prepare_broker(Stage::Final, PrepareMode::Preview)?;
         } else {
             directories::require_unused(&config)?;
         }
@@ -112,9 +104,7 @@ impl<'a> Runner<'a> {
         self.require_no_blockers(on_host(&config))?;
         directories::check_access(&config)?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
-            (Method::Online, true) => {
-                self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--online"))
-            }
+            (Method::Online, true) => self.prepare_broker(Stage::Final, PrepareMode::Online),
             // `CheckPrepared` reads the directories just before the start.
             (Method::Offline, true) => self.check_controller_port(),
             (_, false) => Ok(()),
@@ -137,7 +127,7 @@ impl<'a> Runner<'a> {
     fn prepare(&mut self) -> anyhow::Result<()> {
         // The broker comes first, so that its undo journal has the original meta.properties.
         if self.node.broker.is_some() {
-            self.run_prepare_broker(self.prepare_broker(Stage::Final)?.flag("--apply"))?;
+            self.prepare_broker(Stage::Final, PrepareMode::Apply)?;
             let output = record_offsets(&self.config(Stage::Final), &self.plan.path.join("offsets"))?;
             self.log(&output);
             self.response.offsets = Some(read(&output.file)?);
@@ -162,11 +152,7 @@ impl<'a> Runner<'a> {
                 .accepted
                 .push(Code::BrokersRunning.name().parse().map_err(anyhow::Error::msg)?);
         }
-        let source = Source {
-            old_config: Some(self.old_config()),
-            ..Source::new(self.plan.capture().to_string_lossy())
-        };
-        let mut output = migrate_in_plan(&source, own, &options)?;
+        let mut output = migrate_in_plan(&self.source(), own, &options)?;
         output
             .findings
             .retain(|finding| finding.severity == Severity::Blocker || !EXPECTED.contains(&finding.code));
@@ -204,8 +190,7 @@ impl<'a> Runner<'a> {
                     .iter()
                     .any(|path| path.join(JOURNAL).exists()) =>
             {
-                let command = BuildingBlock::new("prepare-broker")?.flag("--undo");
-                self.execute(command.option("--config", self.config(Stage::Final)))?;
+                self.log(&undo_prepare(&self.config(Stage::Final))?);
             }
             _ => {}
         }
@@ -243,24 +228,13 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    fn prepare_broker(&self, stage: Stage) -> anyhow::Result<BuildingBlock> {
-        let mut command = BuildingBlock::new("prepare-broker")?
-            .option("--config", self.config(stage))
-            .option("--from", self.plan.capture())
-            .option("--old-config", self.old_config());
-        if stage == Stage::Final {
-            command = command.option("--release-version", self.plan.manifest.release.name());
-        }
-        let accepted = self.plan.manifest.accepted.iter();
-        Ok(accepted.fold(command, |command, code| command.option("--accept", code)))
-    }
-
-    fn run_prepare_broker(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
-        let (output, is_success) = command.report::<PrepareOutput>()?;
-        self.report(output.findings)?;
-        // Only `--check` fails without a blocker.
+    fn prepare_broker(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
+        let release = (stage == Stage::Final).then_some(self.plan.manifest.release);
+        let accepted = parse_accepted(&self.plan.manifest)?;
+        let output = prepare_broker(&self.config(stage), &self.source(), release, &accepted, mode)?;
+        self.report(output.plan.findings.into_iter().map(Notice::from).collect())?;
         ensure!(
-            is_success,
+            !output.failed_check,
             "the broker is not prepared, because its directories have changed; do not start it in KRaft mode. \
              Restore them, or roll back"
         );
@@ -309,10 +283,14 @@ impl<'a> Runner<'a> {
         }
     }
 
-    fn old_config(&self) -> PathBuf {
-        match self.node.broker {
-            Some(_) => self.config(Stage::Original),
-            None => self.plan.old_config(),
+    /// Returns the capture in the request.
+    fn source(&self) -> Source {
+        Source {
+            old_config: Some(match self.node.broker {
+                Some(_) => self.config(Stage::Original),
+                None => self.plan.old_config(),
+            }),
+            ..Source::new(self.plan.capture().to_string_lossy())
         }
     }
 

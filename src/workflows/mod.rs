@@ -1,12 +1,14 @@
 //! The library's workflows, which the commands of the same names call. They take plain options and return
 //! their results as data.
 
+pub(crate) mod broker;
 pub(crate) mod capture;
 pub(crate) mod format;
 mod migrate;
 pub(crate) mod plan;
 pub(crate) mod plan_check;
 mod preflight;
+pub(crate) mod prepare_broker;
 pub(crate) mod record_offsets;
 pub(crate) mod source;
 mod verify;

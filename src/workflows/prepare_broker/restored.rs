@@ -5,41 +5,47 @@
 //! restored replica that had fallen behind, and the complete ones would truncate to match it.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use kraft_bridge_migration::finding::{Code, Finding};
-use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Offset};
 use serde::Serialize;
 
-use crate::broker_dir::{LogDir, epoch_end_offset};
-use crate::cli::Outcome;
+use crate::Source;
+use crate::broker_dir::epoch_end_offset;
 use crate::data_check::{Baseline, PartitionBaseline};
-use crate::output::{Diagnostic, FindingsText, Output};
+use crate::output::{Diagnostic, FindingsText};
+use crate::workflows::broker::scan;
 
+/// The result of [`check_offsets`].
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct CheckOffsetsOutput {
+pub(crate) struct CheckOffsetsOutput {
     node_id: NodeId,
     replicas: u64,
-    findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
-/// Compares the replicas in the scanned `directories` with the files of `record-offsets`.
-pub(super) fn check(
-    node_id: NodeId,
-    directories: &[LogDir],
-    source: &LegacyCluster,
+/// Compares a broker's replicas with the files of `record-offsets`.
+///
+/// # Errors
+///
+/// Fails if the broker is running, or if an input cannot be read.
+pub(crate) fn check_offsets(
+    config: &Path,
+    source: &Source,
     offsets: &[PathBuf],
-    out: &mut Output,
-) -> anyhow::Result<Outcome> {
+) -> anyhow::Result<CheckOffsetsOutput> {
+    let (config, mut directories) = super::load(config)?;
+    let (node_id, cluster) = (config.node_id, source.read()?.cluster);
+    scan(&mut directories, false)?;
     ensure!(
         directories.iter().all(|directory| !directory.in_use),
         "broker {node_id} is running; stop it, or check the live cluster with `kraft-bridge verify --offsets`"
     );
-    let baseline = Baseline::read(source, offsets)?;
+    let baseline = Baseline::read(&cluster, offsets)?;
     let mut output = CheckOffsetsOutput {
         node_id,
         replicas: 0,
@@ -57,8 +63,7 @@ pub(super) fn check(
         output.replicas += 1;
         output.findings.extend(finding(path, end_offset, expected));
     }
-    out.print(&output)?;
-    Ok(Outcome::from_success(output.findings.is_empty()))
+    Ok(output)
 }
 
 fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> Option<Finding> {

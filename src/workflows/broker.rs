@@ -1,0 +1,27 @@
+//! The first steps of the workflows on a broker's log directories.
+
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_raft::storage::DirLock;
+
+use crate::broker_dir::{BrokerNode, LogDir, lock, probe_locks};
+
+/// Returns the id and the roles of a broker.
+pub(crate) fn broker_node(config: &KafkaConfig) -> BrokerNode {
+    BrokerNode {
+        id: config.node_id,
+        is_controller: config.roles.controller,
+    }
+}
+
+/// Reads the directories, and marks those of a running broker as in use. With `will_write`, it first locks the
+/// others: the caller must keep the locks until it has written.
+pub(super) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Result<Vec<DirLock>> {
+    let locks = if will_write {
+        lock(directories)?
+    } else {
+        probe_locks(directories)?;
+        Vec::new()
+    };
+    directories.iter_mut().try_for_each(LogDir::scan)?;
+    Ok(locks)
+}
