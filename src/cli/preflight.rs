@@ -11,13 +11,12 @@ use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, Prefli
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::require_no_revert;
 use kraft_bridge_protocol::text::{counted, grouped};
-use serde::Serialize;
 
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::output::{Column, Diagnostic, FindingsText, Output, Terminal};
 use crate::workflows::capture::summary_text;
-use crate::workflows::plan_check::{PlanReport, check_plan_with};
+use crate::workflows::plan_check::check_plan_with;
 use crate::{Acceptance, MigrationMethod, PreflightOutput, QuorumUri, ShadowStatus, Source};
 
 /// Check a cluster for migration blockers.
@@ -60,10 +59,6 @@ pub(crate) struct Preflight {
     source: Option<SourceArgs>,
 }
 
-/// A plan's report, followed by the verdict.
-#[derive(Serialize)]
-pub(super) struct PlanOutput(pub(super) PlanReport);
-
 impl Preflight {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let source = self.source.as_ref().map(Source::from);
@@ -71,9 +66,9 @@ impl Preflight {
             let plan = Plan::load(directory)?;
             require_no_revert(&plan.manifest, &crate::journal::read(&plan)?)?;
             let source = source.unwrap_or_else(|| Source::for_plan(&plan));
-            let output = PlanOutput(check_plan_with(&plan, &source, &self.accept)?);
-            out.print(&output)?;
-            return Ok(Outcome::from_success(output.0.is_clear()));
+            let report = check_plan_with(&plan, &source, &self.accept)?;
+            out.print_with(&report, &report.conclusion())?;
+            return Ok(Outcome::from_success(report.is_clear()));
         }
         let source = source.context("pass a plan directory or --from")?;
         let method = match self.target {
@@ -86,12 +81,6 @@ impl Preflight {
         let output = crate::preflight(&source, &method, &self.accept)?;
         out.print(&output)?;
         Ok(Outcome::from_success(output.is_clear()))
-    }
-}
-
-impl fmt::Display for PlanOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.0, self.0.conclusion())
     }
 }
 

@@ -8,7 +8,6 @@ use clap::Args;
 
 use super::Outcome;
 use super::plan_args::PlanArgs;
-use super::preflight::PlanOutput;
 use crate::output::Output;
 use crate::rehearsal::{Installation, rehearse};
 use crate::workflows::plan_check::check_plan;
@@ -40,7 +39,7 @@ impl Rehearse {
         let kafka = Installation::find(&self.kafka_home, plan.manifest.release)?;
         let checked = check_plan(&plan)?;
         if !checked.is_clear() {
-            out.print(&PlanOutput(checked))?;
+            out.print_with(&checked, &checked.conclusion())?;
             return Ok(Outcome::ProblemsFound);
         }
         let report = rehearse(&plan, &kafka, &mut |check| {

@@ -53,6 +53,23 @@ impl Output {
         }
     }
 
+    /// Prints a result, whose text is followed by `conclusion`.
+    ///
+    /// # Errors
+    ///
+    /// See [`Output::print`].
+    pub(crate) fn print_with(
+        &mut self,
+        value: &(impl Serialize + Display),
+        conclusion: &Diagnostic,
+    ) -> anyhow::Result<()> {
+        if self.json {
+            self.print(value)
+        } else {
+            self.print(&format!("{value}{conclusion}"))
+        }
+    }
+
     fn write(&self, value: &(impl Serialize + Display)) -> io::Result<()> {
         let mut stdout = io::stdout().lock();
         if self.json {

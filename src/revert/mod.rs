@@ -5,6 +5,7 @@
 //!                                                                         └─▶ brokers: `broker_dir`
 //! ```
 
+pub(crate) mod broker;
 mod committed;
 mod export;
 mod last_election;

@@ -7,7 +7,6 @@
 //!
 //! A request contains every file that its task needs, so the node needs nothing but the binary.
 
-mod command;
 mod directories;
 mod inputs;
 mod process;
@@ -31,7 +30,6 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::write_new;
 use serde::{Deserialize, Serialize};
 
-pub(crate) use self::command::BuildingBlock;
 use self::revert::{DirectoryChanges, RevertInput, Stamp};
 use self::runner::Runner;
 pub(crate) use self::settings::{CommandLine, ProcessConfig};

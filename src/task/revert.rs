@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Code, Notice};
 use kraft_bridge_migration::revert::ZkRelease;
@@ -19,11 +19,12 @@ use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::{Deserialize, Serialize};
 
+use super::directories;
 use super::runner::{Runner, read};
-use super::{BuildingBlock, directories};
 use crate::data_check::BrokerOffsets;
 use crate::offline::log_dir_paths;
 use crate::revert::MetadataExport;
+use crate::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 
 /// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -52,13 +53,6 @@ pub(crate) struct DirectoryChanges {
     pub(crate) converted_segments: usize,
 }
 
-/// The part of `revert-broker --json` that a plan reports.
-#[derive(Deserialize)]
-struct BrokerOutput {
-    directories: Vec<DirectoryChanges>,
-    findings: Vec<Notice>,
-}
-
 /// Returns the directory with the exports: the final ones, or those for the checks before the outage.
 pub(crate) fn exports(plan: &Plan, is_final: bool) -> PathBuf {
     plan.state()
@@ -78,7 +72,7 @@ impl Runner<'_> {
         let config = self.load(input.stage)?;
         match task {
             RevertTask::Export => self.export(&config)?,
-            RevertTask::Check => self.check_broker(input, false)?,
+            RevertTask::Check => self.check_broker(task, input)?,
             RevertTask::ExportFinal => {
                 self.stamp(&config, EXIT_TIMEOUT)?;
                 if self.node.controller.is_some() {
@@ -86,7 +80,7 @@ impl Runner<'_> {
                 }
             }
             RevertTask::CheckFinal => {
-                self.check_broker(input, true)?;
+                self.check_broker(task, input)?;
                 // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
                 let offsets = BrokerOffsets::record(&self.config(input.stage), |_| Ok(()))?;
                 let file = offsets.write_into(&self.plan.path.join("offsets"))?;
@@ -94,12 +88,15 @@ impl Runner<'_> {
             }
             RevertTask::CheckStopped => self.stamp(&config, Duration::ZERO)?,
             RevertTask::Apply => {
-                self.execute(self.revert_broker(input, true)?.flag("--apply"))?;
+                let output = self.revert_broker(task, input)?;
+                ensure!(output.applied, "blockers were found:\n{output}");
+                self.log(&output);
                 self.stamp(&config, Duration::ZERO)?;
             }
             RevertTask::Undo => {
-                let command = BuildingBlock::new("revert-broker")?.flag("--undo");
-                self.execute(command.option("--config", self.config(input.stage)))?;
+                let output = undo_revert(&self.config(input.stage))?;
+                ensure!(output.findings.is_empty(), "blockers were found:\n{output}");
+                self.log(&output);
             }
             RevertTask::SetAside => self.clear_controller(&config)?,
         }
@@ -119,29 +116,38 @@ impl Runner<'_> {
         Ok(())
     }
 
-    fn check_broker(&mut self, input: RevertInput, is_final: bool) -> anyhow::Result<()> {
+    fn check_broker(&mut self, task: RevertTask, input: RevertInput) -> anyhow::Result<()> {
         directories::check_access(&self.load(input.stage)?)?;
-        let (output, _) = self.revert_broker(input, is_final)?.report::<BrokerOutput>()?;
-        let is_kept = |finding: &Notice| !FILE_DIFFERENCES.iter().any(|code| finding.is(*code));
+        let mut output = self.revert_broker(task, input)?;
+        output
+            .findings
+            .retain(|finding| !FILE_DIFFERENCES.contains(&finding.code));
         self.response
             .findings
-            .extend(output.findings.into_iter().filter(is_kept));
-        self.response.directories = output.directories;
+            .extend(output.findings.into_iter().map(Notice::from));
+        let changes = output.directories.iter().map(|directory| DirectoryChanges {
+            files_set_aside: directory.files_set_aside,
+            converted_segments: directory.converted_segments,
+        });
+        self.response.directories = changes.collect();
         let stage = self.plan.manifest.revert_stage(input.release);
         self.require_no_blockers(stores_on_host(self.plan, self.node, stage))
     }
 
-    fn revert_broker(&self, input: RevertInput, is_final: bool) -> anyhow::Result<BuildingBlock> {
+    fn revert_broker(&self, task: RevertTask, input: RevertInput) -> anyhow::Result<RevertOutput> {
         let manifest = &self.plan.manifest;
-        let command = BuildingBlock::new("revert-broker")?
-            .option("--config", self.config(input.stage))
-            .option("--old-config", self.config(manifest.revert_stage(input.release)))
-            .option("--from", exports(self.plan, is_final))
-            .option("--to", input.release.to_string());
         let codes = accepted(manifest)
             .map(String::as_str)
             .chain(FILE_DIFFERENCES.map(Code::name));
-        Ok(codes.fold(command, |command, code| command.option("--accept", code)))
+        let accept: Result<_, String> = codes.map(str::parse).collect();
+        revert_broker(&RevertOptions {
+            config: self.config(input.stage),
+            old_config: self.config(manifest.revert_stage(input.release)),
+            from: exports(self.plan, task != RevertTask::Check),
+            to: input.release,
+            accept: accept.map_err(anyhow::Error::msg).context("plan.json")?,
+            apply: task == RevertTask::Apply,
+        })
     }
 
     /// Waits until the node has exited, and adds the stamps that show a later run to the response.

@@ -17,7 +17,7 @@ use kraft_bridge_raft::storage::atomic_file::FileError;
 use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
 use super::revert::RevertInput;
-use super::{BuildingBlock, CommandLine, Response, directories};
+use super::{CommandLine, Response, directories};
 use crate::accept::{accept, parse_accepted};
 use crate::broker_dir::{JOURNAL, read_logs};
 use crate::offline::log_dir_paths;
@@ -244,11 +244,6 @@ impl<'a> Runner<'a> {
     /// Adds the text of a result to the node's log.
     pub(super) fn log(&mut self, output: &impl Display) {
         self.response.log += &output.to_string();
-    }
-
-    pub(super) fn execute(&mut self, command: BuildingBlock) -> anyhow::Result<()> {
-        self.response.log += &command.run()?;
-        Ok(())
     }
 
     pub(super) fn require_no_blockers(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {

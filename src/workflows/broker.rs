@@ -15,7 +15,11 @@ pub(crate) fn broker_node(config: &KafkaConfig) -> BrokerNode {
 
 /// Reads the directories, and marks those of a running broker as in use. With `will_write`, it first locks the
 /// others: the caller must keep the locks until it has written.
-pub(super) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Result<Vec<DirLock>> {
+///
+/// # Errors
+///
+/// Fails if a directory or its lock file cannot be accessed.
+pub(crate) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Result<Vec<DirLock>> {
     let locks = if will_write {
         lock(directories)?
     } else {

@@ -35,13 +35,13 @@ impl fmt::Display for RevertOutput {
             // Not wrapped, so that it can be copied.
             writeln!(f, "  {}\n", backups.remove_command)?;
         }
-        self.conclusion().fmt(f)
+        Ok(())
     }
 }
 
 impl RevertOutput {
-    /// Returns the result and the next step.
-    fn conclusion(&self) -> Diagnostic {
+    /// Returns the result and the next step of a manual revert.
+    pub(crate) fn conclusion(&self) -> Diagnostic {
         let is_interrupted = self.directories.iter().any(|it| it.stage == Stage::InProgress);
         match count_blockers(&self.findings) {
             1.. => blocked(count_blockers(&self.findings)),
