@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::finding::Notice;
 use kraft_bridge_migration::online::blocker::Blocker;
@@ -16,16 +15,15 @@ use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_plan::sequencer::{Operation, position};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
-use kraft_bridge_protocol::rpc::{
-    MigrationAction, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
-};
+use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use super::{Findings, files};
 use crate::accept::parse_accepted;
-use crate::admin::{QuorumUri, send_migration_request, upgrade_features};
+use crate::admin::upgrade_features;
 use crate::report::{ReportDocument, write_page};
 use crate::workflows::plan_check::check_plan;
+use crate::workflows::quorum::Quorum;
 use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal, workflows};
 
 /// Runs an operation. Returns a warning for the operator, if there is one.
@@ -195,7 +193,8 @@ fn has_only_additions(report: &ParityReport) -> bool {
 
 /// Returns the token with which the migration can be finalized; `None` if it is finalized already.
 fn confirmation_token(plan: &Plan) -> anyhow::Result<Option<String>> {
-    let status = MigrationStatus::for_finalize(send(plan, MigrationAction::Describe, None)?);
+    let status =
+        MigrationStatus::for_finalize(Quorum::for_plan(plan)?.send(MigrationAction::Describe, None)?);
     if status.state == MigrationPhase::PostMigration {
         return Ok(None);
     }
@@ -210,7 +209,8 @@ fn finalize(plan: &Plan) -> anyhow::Result<()> {
     let Some(token) = confirmation_token(plan)? else {
         return Ok(());
     };
-    let status = MigrationStatus::for_finalize(send(plan, MigrationAction::Finalize, Some(token))?);
+    let status =
+        MigrationStatus::for_finalize(Quorum::for_plan(plan)?.send(MigrationAction::Finalize, Some(token))?);
     ensure!(
         status.state == MigrationPhase::PostMigration,
         describe(&status.assessment.blockers)
@@ -219,7 +219,8 @@ fn finalize(plan: &Plan) -> anyhow::Result<()> {
 }
 
 fn roll_back(plan: &Plan) -> anyhow::Result<()> {
-    let status = MigrationStatus::for_rollback(send(plan, MigrationAction::Rollback, None)?);
+    let status =
+        MigrationStatus::for_rollback(Quorum::for_plan(plan)?.send(MigrationAction::Rollback, None)?);
     let blockers = &status.assessment.blockers;
     ensure!(
         status.state == MigrationPhase::RolledBack && blockers.is_empty(),
@@ -238,27 +239,13 @@ fn upgrade(plan: &Plan) -> anyhow::Result<()> {
     if plan.manifest.has_dynamic_quorum {
         features.insert(KRAFT_VERSION, 1);
     }
-    let (quorum, client) = connection(plan)?;
-    upgrade_features(&quorum, &client, target.metadata_version(), features)
-}
-
-fn send(
-    plan: &Plan,
-    action: MigrationAction,
-    confirmation_token: Option<String>,
-) -> anyhow::Result<OnlineMigrationResponse> {
-    let request = OnlineMigrationRequest {
-        action,
-        confirmation_token,
-        ..Default::default()
-    };
-    let (quorum, client) = connection(plan)?;
-    Ok(send_migration_request(&quorum, &client, &request)?)
-}
-
-fn connection(plan: &Plan) -> anyhow::Result<(QuorumUri, ClientConfig)> {
-    let client = ClientConfig::load_or_default(Some(&plan.controller_client()))?;
-    Ok((plan.quorum().parse()?, client))
+    let quorum = Quorum::for_plan(plan)?;
+    upgrade_features(
+        &quorum.uri,
+        &quorum.config()?,
+        target.metadata_version(),
+        features,
+    )
 }
 
 fn describe(blockers: &[Blocker]) -> String {

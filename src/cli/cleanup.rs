@@ -1,9 +1,11 @@
 //! `kraft-bridge cleanup`
 
 use std::fmt;
+use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use clap::Args;
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -18,14 +20,13 @@ use kraft_bridge_protocol::BrokerEpoch;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
-use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
 use super::{Outcome, assessment};
-use crate::Source;
 use crate::output::progress::Progress;
 use crate::output::{Output, Terminal};
 use crate::verify::KraftMetadata;
 use crate::workflows::source::SourceLocation;
+use crate::{QuorumUri, Source};
 
 const NO_CLUSTER: &str =
     "--from contains no Kafka znodes; check the chroot, unless an earlier cleanup has already deleted them";
@@ -43,8 +44,12 @@ const NO_CLUSTER: &str =
 /// could not be accessed.
 #[derive(Debug, Args)]
 pub(crate) struct Cleanup {
-    #[command(flatten)]
-    quorum: QuorumArgs,
+    /// Controller listeners of some or all controllers, as kafka://host:9093,host2:9093.
+    #[arg(value_name = "QUORUM")]
+    quorum: QuorumUri,
+    /// Kafka client properties file, for a quorum that requires TLS or SASL.
+    #[arg(long, value_name = "FILE")]
+    command_config: Option<PathBuf>,
     /// Delete the znodes. Without this flag, nothing is changed.
     #[arg(long, requires = "confirm")]
     apply: bool,
@@ -101,8 +106,8 @@ impl Cleanup {
         let kraft = match cluster_id.as_deref() {
             None => None,
             id => Some(KraftMetadata::from_quorum(
-                &self.quorum.quorum,
-                &self.quorum.config()?,
+                &self.quorum,
+                &ClientConfig::load_or_default(self.command_config.as_deref())?,
                 id,
             )?),
         };

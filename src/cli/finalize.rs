@@ -8,7 +8,7 @@ use kraft_bridge_protocol::rpc::MigrationAction;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
-use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::migration_args::{ActionOutput, MigrationArgs};
 use super::plan_args::AcceptArgs;
 use super::preview::Preview;
 use super::target::Target;
@@ -50,7 +50,10 @@ pub(crate) struct Finalize {
 
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let apply = self.migration.apply;
+        let (apply, action) = (
+            self.migration.apply,
+            self.migration.action(MigrationAction::Finalize),
+        );
         match self.migration.target.resolve()? {
             Target::Quorum(quorum) => {
                 self.executor.reject_for_quorum()?;
@@ -59,7 +62,7 @@ impl Finalize {
                     !apply || self.confirm.is_some(),
                     "--apply requires --confirm <TOKEN>; run the command without --apply to get the token"
                 );
-                let response = send(&quorum, MigrationAction::Finalize, apply, self.confirm)?;
+                let response = quorum.send(action, self.confirm)?;
                 ActionOutput::for_finalize(response).print(out)
             }
             Target::Plan(_) if self.confirm.is_some() => bail!("a plan takes no --confirm; use --yes"),

@@ -4,15 +4,11 @@ use std::fmt;
 
 use clap::Args;
 use kraft_bridge_migration::online::status::MigrationStatus;
-use kraft_bridge_protocol::rpc::{
-    MigrationAction, MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse,
-};
+use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigrationResponse};
 use serde::Serialize;
 
-use super::quorum::QuorumArgs;
 use super::target::TargetArgs;
 use super::{Outcome, assessment};
-use crate::admin::send_migration_request;
 use crate::output::{Output, Terminal};
 
 /// Arguments of a command that changes the phase of a migration.
@@ -25,27 +21,15 @@ pub(super) struct MigrationArgs {
     pub(super) apply: bool,
 }
 
-/// Sends `action` to the active controller, or only requests the status unless `apply` is set.
-///
-/// # Errors
-///
-/// Fails if the request to the active controller fails.
-pub(super) fn send(
-    quorum: &QuorumArgs,
-    action: MigrationAction,
-    apply: bool,
-    confirmation_token: Option<String>,
-) -> anyhow::Result<OnlineMigrationResponse> {
-    let request = OnlineMigrationRequest {
-        action: if apply { action } else { MigrationAction::Describe },
-        confirmation_token,
-        ..Default::default()
-    };
-    Ok(send_migration_request(
-        &quorum.quorum,
-        &quorum.config()?,
-        &request,
-    )?)
+impl MigrationArgs {
+    /// Returns `action` with `--apply`, and otherwise the request for the status.
+    pub(super) fn action(&self, action: MigrationAction) -> MigrationAction {
+        if self.apply {
+            action
+        } else {
+            MigrationAction::Describe
+        }
+    }
 }
 
 /// Output of `finalize` and `rollback`.

@@ -29,7 +29,6 @@ mod plan_args;
 mod preflight;
 mod prepare_broker;
 mod preview;
-mod quorum;
 mod random_uuid;
 mod record_offsets;
 mod rehearse;

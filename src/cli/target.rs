@@ -6,8 +6,8 @@ use anyhow::ensure;
 use clap::Args;
 use kraft_bridge_plan::Plan;
 
-use super::quorum::QuorumArgs;
 use crate::admin::SCHEME;
+use crate::workflows::quorum::Quorum;
 
 /// Arguments that specify a plan or a live quorum.
 #[derive(Debug, Args)]
@@ -24,7 +24,7 @@ pub(super) struct TargetArgs {
 #[derive(Debug)]
 pub(super) enum Target {
     Plan(Plan),
-    Quorum(QuorumArgs),
+    Quorum(Quorum),
 }
 
 impl TargetArgs {
@@ -36,8 +36,8 @@ impl TargetArgs {
     pub(super) fn resolve(self) -> anyhow::Result<Target> {
         let path = Path::new(&self.target);
         if self.target.starts_with(SCHEME) || (self.target.contains(':') && !path.is_dir()) {
-            return Ok(Target::Quorum(QuorumArgs {
-                quorum: self.target.parse()?,
+            return Ok(Target::Quorum(Quorum {
+                uri: self.target.parse()?,
                 command_config: self.command_config,
             }));
         }

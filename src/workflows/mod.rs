@@ -9,6 +9,7 @@ pub(crate) mod plan;
 pub(crate) mod plan_check;
 mod preflight;
 pub(crate) mod prepare_broker;
+pub(crate) mod quorum;
 pub(crate) mod record_offsets;
 pub(crate) mod source;
 mod verify;

@@ -17,13 +17,13 @@ pub(super) use self::output::RehearsedChanges;
 use self::rehearsal::simulate_rollback;
 use super::Outcome;
 use super::apply::ExecutorArgs;
-use super::migration_args::{ActionOutput, MigrationArgs, send};
+use super::migration_args::{ActionOutput, MigrationArgs};
 use super::plan_args::AcceptArgs;
 use super::preview::Preview;
-use super::quorum::QuorumArgs;
 use super::source::SourceArgs;
 use super::target::Target;
 use crate::output::Output;
+use crate::workflows::quorum::Quorum;
 use crate::{Source, journal};
 
 /// Roll a migration back to ZooKeeper.
@@ -60,12 +60,15 @@ pub(crate) struct Rollback {
 
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let apply = self.migration.apply;
+        let (apply, action) = (
+            self.migration.apply,
+            self.migration.action(MigrationAction::Rollback),
+        );
         match self.migration.target.resolve()? {
             Target::Quorum(quorum) => {
                 self.executor.reject_for_quorum()?;
                 self.accept.reject_for_quorum()?;
-                run_on_quorum(&quorum, apply, self.source.as_ref(), out)
+                run_on_quorum(&quorum, action, self.source.as_ref(), out)
             }
             Target::Plan(_) if self.source.is_some() => bail!("a plan names its own source; omit --from"),
             Target::Plan(plan) if apply => {
@@ -88,17 +91,17 @@ impl Rollback {
 }
 
 fn run_on_quorum(
-    quorum: &QuorumArgs,
-    apply: bool,
+    quorum: &Quorum,
+    action: MigrationAction,
     source: Option<&SourceArgs>,
     out: &mut Output,
 ) -> anyhow::Result<Outcome> {
-    let response = send(quorum, MigrationAction::Rollback, apply, None)?;
+    let response = quorum.send(action, None)?;
     let is_reversible = matches!(
         response.phase,
         MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack
     );
-    if apply || !is_reversible {
+    if action == MigrationAction::Rollback || !is_reversible {
         return ActionOutput::for_rollback(response).print(out);
     }
     let Some(source) = source else {
@@ -124,8 +127,8 @@ fn rehearse(plan: &Plan, mut preview: Preview) -> anyhow::Result<Preview> {
     if !preview.is_pending() || !running.iter().any(|(id, launch)| is_registered(id, launch)) {
         return Ok(preview);
     }
-    let quorum = QuorumArgs::for_plan(plan)?;
-    let response = send(&quorum, MigrationAction::Rollback, false, None)?;
+    let quorum = Quorum::for_plan(plan)?;
+    let response = quorum.send(MigrationAction::Describe, None)?;
     if response.phase == MigrationPhase::RolledBack {
         return Ok(preview);
     }

@@ -7,17 +7,17 @@ use kraft_bridge_migration::parity::KraftSource;
 
 use super::output::SimulatedRollback;
 use crate::Source;
-use crate::cli::quorum::QuorumArgs;
 use crate::output::progress::Progress;
 use crate::verify::KraftMetadata;
 use crate::workflows::default_compare_options;
+use crate::workflows::quorum::Quorum;
 
 /// Rolls back a copy of ZooKeeper. ZooKeeper is read first, so that the log is at least as recent.
-pub(super) fn simulate_rollback(source: &Source, quorum: &QuorumArgs) -> anyhow::Result<SimulatedRollback> {
+pub(super) fn simulate_rollback(source: &Source, quorum: &Quorum) -> anyhow::Result<SimulatedRollback> {
     let mut zookeeper = ZooKeeper::default();
     let summary = Progress::new(&mut zookeeper).read_all(source.open()?.as_mut())?;
     let cluster_id = zookeeper.cluster(None).cluster_id;
-    let kraft = KraftMetadata::from_quorum(&quorum.quorum, &quorum.config()?, cluster_id.as_deref())?;
+    let kraft = KraftMetadata::from_quorum(&quorum.uri, &quorum.config()?, cluster_id.as_deref())?;
     let (wanted, options) = (kraft.wanted(), default_compare_options()?);
     let image = wanted.replay.image();
     let rehearsal = Rehearsal {

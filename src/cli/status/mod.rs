@@ -83,7 +83,7 @@ impl Status {
         let mut subject = match self.target.resolve()? {
             Target::Quorum(args) if !self.watch && self.wait.is_none() => return quorum::run(&args, out),
             Target::Quorum(args) => Subject {
-                observer: Observer::for_quorum(&args.quorum, args.config()?)?,
+                observer: Observer::for_quorum(&args.uri, args.config()?)?,
                 plan: None,
                 revert: None,
             },

@@ -18,17 +18,17 @@ use crate::admin;
 use crate::admin::{
     MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
 };
-use crate::cli::quorum::QuorumArgs;
 use crate::cli::retired_controllers::RetiredController;
 use crate::cli::{Outcome, assessment};
 use crate::observe::Observer;
 use crate::output::{Column, Diagnostic, Output, Terminal};
+use crate::workflows::quorum::Quorum;
 
 /// Prints the status once.
-pub(super) fn run(args: &QuorumArgs, out: &mut Output) -> anyhow::Result<Outcome> {
+pub(super) fn run(args: &Quorum, out: &mut Output) -> anyhow::Result<Outcome> {
     let config = args.config()?;
-    let quorum = admin::describe_quorum(&args.quorum, &config)?;
-    let (migration, migration_problem) = match migration(&args.quorum, &quorum, &config) {
+    let quorum = admin::describe_quorum(&args.uri, &config)?;
+    let (migration, migration_problem) = match migration(&args.uri, &quorum, &config) {
         Ok(migration) => (migration, None),
         Err(error) => (None, Some(error.to_string())),
     };
@@ -40,7 +40,7 @@ pub(super) fn run(args: &QuorumArgs, out: &mut Output) -> anyhow::Result<Outcome
         .take(1)
         .collect();
     if servers.is_empty() {
-        servers.clone_from(&args.quorum.servers);
+        servers.clone_from(&args.uri.servers);
     }
     let mut seen = Observer::for_quorum(&QuorumUri { servers }, config)?.observe(Scope::Partitions);
     let brokers = BrokersStatus::new(&seen, None);
