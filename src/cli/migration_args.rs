@@ -7,9 +7,9 @@ use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigrationResponse};
 use serde::Serialize;
 
+use super::Outcome;
 use super::target::TargetArgs;
-use super::{Outcome, assessment};
-use crate::output::{Output, Terminal};
+use crate::output::{Output, Terminal, assessment};
 
 /// Arguments of a command that changes the phase of a migration.
 #[derive(Debug, Args)]

@@ -6,7 +6,6 @@
 #[cfg(test)]
 mod alias_tests;
 mod apply;
-mod assessment;
 mod bench;
 mod capture;
 mod cleanup;

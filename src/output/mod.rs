@@ -3,6 +3,7 @@
 //! Text is built from a [`Diagnostic`] and from the tables and paragraphs of a [`Terminal`], which escape
 //! untrusted text, wrap it and color it.
 
+pub(crate) mod assessment;
 mod diagnostic;
 mod error;
 mod findings;

@@ -14,8 +14,7 @@ use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
-use crate::cli::assessment;
-use crate::output::{Terminal, or_none};
+use crate::output::{Terminal, assessment, or_none};
 
 /// Result of rolling back the in-memory copy.
 pub(super) struct SimulatedRollback {

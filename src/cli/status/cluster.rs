@@ -166,7 +166,7 @@ pub(super) mod tests {
     use kraft_bridge_plan::{Form, Method, Node};
 
     use super::*;
-    use crate::cli::assessment;
+    use crate::output::assessment;
 
     /// Returns a plan with brokers 1 to 3 and controller 3000.
     pub(in crate::cli::status) fn manifest() -> Manifest {

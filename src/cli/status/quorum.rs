@@ -18,10 +18,10 @@ use crate::admin;
 use crate::admin::{
     MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
 };
+use crate::cli::Outcome;
 use crate::cli::retired_controllers::RetiredController;
-use crate::cli::{Outcome, assessment};
 use crate::observe::Observer;
-use crate::output::{Column, Diagnostic, Output, Terminal};
+use crate::output::{Column, Diagnostic, Output, Terminal, assessment};
 use crate::workflows::quorum::Quorum;
 
 /// Prints the status once.

@@ -3,11 +3,11 @@
 use kraft_bridge_migration::online::status::{Assessment, MigrationStatus, format_ids};
 use kraft_bridge_protocol::text::{counted, span};
 
-use crate::output::{Diagnostic, Terminal, or_none};
+use super::{Diagnostic, Terminal, or_none};
 
 /// Renders the blockers and warnings, then the result with the next steps. The result is `success`, or
 /// `failure` with the number of blockers.
-pub(super) fn render(terminal: Terminal, assessment: &Assessment, success: &str, failure: &str) -> String {
+pub(crate) fn render(terminal: Terminal, assessment: &Assessment, success: &str, failure: &str) -> String {
     let blockers = assessment.blockers.iter().map(|blocker| {
         Diagnostic::error(&blocker.message)
             .code(blocker.code.name())
@@ -25,7 +25,7 @@ pub(super) fn render(terminal: Terminal, assessment: &Assessment, success: &str,
 }
 
 /// Returns the labels and values of a migration status.
-pub(super) fn status_fields(status: &MigrationStatus) -> Vec<(&'static str, String)> {
+pub(crate) fn status_fields(status: &MigrationStatus) -> Vec<(&'static str, String)> {
     let zookeeper = match status.zookeeper_offset.zip(status.zookeeper_lag) {
         Some((offset, lag)) => format!("{offset} (lag: {})", counted(lag, "record", "records")),
         None => "not being written".to_owned(),
@@ -57,7 +57,7 @@ pub(super) fn status_fields(status: &MigrationStatus) -> Vec<(&'static str, Stri
 
 /// Renders each case at 80 columns, and compares the text with `fixtures/output/NAME.txt`.
 #[cfg(test)]
-pub(super) fn assert_output<T>(name: &str, cases: &[(&str, T)], render: fn(&T, Terminal) -> String) {
+pub(crate) fn assert_output<T>(name: &str, cases: &[(&str, T)], render: fn(&T, Terminal) -> String) {
     let terminal = Terminal {
         width: Some(80),
         color: false,
