@@ -31,7 +31,6 @@ mod preview;
 mod random_uuid;
 mod record_offsets;
 mod rehearse;
-mod retired_controllers;
 mod revert;
 mod revert_broker;
 mod revert_metadata;

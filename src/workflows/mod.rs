@@ -13,6 +13,7 @@ pub(crate) mod prepare_broker;
 pub(crate) mod quorum;
 pub(crate) mod record_offsets;
 pub(crate) mod source;
+pub(crate) mod status;
 mod verify;
 
 pub use migrate::{Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate};

@@ -26,9 +26,9 @@ const CONTROLLERS: [Column; 4] = [
 /// The status of a whole cluster.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ClusterStatus {
+pub(crate) struct ClusterStatus {
     cluster_id: Option<String>,
-    pub(super) phase: Option<Phase>,
+    pub(crate) phase: Option<Phase>,
     #[serde(flatten)]
     brokers: Option<BrokersStatus>,
     controllers: Vec<ControllerStatus>,
@@ -169,7 +169,7 @@ pub(super) mod tests {
     use crate::output::assessment;
 
     /// Returns a plan with brokers 1 to 3 and controller 3000.
-    pub(in crate::cli::status) fn manifest() -> Manifest {
+    pub(in crate::workflows::status) fn manifest() -> Manifest {
         let node = |id: i32| {
             let endpoint = format!("host-{id}:9092").parse().ok();
             Node {
@@ -198,7 +198,7 @@ pub(super) mod tests {
     }
 
     /// Returns dual write with broker 1 in KRaft mode, one partition on all brokers, and one on broker 2 only.
-    pub(in crate::cli::status) fn dual_write(live: &[i32], isr: &[i32]) -> Observation {
+    pub(in crate::workflows::status) fn dual_write(live: &[i32], isr: &[i32]) -> Observation {
         let ids = |ids: &[i32]| ids.iter().copied().map(NodeId).collect::<Vec<_>>();
         let broker = |id: NodeId| LiveBroker {
             host: format!("host-{id}"),

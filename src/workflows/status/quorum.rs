@@ -14,21 +14,24 @@ use serde::Serialize;
 
 use super::brokers::BrokersStatus;
 use super::or_dash;
+use super::retired_controllers::RetiredController;
 use crate::admin;
 use crate::admin::{
     MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
 };
-use crate::cli::Outcome;
-use crate::cli::retired_controllers::RetiredController;
 use crate::observe::Observer;
-use crate::output::{Column, Diagnostic, Output, Terminal, assessment};
+use crate::output::{Column, Diagnostic, Terminal, assessment};
 use crate::workflows::quorum::Quorum;
 
-/// Prints the status once.
-pub(super) fn run(args: &Quorum, out: &mut Output) -> anyhow::Result<Outcome> {
-    let config = args.config()?;
-    let quorum = admin::describe_quorum(&args.uri, &config)?;
-    let (migration, migration_problem) = match migration(&args.uri, &quorum, &config) {
+/// Describes a quorum, its migration and its brokers.
+///
+/// # Errors
+///
+/// Fails if no leader responds.
+pub(crate) fn quorum_status(target: &Quorum) -> anyhow::Result<StatusOutput> {
+    let config = target.config()?;
+    let quorum = admin::describe_quorum(&target.uri, &config)?;
+    let (migration, migration_problem) = match migration(&target.uri, &quorum, &config) {
         Ok(migration) => (migration, None),
         Err(error) => (None, Some(error.to_string())),
     };
@@ -40,20 +43,19 @@ pub(super) fn run(args: &Quorum, out: &mut Output) -> anyhow::Result<Outcome> {
         .take(1)
         .collect();
     if servers.is_empty() {
-        servers.clone_from(&args.uri.servers);
+        servers.clone_from(&target.uri.servers);
     }
     let mut seen = Observer::for_quorum(&QuorumUri { servers }, config)?.observe(Scope::Partitions);
     let brokers = BrokersStatus::new(&seen, None);
-    out.print(&StatusOutput {
-        retired_controllers: RetiredController::find(&quorum, &args.kafka_tool_options()),
+    Ok(StatusOutput {
+        retired_controllers: RetiredController::find(&quorum, &target.kafka_tool_options()),
         quorum,
         phase: seen.phase,
         brokers_problem: seen.problems.pop().filter(|_| brokers.is_none()),
         brokers,
         migration,
         migration_problem,
-    })?;
-    Ok(Outcome::Done)
+    })
 }
 
 /// Returns the migration status; `None` if there is no migration, access is denied, or the leader is an Apache
@@ -73,8 +75,9 @@ fn migration(
     }
 }
 
+/// The result of [`quorum_status`].
 #[derive(Serialize)]
-struct StatusOutput {
+pub(crate) struct StatusOutput {
     #[serde(flatten)]
     quorum: QuorumStatus,
     phase: Option<Phase>,

@@ -15,7 +15,7 @@ use crate::output::{Diagnostic, Terminal};
 
 /// A state of the cluster to wait for. The help of `--wait` defines each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Condition {
+pub(crate) enum Condition {
     Phase(Phase),
     Quorum,
     InSync,
@@ -126,9 +126,9 @@ impl fmt::Display for Condition {
 
 /// The output of `--wait`.
 #[derive(Serialize)]
-pub(super) struct WaitResult {
+pub(crate) struct WaitResult {
     condition: String,
-    pub(super) holds: bool,
+    pub(crate) holds: bool,
     /// The reason why the condition does not hold.
     pub(super) reason: Option<String>,
     /// The effects of a safe restart, or the parts of the cluster that could not be read.

@@ -1,0 +1,135 @@
+//! `kraft-bridge status`
+
+use std::fmt;
+use std::io::{self, IsTerminal};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::ensure;
+use clap::Args;
+use kraft_bridge_plan::Plan;
+use serde::Serialize;
+
+use super::Outcome;
+use super::target::{Target, TargetArgs};
+use super::verify::duration;
+use crate::apply::ExecutorOptions;
+use crate::observe::Observer;
+use crate::output::Output;
+use crate::workflows::status::{ClusterStatus, Condition, Subject, pause, quorum_status};
+
+/// Minimum time between two observations of `--watch`.
+const WATCH_INTERVAL: Duration = Duration::from_secs(2);
+/// ANSI sequence that moves the cursor home and clears the screen.
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
+
+/// Show the phase, the brokers and the controllers.
+///
+/// Prints the cluster id, the phase, each broker's host, version, mode and in-sync replicas, and the broker
+/// that is safe to restart next. With a plan, it also prints the progress of `apply` and the next command.
+///
+/// With a kafka:// address, it also prints the same data as `kafka-metadata-quorum describe`, and warns about
+/// each controller that has left the quorum and is still registered. From Kafka 3.7 on, any one controller is
+/// enough; list all of them if the leader may be down. The brokers are then shown only while the metadata log
+/// is the source of truth, which requires ClusterAction permission on the cluster.
+///
+/// During an online migration by kraft-bridge controllers, it also prints ZooKeeper's lag in records, the
+/// parity check and whether rollback is possible. This part requires Alter permission on the cluster.
+///
+/// Exit status: 0 if the status was read, whatever it shows, and 2 if not. With --wait: 0 when the condition
+/// holds, 1 on timeout.
+#[derive(Debug, Args)]
+pub(crate) struct Status {
+    #[command(flatten)]
+    target: TargetArgs,
+    /// Print the status every two seconds. On a terminal, each one replaces the previous one.
+    #[arg(long, conflicts_with = "wait")]
+    watch: bool,
+    /// Wait until a condition holds, even while nothing responds.
+    ///
+    /// A phase: zookeeper, shadow, dual-write, rolling-back, rolled-back or finalized.
+    ///
+    /// quorum: the controllers have a leader, and a majority of them is caught up.
+    ///
+    /// in-sync: all brokers are live, and all replicas are in sync.
+    ///
+    /// broker=ID: this broker is live, and its replicas are in sync.
+    ///
+    /// safe-to-restart=ID: all other brokers are live, and their replicas are in sync.
+    ///
+    /// parity: during dual write, ZooKeeper is being written and the latest parity check has passed.
+    #[arg(long, value_name = "CONDITION")]
+    wait: Option<Condition>,
+    /// Maximum time to wait.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m", requires = "wait")]
+    timeout: Duration,
+}
+
+impl Status {
+    pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
+        let mut subject = match self.target.resolve()? {
+            Target::Quorum(quorum) if !self.watch && self.wait.is_none() => {
+                out.print(&quorum_status(&quorum)?)?;
+                return Ok(Outcome::Done);
+            }
+            Target::Quorum(quorum) => {
+                Subject::new(Observer::for_quorum(&quorum.uri, quorum.config()?)?, None)
+            }
+            Target::Plan(plan) => Subject::new(Observer::new(&plan)?, Some(plan)),
+        };
+        if let Some(condition) = self.wait {
+            let result = subject.wait(condition, self.timeout)?;
+            out.print(&result)?;
+            return Ok(Outcome::from_success(result.holds));
+        }
+        if self.watch {
+            return watch(&mut subject, out);
+        }
+        let status = subject.status(last_executor)?;
+        out.print(&status)?;
+        ensure!(
+            status.phase.is_some(),
+            "the phase is unknown; the output lists the reasons"
+        );
+        Ok(Outcome::Done)
+    }
+}
+
+fn last_executor(plan: &Plan) -> anyhow::Result<String> {
+    Ok(ExecutorOptions::last_used(plan)?.arguments())
+}
+
+/// Prints the status until stdout is closed.
+#[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
+fn watch(subject: &mut Subject, out: &mut Output) -> anyhow::Result<Outcome> {
+    let mut lines = out.lines();
+    while !lines.is_closed() {
+        let started = Instant::now();
+        lines.line(&Frame {
+            status: subject.status(last_executor)?,
+            time: format!("{:.0}", jiff::Timestamp::now()),
+        })?;
+        lines.flush()?;
+        sleep(pause(started, WATCH_INTERVAL));
+    }
+    Ok(Outcome::Done)
+}
+
+/// One status of `--watch`.
+#[derive(Serialize)]
+struct Frame {
+    time: String,
+    #[serde(flatten)]
+    status: ClusterStatus,
+}
+
+impl fmt::Display for Frame {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let clear = if io::stdout().is_terminal() {
+            CLEAR_SCREEN
+        } else {
+            ""
+        };
+        write!(f, "{clear}{}\n{}", self.time, self.status)
+    }
+}

@@ -1,0 +1,163 @@
+//! Reports the phase, the brokers and the controllers of a cluster, or waits for a condition.
+
+mod brokers;
+mod cluster;
+mod condition;
+mod progress;
+mod quorum;
+mod retired_controllers;
+
+use std::fmt;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use kraft_bridge_migration::health::Phase;
+use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, position};
+use kraft_bridge_plan::{Manifest, Plan, Stage};
+use kraft_bridge_protocol::text::shell_quoted;
+
+pub(crate) use self::cluster::ClusterStatus;
+pub(crate) use self::condition::{Condition, WaitResult};
+use self::progress::Progress;
+pub(crate) use self::quorum::quorum_status;
+use crate::journal;
+use crate::observe::Observer;
+
+/// Minimum time between two observations of `--wait`.
+const WAIT_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The cluster that the command reports on.
+pub(crate) struct Subject {
+    observer: Observer,
+    plan: Option<Plan>,
+    /// The state of the plan's revert when the observer was created.
+    revert: Option<RevertState>,
+}
+
+#[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
+impl Subject {
+    /// Creates a subject. With a plan, observations are checked against it and its journal.
+    pub(crate) fn new(observer: Observer, plan: Option<Plan>) -> Subject {
+        Subject {
+            observer,
+            plan,
+            revert: None,
+        }
+    }
+
+    /// Returns an observation, and the position in the plan's journal.
+    fn observe(&mut self, scope: Scope) -> anyhow::Result<(Observation, Option<Position>)> {
+        let Some(plan) = &self.plan else {
+            return Ok((self.observer.observe(scope), None));
+        };
+        let position = position(&plan.manifest, &journal::read(plan)?)?;
+        if position.revert != self.revert {
+            // A revert has its own files, and ends the phase `finalized`, which an observer takes for permanent.
+            self.revert = position.revert;
+            let stage = self.revert.map(|state| plan.manifest.revert_stage(state.release));
+            self.observer = Observer::for_stage(plan, stage.unwrap_or(Stage::Original))?;
+        }
+        let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
+        let seen = reconcile(self.observer.observe(scope), &plan.manifest, is_in_kraft);
+        Ok((seen, Some(position)))
+    }
+
+    fn manifest(&self) -> Option<&Manifest> {
+        self.plan.as_ref().map(|plan| &plan.manifest)
+    }
+
+    /// Observes the cluster once. `executor` returns the options of a plan's last run, for the next command.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan's files cannot be read.
+    pub(crate) fn status(
+        &mut self,
+        executor: fn(&Plan) -> anyhow::Result<String>,
+    ) -> anyhow::Result<ClusterStatus> {
+        let (seen, position) = self.observe(Scope::Partitions)?;
+        let progress = match position.zip(self.plan.as_ref()) {
+            Some((position, plan)) => {
+                let path = shell_quoted(&plan.path.to_string_lossy());
+                Some(Progress::new(position, &path, &executor(plan)?))
+            }
+            None => None,
+        };
+        Ok(ClusterStatus::new(seen, self.manifest(), progress))
+    }
+
+    /// Observes the cluster until `condition` holds or `timeout` has passed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan's files cannot be read.
+    pub(crate) fn wait(&mut self, condition: Condition, timeout: Duration) -> anyhow::Result<WaitResult> {
+        let start = Instant::now();
+        loop {
+            let started = Instant::now();
+            let (seen, _) = self.observe(condition.scope())?;
+            let result = WaitResult::new(condition, &seen, self.manifest());
+            let remaining = timeout.saturating_sub(start.elapsed());
+            if result.holds || remaining.is_zero() {
+                return Ok(result);
+            }
+            tracing::info!(%condition, reason = result.reason, "Waiting for the condition");
+            sleep(pause(started, WAIT_INTERVAL).min(remaining));
+        }
+    }
+}
+
+/// Removes what the plan, its journal or the ports show to be wrong.
+fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> Observation {
+    let expected = &manifest.cluster_id;
+    if let Some(found) = seen.cluster_id.as_ref().filter(|found| *found != expected) {
+        let problem = format!("found cluster {found}, but the plan is for cluster {expected}");
+        seen.problems.push(problem);
+        (seen.phase, seen.health, seen.controllers, seen.migration) = (None, None, None, None);
+    }
+    // An offline migration leaves no mark in ZooKeeper.
+    if is_in_kraft && seen.controllers.is_none() && seen.phase == Some(Phase::Zookeeper) {
+        (seen.phase, seen.health) = (None, None);
+    }
+    if let Some(health) = &mut seen.health {
+        // A broker that crashed stays registered until its session expires.
+        let has_stopped = |id| manifest.node(id).is_some() && !seen.listening.contains(&id);
+        health.brokers.retain(|id, _| !has_stopped(*id));
+    }
+    seen
+}
+
+/// Returns the time to sleep after an observation, so that a large cluster is read at most half of the time.
+pub(crate) fn pause(started: Instant, interval: Duration) -> Duration {
+    interval.max(started.elapsed())
+}
+
+fn or_dash(value: Option<impl fmt::Display>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_protocol::NodeId;
+
+    use super::cluster::tests::{dual_write, manifest};
+    use super::*;
+
+    #[test]
+    fn registered_broker_with_a_closed_port_is_not_live() {
+        let mut seen = dual_write(&[1, 2, 3], &[1, 2, 3]);
+        seen.listening.remove(&NodeId(2));
+        let health = reconcile(seen, &manifest(), false).health.unwrap();
+        itertools::assert_equal(health.brokers.into_keys(), [NodeId(1), NodeId(3)]);
+    }
+
+    #[test]
+    fn phase_is_unknown_if_it_contradicts_the_plan() {
+        let mut seen = dual_write(&[], &[]);
+        (seen.phase, seen.controllers) = (Some(Phase::Zookeeper), None);
+        assert_eq!(reconcile(seen.clone(), &manifest(), false).phase, seen.phase);
+        assert_eq!(reconcile(seen.clone(), &manifest(), true).phase, None);
+        seen.cluster_id = Some("other".to_owned());
+        assert_eq!(reconcile(seen, &manifest(), false).phase, None);
+    }
+}
