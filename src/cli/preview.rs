@@ -9,10 +9,10 @@ use serde::Serialize;
 use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::plan_args::AcceptArgs;
-use super::rollback::RehearsedChanges;
 use crate::apply::{DryRun, dry_run, quoted};
 use crate::journal;
 use crate::output::{Diagnostic, FindingsText, Output, Terminal, is_not_checked};
+use crate::workflows::rollback::RehearsedChanges;
 
 /// The remaining steps of a goal, and the result of their dry run.
 #[derive(Default, Serialize)]

@@ -12,6 +12,7 @@ mod preflight;
 pub(crate) mod prepare_broker;
 pub(crate) mod quorum;
 pub(crate) mod record_offsets;
+pub(crate) mod rollback;
 pub(crate) mod source;
 pub(crate) mod status;
 mod verify;

@@ -1,20 +1,10 @@
 //! `kraft-bridge rollback`
 
-mod output;
-mod rehearsal;
-
 use anyhow::bail;
 use clap::Args;
-use itertools::Itertools;
-use kraft_bridge_migration::online::blocker::BlockerCode;
-use kraft_bridge_plan::sequencer::{Goal, Launch, position};
-use kraft_bridge_plan::{Plan, Stage};
-use kraft_bridge_protocol::NodeId;
+use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
-use self::output::RehearsalOutput;
-pub(super) use self::output::RehearsedChanges;
-use self::rehearsal::simulate_rollback;
 use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs};
@@ -22,9 +12,10 @@ use super::plan_args::AcceptArgs;
 use super::preview::Preview;
 use super::source::SourceArgs;
 use super::target::Target;
+use crate::Source;
 use crate::output::Output;
 use crate::workflows::quorum::Quorum;
-use crate::{Source, journal};
+use crate::workflows::rollback::{RehearsedChanges, rehearse, rehearse_plan};
 
 /// Roll a migration back to ZooKeeper.
 ///
@@ -75,17 +66,15 @@ impl Rollback {
                 self.executor
                     .resume(&self.accept.add_to(plan, true)?, Goal::RollBack, false, out)
             }
-            Target::Plan(plan) => rehearse(
-                &plan,
-                Preview::new(
-                    &self.accept.add_to(plan.clone(), false)?,
-                    Goal::RollBack,
-                    &self.accept,
-                    &self.executor,
-                    out,
-                )?,
-            )?
-            .print(out),
+            Target::Plan(plan) => {
+                let plan = self.accept.add_to(plan, false)?;
+                let mut preview = Preview::new(&plan, Goal::RollBack, &self.accept, &self.executor, out)?;
+                if preview.is_pending() {
+                    preview.rehearsal = rehearse_plan(&plan)?;
+                    preview.result.problem = preview.rehearsal.as_ref().and_then(RehearsedChanges::problem);
+                }
+                preview.print(out)
+            }
         }
     }
 }
@@ -111,34 +100,7 @@ fn run_on_quorum(
             .with_warning(warning)
             .print(out);
     };
-    let simulation = simulate_rollback(&Source::from(source), quorum)?;
-    let output = RehearsalOutput::new(response, simulation);
+    let output = rehearse(&Source::from(source), quorum, response)?;
     out.print(&output)?;
     Ok(Outcome::from_blockers(&output.status.assessment.blockers))
-}
-
-/// Adds the rehearsal to a dry run that has passed, if the controllers have taken over.
-fn rehearse(plan: &Plan, mut preview: Preview) -> anyhow::Result<Preview> {
-    let running = position(&plan.manifest, &journal::read(plan)?)?.running;
-    let is_registered = |id: &NodeId, launch: &Launch| {
-        let is_broker = plan.manifest.brokers().any(|node| node.id == *id);
-        is_broker && matches!(launch.stage, Stage::Migration | Stage::Kraft)
-    };
-    if !preview.is_pending() || !running.iter().any(|(id, launch)| is_registered(id, launch)) {
-        return Ok(preview);
-    }
-    let quorum = Quorum::for_plan(plan)?;
-    let response = quorum.send(MigrationAction::Describe, None)?;
-    if response.phase == MigrationPhase::RolledBack {
-        return Ok(preview);
-    }
-    let output = RehearsalOutput::new(response, simulate_rollback(&Source::for_plan(plan), &quorum)?);
-    // The first step restarts those brokers.
-    let blockers = output.status.assessment.blockers.iter();
-    let blockers = blockers
-        .filter(|blocker| blocker.code != BlockerCode::KraftModeBrokers)
-        .join("\n");
-    preview.result.problem = (!blockers.is_empty()).then_some(blockers);
-    preview.rehearsal = Some(RehearsedChanges(output));
-    Ok(preview)
 }

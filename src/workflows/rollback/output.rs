@@ -29,7 +29,7 @@ pub(super) struct SimulatedRollback {
 /// Output of a rehearsed rollback.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct RehearsalOutput {
+pub(crate) struct RehearsalOutput {
     /// The changes that the controllers would make in ZooKeeper.
     znodes: ZnodeChanges,
     /// Partitions that no running broker can lead afterwards.
@@ -42,12 +42,12 @@ pub(super) struct RehearsalOutput {
     restarts: Vec<Restart>,
     /// Status of the migration, with the blockers and steps of the rollback.
     #[serde(flatten)]
-    pub(super) status: MigrationStatus,
+    pub(crate) status: MigrationStatus,
 }
 
 /// A rehearsal whose text leaves out the steps, because a plan has its own.
 #[derive(Serialize)]
-pub(in crate::cli) struct RehearsedChanges(pub(super) RehearsalOutput);
+pub(crate) struct RehearsedChanges(pub(super) RehearsalOutput);
 
 /// A restart of a broker in another mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
