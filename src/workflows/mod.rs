@@ -7,6 +7,7 @@ pub(crate) mod cleanup;
 pub(crate) mod dump;
 pub(crate) mod format;
 mod migrate;
+pub(crate) mod offsets;
 pub(crate) mod plan;
 pub(crate) mod plan_check;
 mod preflight;
@@ -17,6 +18,7 @@ pub(crate) mod rollback;
 pub(crate) mod source;
 pub(crate) mod status;
 mod verify;
+pub(crate) mod verify_report;
 
 pub use migrate::{Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate};
 pub(crate) use migrate::{migrate_in_plan, min_insync_replicas};
