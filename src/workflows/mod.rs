@@ -1,5 +1,5 @@
-//! The library's workflows, which the commands of the same names call. They take plain options and return
-//! their results as data.
+//! One function per command. Each takes plain options and returns its result as data, so that the commands, `apply`
+//! and its tasks share it.
 
 pub(crate) mod broker;
 pub(crate) mod capture;

@@ -3,6 +3,7 @@
 pub(super) mod certificates;
 mod shadow;
 mod standbys;
+mod text;
 
 use std::cmp::Reverse;
 use std::path::PathBuf;
