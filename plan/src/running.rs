@@ -11,7 +11,7 @@ use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV
 use serde::{Deserialize, Serialize};
 
 use crate::check::definitions::{Key, history, normalized};
-use crate::check::{entry, is_retention, key_finding};
+use crate::check::{entry, is_critical, is_retention, key_finding};
 use crate::document::Document;
 use crate::generate::PROTOCOL_VERSION;
 
@@ -169,6 +169,11 @@ impl RunningConfig {
     /// Returns true if the node may have keys that it does not list.
     pub fn is_partial(&self) -> bool {
         self.is_partial
+    }
+
+    /// Returns true if a value that concerns security or retention may be hidden.
+    pub fn hides_critical_value(&self) -> bool {
+        self.is_partial || self.hidden_keys().any(is_critical)
     }
 
     /// Returns the static settings.

@@ -1,8 +1,8 @@
 //! Reads the settings in the command line and the configuration file of a node's process.
 
-use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, bail};
 use kraft_bridge_plan::{RunningConfig, Stage};
@@ -67,9 +67,7 @@ impl Runner<'_> {
             (Lookup::NotRunning, None) => bail!("no process uses its log directories"),
             (Lookup::Unknown(reason), None) => bail!(reason),
         };
-        let modified = fs::metadata(&readable)
-            .map_err(FileError::at(&command_line.path, "stat"))?
-            .mtime();
+        let modified = changed_at(&readable).map_err(FileError::at(&command_line.path, "stat"))?;
         let overrides = command_line
             .overrides
             .iter()
@@ -88,6 +86,22 @@ impl Runner<'_> {
     }
 }
 
+/// Returns the last change of a file, or of a link that leads to it, in seconds since the epoch. A restored backup
+/// keeps its modification time, but not this one.
+fn changed_at(path: &Path) -> io::Result<i64> {
+    let mut time = fs::metadata(path)?.ctime();
+    // The links `root` and `cwd` in /proc/PID have the time of their first use.
+    for part in path
+        .ancestors()
+        .take_while(|part| part.ancestors().nth(2) != Some(Path::new("/proc")))
+    {
+        if part.is_symlink() {
+            time = time.max(fs::symlink_metadata(part)?.ctime());
+        }
+    }
+    Ok(time)
+}
+
 /// Returns the start of a process in seconds since the epoch.
 fn start_time(pid: u32) -> Option<i64> {
     let system = fs::read_to_string("/proc/stat").ok()?;
@@ -100,4 +114,17 @@ fn start_time(pid: u32) -> Option<i64> {
     // `starttime` is the 20th field after the name, which may contain spaces.
     let ticks: i64 = status.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()?;
     Some(boot + ticks / TICKS_PER_SECOND)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_with_an_old_modification_time_counts_as_changed() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let created = file.as_file().metadata().unwrap().mtime();
+        file.as_file().set_modified(std::time::UNIX_EPOCH).unwrap();
+        assert!(changed_at(file.path()).unwrap() >= created);
+    }
 }

@@ -22,6 +22,8 @@ use crate::admin::{RunningConfigs, running_configs};
 use crate::apply::{Driver, files, plain_text, tasks};
 use crate::task::{CommandLine, ProcessConfig, Request};
 
+const HIDES_VALUES: &str = "DescribeConfigs hides some values";
+
 type Processes = BTreeMap<NodeId, Result<ProcessConfig, String>>;
 
 /// The configuration of a node, as far as it is known.
@@ -81,19 +83,21 @@ fn doubt(
     };
     let (cause, is_blocker) = match described {
         Ok(config) if config.is_complete() => return None,
-        // The comparison reports each hidden key, but it cannot name those that a node does not list.
-        Ok(config) => (
-            "DescribeConfigs hides some values",
-            config.is_partial() && process.is_err(),
-        ),
+        // Without the process, the comparison reports each hidden key, except those that a node does not list.
+        Ok(config) if process.is_err() => (HIDES_VALUES, config.is_partial()),
+        Ok(config) => (HIDES_VALUES, config.hides_critical_value()),
         Err(reason) => (reason.as_str(), true),
     };
     let path = file.path().display().to_string();
     let problem = format!("node {id}: {cause}; on its host: {on_host}");
     if is_blocker {
-        return Some(Code::SettingsNotChecked.at(path, problem));
+        let mut finding = Code::SettingsNotChecked.at(path, problem);
+        if described.is_ok() && process.is_ok() {
+            finding.fix = "if the node's files in the plan have the intended passwords and super users, accept this blocker".into();
+        }
+        return Some(finding);
     }
-    let impact = "the hidden values, such as passwords and super users, may differ from the running ones";
+    let impact = "the hidden values may differ from the running ones";
     Some(not_checked(path, problem, impact))
 }
 

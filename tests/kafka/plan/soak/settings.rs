@@ -79,6 +79,8 @@ fn overrides_of_the_old_broker_are_kept() {
     migration.edit("broker-1.properties", "broker-1.properties", users);
     fs::remove_dir_all(migration.cluster.dir.join("plan")).unwrap();
     migration.plan("offline", "");
+    assert!(migration.run(APPLY, 1).contains("error[settings-not-checked]"));
+    migration.restart_broker("kafka-old", "broker-1.properties");
     let (plain, overriding) = ("\"$1\"", "\"$1\" --override log.retention.hours=24");
     migration.edit("programs/kafka-new", "programs/kafka-new", (plain, overriding));
     migration.assert_blocked(
