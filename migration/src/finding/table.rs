@@ -632,7 +632,8 @@ codes! {
     BrokersDisagree = "brokers-disagree", Blocker(ByCode),
         summary: "the brokers have different values for a setting that the controllers apply in KRaft mode",
         impact: "one value will apply to the whole cluster",
-        fix: "set the same value in all the brokers' files, and create a new plan";
+        fix: "restart the brokers with the same value, and create a new plan or set it in all files of this one. \
+            Or set the intended value in the controllers' files, and accept this blocker";
     BrokerCredentialsUnknown = "broker-credentials-unknown", Blocker(ByCode),
         summary: "the brokers' SASL credentials are not in their configuration files",
         impact: "kraft-bridge cannot connect to the brokers",

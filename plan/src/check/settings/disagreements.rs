@@ -61,8 +61,12 @@ fn disagreement(
     let mut values = groups
         .values()
         .map(|(value, ids)| format!("{value} on broker {}", short_list(ids)));
-    (groups.len() > 1)
-        .then(|| Code::BrokersDisagree.at(name, format!("{name} differs: {}", values.join(", but "))))
+    (groups.len() > 1).then(|| {
+        Code::BrokersDisagree.at(
+            format!("brokers: {name}"),
+            format!("{name} differs: {}", values.join(", but ")),
+        )
+    })
 }
 
 #[cfg(test)]
@@ -78,7 +82,7 @@ mod tests {
         assert!(
             findings
                 .iter()
-                .all(|finding| finding.code == Code::BrokersDisagree)
+                .all(|finding| finding.code == Code::BrokersDisagree && finding.path.starts_with("brokers: "))
         );
         findings.into_iter().map(|finding| finding.problem).collect()
     }
