@@ -238,6 +238,7 @@ impl<'a> Driver<'a> {
             Check::Programs(programs) => self.check_programs(programs),
             Check::Settings(restarts) => self.compare_settings(goal, restarts),
             Check::Started(launches) => self.check_started(launches),
+            Check::Transactions(point) => self.note_transactions(*point).map(drop),
             Check::FirstChange(action) => self.check_action(action),
         }
     }

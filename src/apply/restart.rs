@@ -48,15 +48,7 @@ impl Topology {
 impl Driver<'_> {
     /// Runs the check at `point`, notes its findings, and returns its result with the order of the starts.
     pub(super) fn check_transactions(&mut self, point: RestartPoint) -> anyhow::Result<Input> {
-        let RestartAssessment { mut findings, order } = match self.topology(point) {
-            Ok(topology) => self.assess_restart(point, &topology),
-            Err(error) => RestartAssessment {
-                findings: vec![not_checked(&error)],
-                order: None,
-            },
-        };
-        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
-        self.console.note(&findings);
+        let order = self.note_transactions(point)?;
         let batches = match (self.conclude(Ok(()))?, order) {
             (Input::Executed(Ok(())), Some(batches)) => batches,
             (result, _) => return Ok(result),
@@ -71,6 +63,23 @@ impl Driver<'_> {
             )))?;
         }
         Ok(Input::Reordered(batches))
+    }
+
+    /// Notes the findings at `point`, and returns the batches in which the brokers must start.
+    pub(super) fn note_transactions(
+        &mut self,
+        point: RestartPoint,
+    ) -> anyhow::Result<Option<Vec<Vec<NodeId>>>> {
+        let RestartAssessment { mut findings, order } = match self.topology(point) {
+            Ok(topology) => self.assess_restart(point, &topology),
+            Err(error) => RestartAssessment {
+                findings: vec![not_checked(&error)],
+                order: None,
+            },
+        };
+        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+        self.console.note(&findings);
+        Ok(order)
     }
 
     fn assess_restart(&mut self, point: RestartPoint, topology: &Topology) -> RestartAssessment {

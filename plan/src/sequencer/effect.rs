@@ -7,6 +7,7 @@ use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Entry, Launch, Observation, Programs, Restart, Scope};
+use crate::restart::RestartPoint;
 
 /// The direction of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,6 +82,8 @@ pub enum Check {
     Settings(Vec<Restart>),
     /// The nodes have started with the settings in their files.
     Started(Vec<Launch>),
+    /// No transaction has become exposed during a pause.
+    Transactions(RestartPoint),
     /// The preconditions of this action hold. A dry run ends here, without executing it.
     FirstChange(Action),
 }

@@ -16,7 +16,8 @@ use super::mismatch::{Mismatch, stale_capture};
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::Step;
 use super::{
-    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Options, Progress, Rejection, Scope,
+    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
+    Scope,
 };
 use crate::{Manifest, Method};
 
@@ -32,6 +33,8 @@ const LOOKUP_DELAY: Duration = Duration::from_secs(2);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
 /// The longest time that a dry run waits at a gate, which is enough for an election or a new connection.
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
+/// A faster confirmation comes from `--yes`, and follows its checks immediately.
+const ANSWER_DELAY_MIN: Duration = Duration::from_secs(1);
 /// The time after which a confirmation rests on outdated checks.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_mins(10);
 
@@ -69,6 +72,8 @@ pub struct Sequencer {
     needs_finalized: bool,
     /// The index of the step at which this run last checked the programs.
     programs_checked_at: Option<usize>,
+    /// True if producers may have started since the transactions were checked.
+    are_transactions_stale: bool,
     compared: Compared,
     pending: Pending,
     done: Done,
@@ -115,6 +120,8 @@ impl Sequencer {
             was_interrupted,
             needs_finalized,
             programs_checked_at: None,
+            // A resumed revert repeats its check, unless it has already stopped brokers.
+            are_transactions_stale: goal == Goal::Migrate,
             compared: Compared::default(),
             pending: Pending::Begin,
             done: Done::default(),
@@ -232,6 +239,11 @@ impl Sequencer {
     fn due_check(&mut self, observation: &Observation, decision: &Decision) -> Gate<Option<Check>> {
         match decision {
             Decision::Execute(action, warnings) if !action.is_check() => {
+                if let Some(point) = self.history.exposes_transactions(action)
+                    && mem::take(&mut self.are_transactions_stale)
+                {
+                    return Ok(Some(Check::Transactions(point)));
+                }
                 let comparison = self.due_comparison(observation, Some(action));
                 if comparison.is_some() || !self.is_dry_run {
                     return Ok(comparison);
@@ -370,7 +382,9 @@ impl Sequencer {
     }
 
     fn handle_confirmation(&mut self) {
-        if elapsed(self.pending_since, self.now) < CONFIRMATION_TIMEOUT {
+        let waited = elapsed(self.pending_since, self.now);
+        self.are_transactions_stale = waited >= ANSWER_DELAY_MIN;
+        if waited < CONFIRMATION_TIMEOUT {
             return self.finish_and_observe();
         }
         let age = span(self.now.0.saturating_sub(self.pending_since.0));
@@ -390,6 +404,7 @@ impl Sequencer {
                 .done
                 .started
                 .extend(launches.iter().map(|launch| launch.node)),
+            Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
             Action::Run(..) | Action::Cluster(_) => {}
         }
         if matches!(self.history.step(), Some(Step::Run(..) | Step::Cluster(_))) {

@@ -1,10 +1,11 @@
-//! The programs that a run depends on, and the steps before which it checks that they can start.
+//! The programs that a run depends on, and the points at which it checks them and the transactions.
 
 use std::collections::BTreeSet;
 
 use super::history::History;
 use super::step::{Group, Setup, Step};
-use super::{Goal, Launch};
+use super::{Action, Goal, Launch, Operation};
+use crate::restart::RestartPoint;
 use crate::{Manifest, Stage};
 
 /// The programs to check. Each program of a node appears once.
@@ -24,6 +25,16 @@ impl History {
             Step::Confirm | Step::ConfirmOutage => checked_at != Some(self.next),
             Step::StartBrokers(_) if self.can_undo() => checked_at != Some(self.next),
             _ => checked_at.is_none() && !step.is_check(),
+        }
+    }
+
+    /// Returns the check of the transactions that `action` relies on.
+    pub(super) fn exposes_transactions(&self, action: &Action) -> Option<RestartPoint> {
+        match (self.goal, self.step()?, action) {
+            (_, _, Action::Cluster(Operation::Finalize))
+            | (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(_)) => Some(RestartPoint::Rolling),
+            (Goal::Revert(_), Step::StopBrokers, _) => Some(RestartPoint::RevertStop),
+            _ => None,
         }
     }
 

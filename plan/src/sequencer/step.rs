@@ -91,7 +91,7 @@ impl Group {
 
 impl Setup {
     pub(crate) const ORIGINAL: Setup = Setup::new(Program::KafkaOld, Stage::Original);
-    const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
+    pub(super) const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
 
     const fn new(program: Program, stage: Stage) -> Setup {
         Setup { program, stage }

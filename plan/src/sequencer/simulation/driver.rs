@@ -205,7 +205,9 @@ impl Driver {
             Effect::Check(Check::Settings(restarts)) => {
                 return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
             }
-            Effect::Check(Check::FirstChange(_) | Check::Started(_)) => return Some(Input::Executed(Ok(()))),
+            Effect::Check(Check::FirstChange(_) | Check::Started(_) | Check::Transactions(_)) => {
+                return Some(Input::Executed(Ok(())));
+            }
             Effect::Check(Check::Programs(programs)) => {
                 let is_missing = programs
                     .required

@@ -62,3 +62,27 @@ fn late_confirmation_repeats_the_checks_and_the_question() {
         assert!(!matches!(driver.finish(goal), Ending::Failed { .. }));
     }
 }
+
+#[test]
+fn transactions_are_checked_again_after_a_pause() {
+    let scenario = Scenario::standard(Method::Online);
+    let mut interrupted = Driver::paused(&scenario);
+    interrupted.kill_before = Some(|effect| matches!(effect, Effect::Execute(Action::Start(_))));
+assert_eq!(interrupted.run(Goal::Migrate), Ok(None));
+    for (mut driver, goal, delay_ms, expected) in [
+        (Driver::paused(&scenario), Goal::Migrate, 0, 0),
+        (Driver::paused(&scenario), Goal::Migrate, 5_000, 1),
+        (interrupted, Goal::Migrate, 0, 1),
+        (migrated(&scenario), REVERT, 5_000, 1),
+    ] {
+        driver.effects.clear();
+        driver.answer_delay_ms = delay_ms;
+        driver.finish(goal);
+        let is_check = |effect: &&Effect| matches!(effect, Effect::Check(Check::Transactions(_)));
+        assert_eq!(
+            driver.effects.iter().filter(is_check).count(),
+            expected,
+            "{goal:?} {delay_ms}"
+        );
+    }
+}
