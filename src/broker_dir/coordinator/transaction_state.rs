@@ -16,7 +16,6 @@ use crate::broker_dir::records::{Record, RecordError};
 
 /// The ids of the transaction states that every release knows.
 pub(super) const STATES: RangeInclusive<i8> = 0..=7;
-const EMPTY: i8 = 0;
 const ONGOING: i8 = 1;
 const PREPARE_COMMIT: i8 = 2;
 const PREPARE_ABORT: i8 = 3;
@@ -32,8 +31,6 @@ pub(in crate::broker_dir) struct TransactionState {
 #[derive(Debug, Default)]
 struct TransactionalId {
     latest: TransactionLogValue,
-    /// The version of the latest value.
-    version: i16,
     /// The partitions of all of its records.
     used: BTreeSet<String>,
 }
@@ -48,10 +45,10 @@ impl TransactionState {
             self.ids.remove(&id);
             return Ok(());
         };
-        let (version, latest) = decode::<TransactionLogValue>(value)?;
+        let (_, latest) = decode::<TransactionLogValue>(value)?;
         let state = self.ids.entry(id).or_default();
         state.used.extend(pending(&latest));
-        (state.version, state.latest) = (version, latest);
+        state.latest = latest;
         Ok(())
     }
 
@@ -83,13 +80,11 @@ impl TransactionState {
     /// Returns the findings of a revert.
     pub(super) fn findings(self) -> Vec<Finding> {
         let mut findings = Vec::new();
-        for (id, TransactionalId { latest, version, .. }) in self.ids {
+        for (id, TransactionalId { latest, .. }) in self.ids {
             let path = format!("transactional-id/{id}");
             findings.extend(problem(&latest).map(|problem| Code::RevertTransaction.at(&path, problem)));
-            // The version of a producer is not recorded before its first transaction.
-            if latest.client_transaction_version >= 2 || (version >= 1 && latest.status == EMPTY) {
-                findings.push(Code::RevertTransactionalProducer.summary_at(path));
-            }
+            // A running producer adopts version 2 from the brokers before any record shows that.
+            findings.push(Code::RevertTransactionalProducer.summary_at(path));
         }
         findings
     }

@@ -49,7 +49,7 @@ fn groups_of_kafka_are_reported_with_their_clients() {
 }
 
 #[test]
-fn producers_with_transaction_version_2_are_named() {
+fn transactional_producers_are_named() {
     let findings = replica(KAFKA_TRANSACTIONS).inspect(Transactions, "1.1").unwrap();
     let named = Vec::from_iter(findings.into_iter().map(|it| (it.code.name(), it.path)));
     let expected = |id| ("revert-transactional-producer", format!("transactional-id/{id}"));
@@ -195,21 +195,19 @@ fn transaction_is_a_blocker_until_it_completes() {
         (2, |it| it.next_producer_id = ProducerId(8)),
         (3, |it| it.previous_producer_id = ProducerId(6)),
     ];
+    let named = "revert-transactional-producer";
     for (status, change) in cases {
         assert_eq!(
             codes(Transactions, &[record(status, change)], "3.9"),
-            ["revert-transaction"]
+            ["revert-transaction", named]
         );
-        assert!(codes(Transactions, &[record(status, change), record(4, change)], "3.9").is_empty());
+        assert_eq!(
+            codes(Transactions, &[record(status, change), record(4, change)], "3.9"),
+            [named]
+        );
     }
-    assert!(
-        codes(
-            Transactions,
-            &[record(1, |it| it.previous_producer_id = ProducerId(7))],
-            "3.9"
-        )
-        .is_empty()
-    );
+    let same_id = record(1, |it| it.previous_producer_id = ProducerId(7));
+    assert_eq!(codes(Transactions, &[same_id], "3.9"), [named]);
 }
 
 #[test]
