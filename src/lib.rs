@@ -37,7 +37,6 @@
 mod accept;
 mod admin;
 mod apply;
-mod bench;
 mod broker_dir;
 pub mod cli;
 mod clock;

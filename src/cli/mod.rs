@@ -6,7 +6,6 @@
 #[cfg(test)]
 mod alias_tests;
 mod apply;
-mod bench;
 mod capture;
 mod cleanup;
 mod completions;
@@ -83,7 +82,6 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Apply(apply::Apply),
-    Bench(bench::Bench),
     Capture(capture::Capture),
     Cleanup(cleanup::Cleanup),
     Completions(completions::Completions),
@@ -161,7 +159,6 @@ pub fn main() -> ExitCode {
 fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
     match command {
         Command::Apply(command) => command.run(out),
-        Command::Bench(command) => command.run(out),
         Command::Capture(command) => command.run(out),
         Command::Cleanup(command) => command.run(out),
         Command::Completions(command) => command.run(out),

@@ -4,7 +4,6 @@
 
 mod acl_store;
 mod apply;
-mod bench;
 mod canaries;
 mod captures;
 mod cidr_acls;

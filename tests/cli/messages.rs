@@ -93,7 +93,6 @@ fn bad_arguments_and_files_print_one_error() {
         "status kafka://c1:9093 --command-config missing.properties",
         "status kafka://c1:9093 --command-config client.properties",
         "status kafka://c1:9093 --command-config sasl.properties",
-        "bench --dir fixtures",
         "man garbage.txt/man1",
     ]);
     let count = |part| text.matches(part).count();

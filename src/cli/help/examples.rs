@@ -121,7 +121,6 @@ pub(super) const GROUPS: &[CommandGroup] = &[
              "--config controller.properties --metrics 127.0.0.1:9404"),
         ]),
         ("random-uuid", &[("Create a cluster id", "")]),
-        ("bench", &[("Measure the disk that will hold the metadata log", "--dir /var/lib/kafka/bench")]),
     ]},
     CommandGroup { title: "Inspect", commands: &[
         ("status", &[
