@@ -58,7 +58,7 @@ pub use load::{Load, LoadResult};
 pub use oauth::IdentityProvider;
 pub use observation::{Observation, replica_directories, witness};
 pub use old_tools::OldTools;
-pub use process::{Process, cluster_lock, free_port, wait_for};
+pub use process::{Process, free_port, wait_for};
 pub use properties::Properties;
 pub use proxy::Proxy;
 pub use security::Security;

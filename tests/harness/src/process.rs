@@ -2,10 +2,11 @@
 
 use std::fs::File;
 use std::net::{Ipv4Addr, TcpListener};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus};
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -21,7 +22,7 @@ const PANICKED: &str = " panicked at ";
 /// Ports below the ephemeral range, so that no outgoing connection takes one before its server binds it.
 const PORTS: std::ops::Range<u32> = 12_000..32_000;
 
-/// Returns a port that is currently free and that this process has not returned before.
+/// Returns a port that is currently free and that no running test has received.
 ///
 /// Each test process starts at a different position in the range.
 ///
@@ -36,7 +37,12 @@ pub fn free_port() -> anyhow::Result<u16> {
         let attempt = NEXT.fetch_add(1, Ordering::Relaxed);
         let index = std::process::id().wrapping_mul(STRIDE).wrapping_add(attempt) % count;
         let port = u16::try_from(PORTS.start + index)?;
-        if TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok() {
+        // The socket's name reserves the port until this process exits, even while its server is stopped.
+        let name = SocketAddr::from_abstract_name(format!("kraft-bridge-test-port-{port}"))?;
+        if let Ok(reservation) = UnixDatagram::bind_addr(&name)
+            && TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok()
+        {
+            std::mem::forget(reservation);
             return Ok(port);
         }
     }
@@ -144,8 +150,9 @@ impl Process {
     ///
     /// Fails if the signal cannot be sent.
     pub fn signal(&mut self, signal: &str) -> anyhow::Result<()> {
-        let status = Command::new("kill")
-            .args([&format!("-{signal}"), &self.child.id().to_string()])
+        // The shell's builtin needs no package.
+        let status = Command::new("sh")
+            .args(["-c", &format!("kill -{signal} {}", self.child.id())])
             .status()?;
         if !status.success() {
             bail!("cannot signal {} with {signal}", self.name);
@@ -237,12 +244,6 @@ pub(crate) fn spawn_error(command: &Command) -> String {
 pub fn tail(output: &str) -> String {
     let lines: Vec<&str> = output.lines().collect();
     lines[lines.len().saturating_sub(30)..].join("\n")
-}
-
-/// Serializes the tests of this process whose clusters need the whole machine.
-pub fn cluster_lock() -> MutexGuard<'static, ()> {
-    static LOCK: Mutex<()> = Mutex::new(());
-    LOCK.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Polls `check` until it returns `Ok`.

@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 
 use crate::brokers::{Broker, Brokers};
 use crate::fill::{fill, mark_for_deletion};
@@ -54,28 +53,6 @@ impl StoppedCluster {
             before,
             states,
         })
-    }
-
-    /// Copies the cluster to `dir`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the files cannot be copied.
-    pub fn copy(&self, dir: &Path) -> anyhow::Result<StoppedCluster> {
-        let status = Command::new("cp")
-            .arg("-a")
-            .arg(&self.brokers.dir)
-            .arg(dir)
-            .status()?;
-        ensure!(status.success(), "cannot copy the cluster to {}", dir.display());
-        let mut copy = self.clone();
-        copy.brokers.dir = dir.to_owned();
-        for broker in &mut copy.brokers.members {
-            for log_dir in &mut broker.log_dirs {
-                *log_dir = dir.join(log_dir.file_name().context("a log directory has a name")?);
-            }
-        }
-        Ok(copy)
     }
 
     /// Returns ZooKeeper's `dataDir`.

@@ -23,7 +23,6 @@ macro_rules! cases {
                 #[test]
                 #[ignore = "starts many JVMs: ./test soak cases"]
                 fn $slow() {
-                    let _guard = kraft_bridge_harness::cluster_lock();
                     super::runner::run(&stringify!($slow).replace('_', "-"));
                 }
             )*

@@ -1,7 +1,6 @@
-//! A ZooKeeper server that the cases share, with one chroot per case.
+//! The ZooKeeper server and the chroot of a case.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
@@ -21,23 +20,12 @@ const JAAS: &str = r#"Server {
 };
 "#;
 
-/// The running server. A static is never dropped, so the reference is weak: the server stops when no case
-/// uses it.
-static SERVER: Mutex<Weak<Server>> = Mutex::new(Weak::new());
-
 struct Server {
     zookeeper: Zookeeper,
     _dir: TempDir,
 }
 
 impl Server {
-    fn shared() -> Arc<Server> {
-        let mut shared = SERVER.lock().unwrap_or_else(PoisonError::into_inner);
-        let server = shared.upgrade().unwrap_or_else(|| Arc::new(Server::start()));
-        *shared = Arc::downgrade(&server);
-        server
-    }
-
     fn start() -> Server {
         let dir = tempfile::tempdir().unwrap();
         let jaas = dir.path().join("jaas.conf");
@@ -65,12 +53,12 @@ pub(crate) struct Chroot {
     pub(crate) connect: String,
     client: Client,
     runtime: Runtime,
-    _server: Arc<Server>,
+    _server: Server,
 }
 
 impl Chroot {
     pub(crate) fn create(name: &str) -> Chroot {
-        let server = Server::shared();
+        let server = Server::start();
         let address = &server.zookeeper.address;
         let runtime = Runtime::new().unwrap();
         let client = runtime

@@ -1,9 +1,7 @@
 //! Runs an offline migration like an operator: stop, `migrate`, `prepare-broker`, start.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kraft_bridge_harness::kraft::Voters;
 use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster, release};
@@ -60,26 +58,10 @@ pub(crate) fn serve(config: &Path) -> Command {
     command
 }
 
-/// Cache of source clusters by release and kind of shutdown. Holding it serializes the cases.
-pub(crate) struct Clusters(MutexGuard<'static, BTreeMap<String, StoppedCluster>>);
-
-impl Clusters {
-    /// Waits until no other case is running.
-    pub(crate) fn lock() -> Clusters {
-        static CLUSTERS: Mutex<BTreeMap<String, StoppedCluster>> = Mutex::new(BTreeMap::new());
-        // A failed case cannot corrupt the cache, since each case works on a copy.
-        Clusters(CLUSTERS.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    /// Returns a copy of the stopped cluster of a release, creating the original on first use.
-    pub(crate) fn copy(&mut self, from: &str, shutdown: Shutdown) -> StoppedCluster {
-        let name = format!("{from}-{shutdown:?}");
-        let stopped = self.0.entry(name.clone()).or_insert_with(|| {
-            StoppedCluster::create(from, &fresh_dir(&name), shutdown)
-                .expect("the source cluster can be created")
-        });
-        stopped.copy(&fresh_dir(&format!("{name}-copy"))).unwrap()
-    }
+/// Creates a stopped cluster of a release, in a directory with the name of the calling test.
+pub(crate) fn stopped_cluster(from: &str, shutdown: Shutdown) -> StoppedCluster {
+    let name = std::thread::current().name().unwrap().replace("::", "-");
+    StoppedCluster::create(from, &fresh_dir(&name), shutdown).unwrap()
 }
 
 /// Runs kraft-bridge, which must succeed, and returns its stdout.

@@ -5,7 +5,7 @@ use kraft_bridge_harness::{
     KraftCluster, Observation, Shutdown, StoppedCluster, replica_directories, witness,
 };
 
-use super::migration::{Case, Clusters, kraft_bridge, migrate};
+use super::migration::{Case, kraft_bridge, migrate, stopped_cluster};
 use super::{administration, checks, data};
 
 /// The broker that starts after the others in the late-broker scenario.
@@ -27,8 +27,7 @@ pub(crate) fn migrate_with_late_broker(case: &Case) {
 }
 
 fn run(case: &Case, start_brokers: impl Fn(&StoppedCluster, &mut KraftCluster)) {
-    let mut clusters = Clusters::lock();
-    let stopped = clusters.copy(case.from, case.shutdown);
+    let stopped = stopped_cluster(case.from, case.shutdown);
     let directories = replica_directories(&stopped.brokers).unwrap();
     let mut cluster = migrate(case, &stopped);
     checks::assert_directories_verify(&stopped, &cluster);
@@ -94,8 +93,7 @@ fn start_without_late_broker(stopped: &StoppedCluster, cluster: &mut KraftCluste
 
 /// Asserts that a live ensemble, `server.properties`, a data directory and a capture give the same records.
 pub(crate) fn compare_sources(from: &str) {
-    let mut clusters = Clusters::lock();
-    let stopped = clusters.copy(from, Shutdown::Abrupt);
+    let stopped = stopped_cluster(from, Shutdown::Abrupt);
     let zookeeper = stopped.start_zookeeper().unwrap();
     let live = format!("zk://{}/kafka", zookeeper.address);
     let old_config = stopped

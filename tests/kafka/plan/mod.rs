@@ -7,13 +7,12 @@ pub(crate) mod migration;
 mod own_output;
 mod soak;
 
+use kraft_bridge_harness::HookedOptions;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, cluster_lock};
 use migration::Migration;
 
 #[test]
 fn three_commands_migrate_a_secured_cluster_offline() {
-    let _guard = cluster_lock();
     let migration = Migration::start("plan-offline", HookedOptions::new(KAFKA_3_9, 2), &[3000]);
     migration.plan("offline", "");
     migration.rehearse();

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedCluster, HookedOptions, cluster_lock, wait_for};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, wait_for};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
@@ -25,7 +25,6 @@ const ACCEPTED: [&str; 5] = [
 #[test]
 #[ignore = "starts many JVMs: ./test soak rehearse"]
 fn generated_plans_pass_and_broken_ones_fail_in_the_right_check() {
-    let _guard = cluster_lock();
     let options = HookedOptions::new(KAFKA_3_9, 2);
     let cluster = HookedCluster::start(&fresh_dir("rehearse"), Path::new(PROGRAM), options).unwrap();
     let before = production_state(&cluster);

@@ -8,12 +8,11 @@ mod scenario;
 mod soak;
 mod workload;
 
-use kraft_bridge_harness::{HookedOptions, cluster_lock};
+use kraft_bridge_harness::HookedOptions;
 use scenario::{Scenario, options};
 
 #[test]
 fn secured_2_8_is_reverted_with_converted_records() {
-    let _guard = cluster_lock();
     let options = HookedOptions {
         has_zookeeper_sasl: true,
         ..options("2.8.2", 2)

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{HookedOptions, Tools, cluster_lock};
+use kraft_bridge_harness::{HookedOptions, Tools};
 
 use super::checks;
 use super::scenario::{REVERT, Scenario, options};
@@ -23,7 +23,6 @@ fi
 #[test]
 #[ignore = "soak test"]
 fn combined_nodes_are_reverted_to_3_9_and_an_emptied_chroot() {
-    let _guard = cluster_lock();
     let scenario = Scenario::start("revert-3.9", options(KAFKA_3_9, 3), "offline", &[1, 2, 3]);
     scenario.migration.cluster.znodes.delete("/kafka").unwrap();
     scenario.revert_and_migrate_again();
@@ -32,7 +31,6 @@ fn combined_nodes_are_reverted_to_3_9_and_an_emptied_chroot() {
 #[test]
 #[ignore = "soak test"]
 fn interrupted_revert_to_1_1_is_undone_and_repeated() {
-    let _guard = cluster_lock();
     let mut options = options("1.1.1", 2);
     options.zookeeper_version = Some("3.4.14");
     let authorizer = "kafka.security.auth.SimpleAclAuthorizer";
@@ -59,7 +57,6 @@ fn interrupted_revert_to_1_1_is_undone_and_repeated() {
 #[test]
 #[ignore = "soak test"]
 fn finalized_online_migration_is_reverted() {
-    let _guard = cluster_lock();
     let options = HookedOptions {
         has_zookeeper_sasl: true,
         ..options(KAFKA_3_9, 2)
@@ -72,7 +69,6 @@ fn finalized_online_migration_is_reverted() {
 #[test]
 #[ignore = "soak test"]
 fn coordinator_that_serves_no_offsets_fails_the_revert() {
-    let _guard = cluster_lock();
     let migration = Migration::start("revert-unconverted", HookedOptions::new("2.8.2", 1), &[3000]);
     let cluster = &migration.cluster;
     migration.plan("offline", "");

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_harness::{DualWrite, cluster_lock, wait_for};
+use kraft_bridge_harness::{DualWrite, wait_for};
 
 use crate::fresh_dir;
 use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, report, verify};
@@ -16,7 +16,6 @@ use crate::verify::{by_hand, by_tools};
 #[test]
 #[ignore = "soak test"]
 fn verify_is_accurate_until_kafka_finalizes() {
-    let _guard = cluster_lock();
     let mut cluster = DualWrite::start(&fresh_dir("verify-finalized")).unwrap();
     by_tools::assert_no_false_differences(&cluster, Duration::from_secs(60), 1);
     by_tools::assert_tool_changes_reach_zookeeper(&cluster);
@@ -46,7 +45,6 @@ fn verify_is_accurate_until_kafka_finalizes() {
 #[test]
 #[ignore = "soak test"]
 fn verify_reports_rollback_and_later_zookeeper_changes() {
-    let _guard = cluster_lock();
     let cluster = DualWrite::start(&fresh_dir("rolled-back")).unwrap();
     let directory = cluster.controller_dir().display().to_string();
     let mut verify = verify(&cluster, &ensemble(&cluster), &directory);

@@ -1,7 +1,7 @@
 //! Offline migration from releases before 0.11, which the tools and clients of the other scenarios cannot
 //! populate. The release's own tools and clients write the data.
 
-use kraft_bridge_harness::{OldTools, Properties, Tool, Znodes, cluster_lock};
+use kraft_bridge_harness::{OldTools, Properties, Tool, Znodes};
 use serde_json::Value;
 
 use super::broker_dirs::cluster::{Cluster, records};
@@ -34,7 +34,6 @@ struct OldCluster {
 
 /// Populates a cluster of this release, migrates it to the newest one, and checks that nothing has changed.
 pub(super) fn migrate_and_check(version: &'static str) {
-    let _guard = cluster_lock();
     let old = OldCluster::start(version);
     let contents = old.fill();
     let OldCluster {

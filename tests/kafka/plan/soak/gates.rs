@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use kraft_bridge_harness::HookedOptions;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, cluster_lock};
 
 use crate::plan::migration::{APPLY, Migration};
 
@@ -42,7 +42,6 @@ fn assert_required(migration: &Migration, file: &str, commands: &[&str]) {
 #[test]
 #[ignore = "soak test"]
 fn offline_dry_runs_and_confirmations_cover_the_next_steps() {
-    let _guard = cluster_lock();
     let migration = Migration::start("plan-gates-offline", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
     let old_hook = migration.cluster.dir.join("old-hook");
     fs::write(&old_hook, OLD_HOOK).unwrap();
@@ -89,7 +88,6 @@ fn offline_dry_runs_and_confirmations_cover_the_next_steps() {
 #[test]
 #[ignore = "soak test"]
 fn online_migration_is_not_finalized_without_its_nodes() {
-    let _guard = cluster_lock();
     let migration = Migration::start("plan-gates-online", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
     migration.plan("online", "");
     assert_prints(&migration, APPLY, 1, "paused");

@@ -5,8 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_harness::HookedOptions;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, cluster_lock};
 use serde_json::Value;
 
 use crate::PROGRAM;
@@ -34,7 +34,6 @@ fn planned(name: &str, mut options: HookedOptions, script: &str) -> Migration {
 #[test]
 #[ignore = "soak test"]
 fn resumed_run_waits_for_a_node_that_is_starting() {
-    let _guard = cluster_lock();
     let migration = planned(
         "plan-slow-start",
         HookedOptions::new(KAFKA_3_9, 1),
@@ -54,7 +53,6 @@ fn resumed_run_waits_for_a_node_that_is_starting() {
 #[test]
 #[ignore = "soak test"]
 fn controller_receives_no_password_of_a_broker() {
-    let _guard = cluster_lock();
     let mut options = HookedOptions::new(KAFKA_3_9, 1);
     let key = "zookeeper.ssl.keystore.password";
     options.additional = options.additional.with(key, "only-for-brokers");

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Znodes, cluster_lock};
+use kraft_bridge_harness::{HookedOptions, Znodes};
 
 use crate::PROGRAM;
 use crate::plan::migration::{APPLY, Migration};
@@ -12,7 +12,6 @@ use crate::plan::migration::{APPLY, Migration};
 #[test]
 #[ignore = "soak test"]
 fn changes_during_a_pause_are_detected_before_a_broker_starts() {
-    let _guard = cluster_lock();
     let migration = Migration::start("plan-interference", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
     let cluster = &migration.cluster;
     let script = |name: &str, text: &str| {

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedCluster, HookedOptions, Tool, Tools, cluster_lock};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, Tool, Tools};
 use kraft_bridge_plan::Plan;
 use serde_json::Value;
 
@@ -19,7 +19,6 @@ const UNCLEAN: &str = "unclean.leader.election.enable";
 #[test]
 #[ignore = "soak test"]
 fn secured_2_8_migrates_without_losing_records() {
-    let _guard = cluster_lock();
     let migration = Migration::start("plan-offline-2.8", HookedOptions::new("2.8.2", 2), &[3000]);
     let cluster = &migration.cluster;
     // With unclean election, the first broker to start could become leader with an incomplete log.
@@ -44,7 +43,6 @@ fn secured_2_8_migrates_without_losing_records() {
 #[test]
 #[ignore = "soak test"]
 fn paused_migration_rolls_back_and_an_operator_repeats_it() {
-    let _guard = cluster_lock();
     let options = HookedOptions {
         has_zookeeper_sasl: true,
         ..HookedOptions::new(KAFKA_3_9, 2)
@@ -81,7 +79,6 @@ fn paused_migration_rolls_back_and_an_operator_repeats_it() {
 #[test]
 #[ignore = "soak test"]
 fn containers_become_combined_nodes_with_a_dynamic_quorum() {
-    let _guard = cluster_lock();
     let options = HookedOptions {
         has_environment_files: true,
         ..HookedOptions::new(KAFKA_3_9, 3)

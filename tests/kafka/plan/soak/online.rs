@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Process, cluster_lock};
+use kraft_bridge_harness::{HookedOptions, Process};
 
 use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 #[test]
 #[ignore = "soak test"]
 fn secured_3_9_migrates_although_apply_is_killed() {
-    let _guard = cluster_lock();
     let controllers = [3000, 3001, 3002];
     let migration = Migration::start("plan-online", HookedOptions::new(KAFKA_3_9, 3), &controllers);
     let cluster = &migration.cluster;
@@ -63,7 +62,6 @@ fn secured_3_9_migrates_although_apply_is_killed() {
 #[test]
 #[ignore = "soak test"]
 fn secured_2_8_is_upgraded_on_the_way_and_finalized_later() {
-    let _guard = cluster_lock();
     let options = HookedOptions {
         min_isr: 1,
         has_zookeeper_sasl: true,
@@ -108,7 +106,6 @@ fn assert_one_node_at_a_time(history: &[String]) {
 #[test]
 #[ignore = "soak test"]
 fn cluster_without_topics_rolls_back_and_migrates() {
-    let _guard = cluster_lock();
     let options = HookedOptions {
         is_populated: false,
         ..HookedOptions::new(KAFKA_3_9, 1)

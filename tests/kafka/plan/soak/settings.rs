@@ -4,7 +4,7 @@ use std::fs;
 
 use kraft_bridge_harness::tools::{Tool, WITNESS};
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Tools, cluster_lock};
+use kraft_bridge_harness::{HookedOptions, Tools};
 
 use crate::plan::migration::{APPLY, Migration};
 
@@ -55,7 +55,6 @@ impl Migration {
 #[test]
 #[ignore = "soak test"]
 fn overrides_of_the_old_broker_are_kept() {
-    let _guard = cluster_lock();
     let mut options = HookedOptions::new("1.1.1", 1);
     options.zookeeper_version = Some("3.4.14");
     options.additional = options
@@ -104,7 +103,6 @@ fn overrides_of_the_old_broker_are_kept() {
 #[test]
 #[ignore = "soak test"]
 fn retention_that_was_raised_on_the_host_is_kept_in_every_direction() {
-    let _guard = cluster_lock();
     let migration = Migration::start("plan-settings", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
     migration.plan("online", "");
     assert!(migration.run(APPLY, 1).contains("paused"));

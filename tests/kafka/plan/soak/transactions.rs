@@ -6,7 +6,7 @@ use std::{fs, thread};
 
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, cluster_lock, pause};
+use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, pause};
 
 use crate::plan::migration::{APPLY, Migration};
 
@@ -50,7 +50,6 @@ fn start(name: &str, version: &'static str, coordinators: &str) -> Migration {
 #[test]
 #[ignore = "soak test"]
 fn exposed_transaction_blocks_both_methods() {
-    let _guard = cluster_lock();
     let migration = start("plan-exposed-transactions", KAFKA_3_9, "1,2");
     let dir = &migration.cluster.dir;
     for (method, topic) in [("offline", "replicated"), ("online", "ledger")] {
@@ -70,7 +69,6 @@ fn exposed_transaction_blocks_both_methods() {
 #[test]
 #[ignore = "soak test"]
 fn committed_records_survive_a_late_broker() {
-    let _guard = cluster_lock();
     let migration = start("plan-transactions", "2.8.2", &COORDINATOR.to_string());
     let (cluster, tools) = (&migration.cluster, Tools::new(WITNESS).unwrap());
     let hook = cluster.dir.join("late-hook");

@@ -7,10 +7,10 @@ mod memory;
 mod model;
 mod worst;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use damage::any_damage;
 use kraft_bridge_protocol::rpc::APIS;
@@ -34,9 +34,9 @@ fn feed(kind: &InputKind, bytes: &[u8]) -> Result<(), String> {
 
 /// Returns the cached seeds of a kind. Creating an encrypted capture is slow.
 fn seeds(kind: &InputKind) -> &'static [Vec<u8>] {
-    static SEEDS: LazyLock<BTreeMap<&str, Vec<Vec<u8>>>> =
-        LazyLock::new(|| KINDS.iter().map(|kind| (kind.name, (kind.seeds)())).collect());
-    &SEEDS[kind.name]
+    static SEEDS: [OnceLock<Vec<Vec<u8>>>; KINDS.len()] = [const { OnceLock::new() }; KINDS.len()];
+    let index = KINDS.iter().position(|other| other.name == kind.name);
+    SEEDS[index.expect("KINDS lists every kind")].get_or_init(kind.seeds)
 }
 
 fn any_kind() -> impl Strategy<Value = InputKind> {

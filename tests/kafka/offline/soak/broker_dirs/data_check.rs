@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kraft_bridge_harness::{Properties, Tool, cluster_lock};
+use kraft_bridge_harness::{Properties, Tool};
 
 use super::cluster::Cluster;
 
@@ -48,7 +48,6 @@ fn assert_finding(output: &str, code: &str, parts: &[&str]) {
 #[test]
 #[ignore = "soak test"]
 fn skipped_prepare_broker_is_reported_even_after_a_refill() {
-    let _guard = cluster_lock();
     let mut cluster = migrated("data-check-skipped");
     cluster.start(&[1, 2]);
     cluster.witness(&["await 2 120 isr", "produce orders 1500 10 10"]);
@@ -75,7 +74,6 @@ fn skipped_prepare_broker_is_reported_even_after_a_refill() {
 #[test]
 #[ignore = "soak test"]
 fn complete_migration_passes_until_records_and_offsets_are_deleted() {
-    let _guard = cluster_lock();
     let mut cluster = migrated("data-check-complete");
     for id in [1, 2] {
         cluster.prepare(id, &["--apply"]);

@@ -2,14 +2,13 @@
 
 use std::fs;
 
-use kraft_bridge_harness::{Properties, cluster_lock};
+use kraft_bridge_harness::Properties;
 
 use super::cluster::{Cluster, records, replace_with_copy, wait_until};
 
 #[test]
 #[ignore = "soak test"]
 fn follower_keeps_its_messages_only_without_the_checkpoint() {
-    let _guard = cluster_lock();
     let mut cluster = stopped_cluster();
     let files = [1, 2].map(|id| cluster.path(&format!("data/{id}/orders-0/leader-epoch-checkpoint")));
     let checkpoints = files.each_ref().map(|file| fs::read_to_string(file).unwrap());

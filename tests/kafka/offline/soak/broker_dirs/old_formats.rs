@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kraft_bridge_harness::{Properties, Tool, Tools, cluster_lock};
+use kraft_bridge_harness::{Properties, Tool, Tools};
 
 use super::cluster::{Cluster, records, wait_until};
 
@@ -13,7 +13,6 @@ const V0: &str = "message.format.version=0.9.0 retention.ms=3600000";
 #[test]
 #[ignore = "soak test"]
 fn each_fix_prevents_its_problem() {
-    let _guard = cluster_lock();
     let old = Properties::new().with("offsets.retention.minutes", 1);
     let new = Properties::new()
         .with("log.initial.task.delay.ms", 0)

@@ -1,13 +1,12 @@
 //! Brokers that start in KRaft mode without `prepare-broker`.
 
-use kraft_bridge_harness::{Properties, cluster_lock};
+use kraft_bridge_harness::Properties;
 
 use super::cluster::{Cluster, records, replace_with_copy};
 
 #[test]
 #[ignore = "soak test"]
 fn restored_strays_serve_all_messages() {
-    let _guard = cluster_lock();
     // Topics get no ids with this protocol.
     let old = Properties::new()
         .with("inter.broker.protocol.version", "2.7")

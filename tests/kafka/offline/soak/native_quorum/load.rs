@@ -10,7 +10,7 @@ use kraft_bridge_harness::{
 
 use crate::fencing::assert_no_spurious_fencing;
 use crate::offline::administration;
-use crate::offline::migration::{Case, Clusters, migrate, serve};
+use crate::offline::migration::{Case, migrate, serve, stopped_cluster};
 
 const TOPIC: &str = "under-load";
 /// Topic that kcat produces to.
@@ -22,8 +22,7 @@ const FAULT_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Migrates a cluster, applies load and faults, and checks that no acknowledged data is lost.
 pub(crate) fn run_soak(case: &Case, duration: Duration) {
-    let mut clusters = Clusters::lock();
-    let stopped = clusters.copy(case.from, case.shutdown);
+    let stopped = stopped_cluster(case.from, case.shutdown);
     drop(replica_directories(&stopped.brokers).unwrap());
     let mut cluster = migrate(case, &stopped);
     case.start_controllers(&mut cluster);

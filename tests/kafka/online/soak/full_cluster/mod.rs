@@ -11,14 +11,12 @@ mod rollback;
 mod traffic;
 mod under_load;
 
-use kraft_bridge_harness::cluster_lock;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use under_load::Case;
 
 #[test]
 #[ignore = "soak test"]
 fn no_loss_from_3_9_to_newest_with_tls_and_sasl_zookeeper() {
-    let _guard = cluster_lock();
     under_load::migrate_under_load(&Case {
         is_secured: true,
         ..Case::new(KAFKA_3_9).up_to(KAFKA_NEWEST)
@@ -28,21 +26,18 @@ fn no_loss_from_3_9_to_newest_with_tls_and_sasl_zookeeper() {
 #[test]
 #[ignore = "soak test"]
 fn no_loss_with_kafka_3_8() {
-    let _guard = cluster_lock();
     under_load::migrate_under_load(&Case::new("3.8.1"));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn no_loss_with_kafka_3_7() {
-    let _guard = cluster_lock();
     under_load::migrate_under_load(&Case::new("3.7.2"));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn no_loss_from_3_6_to_newest() {
-    let _guard = cluster_lock();
     under_load::migrate_under_load(&Case::new("3.6.2").up_to(KAFKA_NEWEST));
 }
 
@@ -50,7 +45,6 @@ fn no_loss_from_3_6_to_newest() {
 #[test]
 #[ignore = "soak test"]
 fn no_loss_from_3_4_to_newest_via_3_9() {
-    let _guard = cluster_lock();
     under_load::migrate_under_load(&Case::upgraded("3.4.1").up_to(KAFKA_NEWEST));
 }
 
@@ -58,20 +52,17 @@ fn no_loss_from_3_4_to_newest_via_3_9() {
 #[test]
 #[ignore = "soak test"]
 fn no_loss_from_2_8_via_3_9() {
-    let _guard = cluster_lock();
     under_load::migrate_under_load(&Case::upgraded("2.8.2"));
 }
 
 #[test]
 #[ignore = "soak test"]
 fn rollback_from_every_phase_allows_remigration() {
-    let _guard = cluster_lock();
     rollback::roll_back_from_every_phase();
 }
 
 #[test]
 #[ignore = "soak test"]
 fn stores_converge_under_random_faults() {
-    let _guard = cluster_lock();
     faults::run_faults(1);
 }

@@ -12,13 +12,10 @@ mod oauth;
 mod scenario;
 mod setup;
 
-use kraft_bridge_harness::cluster_lock;
-
 #[cfg(feature = "kerberos")]
 #[test]
 #[ignore = "soak test"]
 fn kerberos_cluster_migrates_rolls_back_and_migrates_again() {
-    let _guard = cluster_lock();
     let (realm, cluster) = kerberos::Realm::start();
     scenario::run(&realm, cluster);
 }
@@ -26,7 +23,6 @@ fn kerberos_cluster_migrates_rolls_back_and_migrates_again() {
 #[test]
 #[ignore = "soak test"]
 fn oauth_cluster_migrates_rolls_back_and_migrates_again() {
-    let _guard = cluster_lock();
     let (provider, cluster) = oauth::start();
     scenario::run(&provider, cluster);
 }

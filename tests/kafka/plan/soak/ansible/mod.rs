@@ -7,7 +7,6 @@ mod role;
 
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_harness::cluster_lock;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 
 use self::cluster::Cluster;
@@ -20,7 +19,6 @@ fn repository(path: &str) -> PathBuf {
 #[test]
 #[ignore = "soak test"]
 fn offline_migration_from_2_8_loses_nothing() {
-    let _lock = cluster_lock();
     let cluster = Cluster::start("ansible-offline", "2.8.2");
     let load = cluster.clients.start_load().unwrap();
     cluster.plan_and_rehearse("offline");
@@ -31,7 +29,6 @@ fn offline_migration_from_2_8_loses_nothing() {
 #[test]
 #[ignore = "soak test"]
 fn online_migration_from_3_9_loses_nothing_after_a_rollback() {
-    let _lock = cluster_lock();
     let cluster = Cluster::start("ansible-online", KAFKA_3_9);
     let mut load = cluster.clients.start_load().unwrap();
     cluster.plan_and_rehearse("online");
