@@ -3,13 +3,15 @@
 use std::path::Path;
 use std::{env, fs};
 
+use similar::TextDiff;
+
 /// Asserts that the file at `path`, relative to the repository root, contains `actual`.
 ///
 /// With `UPDATE_DOCS=1` in the environment, writes the file instead. Review the change with `git diff`.
 ///
 /// # Panics
 ///
-/// If the file is missing or differs. The message shows the first line that differs.
+/// If the file is missing or differs. The message shows the differences.
 #[track_caller]
 pub fn assert_snapshot(path: &str, actual: &str) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path);
@@ -22,13 +24,10 @@ pub fn assert_snapshot(path: &str, actual: &str) {
         return fs::write(&file, actual).expect("the snapshot is writable");
     }
     let expected = expected.unwrap_or_else(|error| error.to_string());
-    let pairs = expected.split('\n').zip(actual.split('\n'));
-    let line = pairs.take_while(|(old, new)| old == new).count();
     panic!(
-        "{path} is out of date; run `UPDATE_DOCS=1 cargo test` and review `git diff`\n\
-         line {}\n expected: {:?}\n   actual: {:?}",
-        line + 1,
-        expected.split('\n').nth(line),
-        actual.split('\n').nth(line),
+        "{path} is out of date; run `UPDATE_DOCS=1 cargo test` and review `git diff`\n{}",
+        TextDiff::from_lines(expected.as_str(), actual)
+            .unified_diff()
+            .header("expected", "actual")
     );
 }
