@@ -12,9 +12,9 @@ setup:
 check:
     ./test check
 
-# Run the fast tests, which need no JVM, root or network
+# Run the tests that need no JVM, and one real migration
 test *FILTER:
-    cargo test {{ FILTER }}
+    ./test {{ FILTER }}
 
 # Run the tests against real Kafka and ZooKeeper
 test-kafka *FILTER:

@@ -1,4 +1,4 @@
-# Lints and the tests that need no JVM run on every push. The Kafka tests run on merge.
+# Lints and plain ./test run on every push. The Kafka tests run on merge.
 name: CI
 
 on:

@@ -29,7 +29,7 @@ jobs:
       - uses: taiki-e/install-action@just
       - run: just setup
       - run: tests/harness/packages soak --sudo
-      - run: just soak
+      - run: ./test all gssapi simulation soak-{1..20}
 
   fuzz:
     runs-on: ubuntu-24.04

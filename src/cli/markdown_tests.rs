@@ -116,7 +116,7 @@ fn relative_links_and_anchors_resolve() {
 fn command_lines_in_scripts_parse() {
     check_all(
         |document| &document.scripts,
-        r"(?m)^ *(?:\w+=\S+ )*(?:kraft-bridge|cargo run .*-p kraft-bridge --) ([^\n#>|&]+)",
+        r"(?m)^ *(?:\w+=\S+ )*(?:kraft-bridge|cargo run --) ([^\n#>|&]+)",
         |_, arguments| parse_error(arguments).map_or(Ok(()), |error| Err(error.to_string())),
     );
 }

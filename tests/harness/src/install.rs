@@ -28,7 +28,7 @@ impl fmt::Display for Product {
 ///
 /// # Errors
 ///
-/// Fails if Maven or a JDK is missing, or the registry is unreachable. The message names what to install.
+/// Fails if a JDK is missing, or the registry is unreachable. The message names what to install.
 pub fn libs(product: Product, version: &str) -> anyhow::Result<PathBuf> {
     install(&product.to_string(), version)
 }

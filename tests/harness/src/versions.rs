@@ -21,7 +21,7 @@ pub const NEWEST_RELEASE: &str = {
     KAFKA_NEWEST.split_at(last_dot).0
 };
 
-/// The newest ZooKeeper release. `./test` installs it.
+/// The newest ZooKeeper release. `./test kafka` installs it.
 pub const ZOOKEEPER_NEWEST: &str = "3.9.6";
 
 /// Returns the versions of an API that a controller of this Kafka version advertises, or `None` if it does

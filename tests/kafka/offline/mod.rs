@@ -2,7 +2,7 @@
 //! KRaft mode on the same data directories, and check that nothing is lost.
 //!
 //! Each source cluster (three brokers with two disks each, 200 partitions, populated by
-//! `kraft_bridge_harness::fill`) is created once, and every case works on a copy. `./test soak matrix`
+//! `kraft_bridge_harness::fill`) is created for each case. `./test soak matrix`
 //! covers more releases and kinds of quorum.
 
 mod administration;

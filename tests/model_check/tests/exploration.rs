@@ -81,6 +81,7 @@ fn three_voters_elect_and_commit_in_any_message_order() {
 }
 
 #[test]
+#[ignore = "slow: ./test simulation"]
 fn three_voters_elect_despite_loss_duplicate_and_crash() {
     let bounds = Bounds {
         epochs: 1,

@@ -3,7 +3,7 @@
 use kraft_bridge_simulation::migration::crash_points;
 
 #[test]
-#[ignore = "slow; ./test runs it"]
+#[ignore = "slow: ./test simulation"]
 fn migration_reaches_parity_after_a_fault_at_any_point() {
     match crash_points::run_all(2) {
         Ok(points) => {

@@ -30,7 +30,7 @@ fn first_seeds_are_safe_and_converge() {
 }
 
 #[test]
-#[ignore = "slow; ./test runs it"]
+#[ignore = "slow: ./test simulation"]
 fn quorum_seeds_are_safe_and_converge() {
     let summary = run_seeds(SimulationKind::Quorum, 2000);
     let counts = [
@@ -47,7 +47,7 @@ fn quorum_seeds_are_safe_and_converge() {
 }
 
 #[test]
-#[ignore = "slow; ./test runs it"]
+#[ignore = "slow: ./test simulation"]
 fn cluster_seeds_are_safe_and_converge() {
     let summary = run_seeds(SimulationKind::Cluster, 300);
     let counts = [
@@ -61,7 +61,7 @@ fn cluster_seeds_are_safe_and_converge() {
 }
 
 #[test]
-#[ignore = "slow; ./test runs it"]
+#[ignore = "slow: ./test simulation"]
 fn migration_seeds_are_safe_and_converge() {
     let summary = run_seeds(SimulationKind::Migration, 1000);
     let counts = [

@@ -1,0 +1,31 @@
+//! Migrates a real, secured cluster online. It is the only test of plain `./test` that needs a JVM.
+
+use std::path::Path;
+
+use assert_cmd::assert::OutputAssertExt;
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedCluster, HookedOptions};
+
+const CONTROLLER: i32 = 3000;
+
+#[test]
+fn plan_apply_and_verify_migrate_a_cluster_online() -> anyhow::Result<()> {
+    // The nodes' logs remain after a failure.
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("smoke");
+    if dir.exists() {
+        std::fs::remove_dir_all(&dir)?;
+    }
+    let program = Path::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    let cluster = HookedCluster::start(&dir, program, HookedOptions::new(KAFKA_3_9, 1))?;
+
+    let plan = cluster.plan_arguments("online", &[CONTROLLER])?;
+    for arguments in [&plan, "apply plan --hook ./hook --yes", "verify plan"] {
+        cluster.command(arguments).assert().success();
+    }
+
+    for id in [1, CONTROLLER] {
+        assert_eq!(cluster.hook.program(id)?.as_deref(), Some("kafka-new"));
+    }
+    cluster.clients.check_upgraded()?;
+    cluster.clients.check_unchanged()
+}
