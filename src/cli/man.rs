@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::{fs, io};
 
 use anyhow::Context;
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command};
 use clap_mangen::roff::{Roff, roman};
 
-use super::{Cli, Outcome, help};
+use super::{Outcome, help};
 
 /// Write man pages for all commands.
 #[derive(Debug, Args)]
@@ -19,9 +19,14 @@ pub(crate) struct Man {
 impl Man {
     pub(super) fn run(&self) -> anyhow::Result<Outcome> {
         fs::create_dir_all(&self.dir).with_context(|| format!("cannot create {}", self.dir.display()))?;
-        let mut command = Cli::command().disable_help_subcommand(true);
+        let mut command = help::plain_command().disable_help_subcommand(true);
         command.build();
-        for command in command.get_subcommands().chain([&command]) {
+        let listed = || command.get_subcommands().filter(|command| !command.is_hide_set());
+        for command in listed()
+            .flat_map(Command::get_subcommands)
+            .chain(listed())
+            .chain([&command])
+        {
             let (name, text) = page(command)?;
             let path = self.dir.join(name);
             fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;

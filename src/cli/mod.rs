@@ -82,31 +82,50 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Command {
     Apply(apply::Apply),
-    Capture(capture::Capture),
-    Cleanup(cleanup::Cleanup),
-    Completions(completions::Completions),
-    Dump(dump::Dump),
-    ExportMetadata(export_metadata::ExportMetadata),
     Finalize(finalize::Finalize),
-    Format(format::Format),
-    Man(man::Man),
     Migrate(migrate::Migrate),
-    Offsets(offsets::Offsets),
     Plan(plan::Plan),
     Preflight(preflight::Preflight),
-    PrepareBroker(prepare_broker::PrepareBroker),
-    RandomUuid(random_uuid::RandomUuid),
-    RecordOffsets(record_offsets::RecordOffsets),
     Rehearse(rehearse::Rehearse),
-    RevertBroker(revert_broker::RevertBroker),
-    RevertMetadata(revert_metadata::RevertMetadata),
     Revert(revert::Revert),
     Rollback(rollback::Rollback),
     RunTask(run_task::RunTask),
     Serve(serve::Serve),
     Status(status::Status),
     Verify(verify::Verify),
+    /// Run one step of a manual migration or revert.
+    #[command(subcommand)]
+    Step(Step),
+    /// Inspect logs and reports, or set up your shell.
+    #[command(subcommand)]
+    Tool(Tool),
+    // Scripts use these commands without `step` or `tool`. The help does not list that form.
+    #[command(flatten)]
+    StepAlias(Step),
+    #[command(flatten)]
+    ToolAlias(Tool),
+}
+
+#[derive(Debug, Subcommand)]
+enum Step {
+    Capture(capture::Capture),
+    Format(format::Format),
+    PrepareBroker(prepare_broker::PrepareBroker),
+    RecordOffsets(record_offsets::RecordOffsets),
+    ExportMetadata(export_metadata::ExportMetadata),
+    RevertMetadata(revert_metadata::RevertMetadata),
+    RevertBroker(revert_broker::RevertBroker),
+    Cleanup(cleanup::Cleanup),
+}
+
+#[derive(Debug, Subcommand)]
+enum Tool {
+    Dump(dump::Dump),
+    Offsets(offsets::Offsets),
     VerifyReport(verify_report::VerifyReport),
+    RandomUuid(random_uuid::RandomUuid),
+    Completions(completions::Completions),
+    Man(man::Man),
 }
 
 /// Result of a command that ran without an error.
@@ -159,31 +178,43 @@ pub fn main() -> ExitCode {
 fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
     match command {
         Command::Apply(command) => command.run(out),
-        Command::Capture(command) => command.run(out),
-        Command::Cleanup(command) => command.run(out),
-        Command::Completions(command) => command.run(out),
-        Command::Dump(command) => command.run(out),
-        Command::ExportMetadata(command) => command.run(out),
         Command::Finalize(command) => command.run(out),
-        Command::Format(command) => command.run(out),
-        Command::Man(command) => command.run(),
         Command::Migrate(command) => command.run(out),
-        Command::Offsets(command) => command.run(out),
         Command::Plan(command) => command.run(out),
         Command::Preflight(command) => command.run(out),
-        Command::PrepareBroker(command) => command.run(out),
-        Command::RandomUuid(command) => command.run(out),
-        Command::RecordOffsets(command) => command.run(out),
         Command::Rehearse(command) => command.run(out),
-        Command::RevertBroker(command) => command.run(out),
-        Command::RevertMetadata(command) => command.run(out),
         Command::Revert(command) => command.run(out),
         Command::Rollback(command) => command.run(out),
         Command::RunTask(command) => command.run(),
         Command::Serve(command) => command.run(),
         Command::Status(command) => command.run(out),
         Command::Verify(command) => command.run(out),
-        Command::VerifyReport(command) => command.run(out),
+        Command::Step(step) | Command::StepAlias(step) => run_step(step, out),
+        Command::Tool(tool) | Command::ToolAlias(tool) => run_tool(tool, out),
+    }
+}
+
+fn run_step(step: Step, out: &mut Output) -> anyhow::Result<Outcome> {
+    match step {
+        Step::Capture(command) => command.run(out),
+        Step::Format(command) => command.run(out),
+        Step::PrepareBroker(command) => command.run(out),
+        Step::RecordOffsets(command) => command.run(out),
+        Step::ExportMetadata(command) => command.run(out),
+        Step::RevertMetadata(command) => command.run(out),
+        Step::RevertBroker(command) => command.run(out),
+        Step::Cleanup(command) => command.run(out),
+    }
+}
+
+fn run_tool(tool: Tool, out: &mut Output) -> anyhow::Result<Outcome> {
+    match tool {
+        Tool::Dump(command) => command.run(out),
+        Tool::Offsets(command) => command.run(out),
+        Tool::VerifyReport(command) => command.run(out),
+        Tool::RandomUuid(command) => command.run(out),
+        Tool::Completions(command) => command.run(out),
+        Tool::Man(command) => command.run(),
     }
 }
 

@@ -195,6 +195,7 @@ fn man_writes_a_page_with_examples_per_command() {
     kraft_bridge().arg("man").arg(&pages).assert().success();
 
     assert!(names(&pages).contains(&"kraft-bridge.1".to_owned()));
+    assert!(names(&pages).contains(&"kraft-bridge-step-capture.1".to_owned()));
     let page = fs::read_to_string(pages.join("kraft-bridge-migrate.1")).unwrap();
     assert!(
         page.contains(".SH EXAMPLES") && page.contains(r"\-\-dry\-run"),

@@ -9,7 +9,7 @@ use std::fmt::Write;
 use clap::builder::styling::{AnsiColor, Style, Styles};
 use clap::{Command, CommandFactory};
 
-use self::examples::{Example, GROUPS};
+use self::examples::{EXAMPLES, Example, GROUPS};
 use super::Cli;
 
 const HEADER: Style = AnsiColor::Green.on_default().bold();
@@ -21,47 +21,63 @@ const EXAMPLE_WIDTH_MAX: usize = 72;
 /// Returns the definition of the command line, with its complete help.
 pub(super) fn command() -> Command {
     let styles = Styles::styled().header(HEADER).usage(HEADER).literal(LITERAL);
-    let command = Cli::command().styles(styles.placeholder(AnsiColor::Cyan.on_default()));
+    let command = plain_command().styles(styles.placeholder(AnsiColor::Cyan.on_default()));
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}{HEADER}Options:{HEADER:#}\n{{options}}\
          {{after-help}}",
         command_list(&command)
     );
-    command.help_template(template).mut_subcommands(|subcommand| {
-        let examples = examples(subcommand.get_name());
-        let examples = examples.lines().map(|line| match line {
-            "" => String::new(),
-            comment if comment.starts_with('#') => format!("  {COMMENT}{comment}{COMMENT:#}"),
-            invocation => format!("  {invocation}"),
-        });
-        let examples = examples.collect::<Vec<_>>().join("\n");
-        subcommand.after_help(format!("{HEADER}Examples:{HEADER:#}\n{examples}"))
+    command.help_template(template).mut_subcommands(with_examples)
+}
+
+/// Returns the definition of the command line, without styles and examples.
+pub(super) fn plain_command() -> Command {
+    Cli::command().mut_subcommands(|command| {
+        let is_listed = GROUPS
+            .iter()
+            .any(|(_, names)| names.contains(&command.get_name()));
+        command.hide(!is_listed)
     })
+}
+
+fn with_examples(command: Command) -> Command {
+    if command.has_subcommands() {
+        return command.mut_subcommands(with_examples);
+    }
+    let examples = examples(command.get_name());
+    let examples = examples.lines().map(|line| match line {
+        "" => String::new(),
+        comment if comment.starts_with('#') => format!("  {COMMENT}{comment}{COMMENT:#}"),
+        invocation => format!("  {invocation}"),
+    });
+    let examples = examples.collect::<Vec<_>>().join("\n");
+    command.after_help(format!("{HEADER}Examples:{HEADER:#}\n{examples}"))
 }
 
 /// Lists the commands by task, each with its summary.
 fn command_list(command: &Command) -> String {
     let mut list = String::new();
-    for group in GROUPS {
+    for (title, names) in GROUPS {
         // Writing to a `String` cannot fail.
-        _ = writeln!(list, "{HEADER}{}:{HEADER:#}", group.title);
-        for (name, _) in group.commands {
+        _ = writeln!(list, "{HEADER}{title}:{HEADER:#}");
+        for name in names {
             let about = command.find_subcommand(name).and_then(Command::get_about);
             let about = about.expect("GROUPS names only documented commands");
-            _ = writeln!(list, "  {LITERAL}{name:<16}{LITERAL:#}{about}");
+            _ = writeln!(list, "  {LITERAL}{name:<11}{LITERAL:#}{about}");
         }
         list.push('\n');
     }
     list
 }
 
-/// Returns a command's examples as a shell script: each is a comment and an invocation.
+/// Returns a command's examples as a shell script. `name` is the last word of its full name.
 pub(super) fn examples(name: &str) -> String {
-    let commands = GROUPS.iter().flat_map(|group| group.commands);
-    let examples = commands.filter(|(command, _)| *command == name);
-    let examples = examples.flat_map(|(_, examples)| *examples);
-    let examples: Vec<String> = examples.map(|example| format_example(name, example)).collect();
-    examples.join("\n\n")
+    let rows = EXAMPLES
+        .iter()
+        .filter(|(full, _)| full.rsplit(' ').next() == Some(name));
+    let examples =
+        rows.flat_map(|(full, examples)| examples.iter().map(|example| format_example(full, example)));
+    itertools::join(examples, "\n\n")
 }
 
 /// Formats one example, continuing long lines before an option.

@@ -3,17 +3,20 @@ use clap::Parser;
 use super::*;
 
 #[test]
-fn every_command_is_in_one_group_and_has_an_example() {
-    let commands = GROUPS.iter().flat_map(|group| group.commands);
-    let with_examples = commands.filter(|(_, examples)| !examples.is_empty());
-    let mut listed: Vec<&str> = with_examples.map(|(name, _)| *name).collect();
-    listed.sort_unstable();
-
-    let command = Cli::command();
-    let mut defined: Vec<&str> = command.get_subcommands().map(Command::get_name).collect();
-    defined.sort_unstable();
-
-    assert_eq!(listed, defined, "update GROUPS in src/cli/help/examples.rs");
+fn every_command_has_an_example_and_is_listed() {
+    let command = plain_command();
+    let listed = || command.get_subcommands().filter(|command| !command.is_hide_set());
+    assert_eq!(listed().count(), 13);
+    for leaf in command
+        .get_subcommands()
+        .filter(|command| !command.has_subcommands())
+    {
+        let name = leaf.get_name();
+        assert!(!examples(name).is_empty(), "add {name} to EXAMPLES");
+        let is_listed =
+            listed().any(|other| other.get_name() == name || other.find_subcommand(name).is_some());
+        assert!(is_listed || name == "run-task", "add {name} to GROUPS");
+    }
 }
 
 #[test]
@@ -34,15 +37,14 @@ fn examples_parse_as_printed() {
     }
 }
 
-/// Returns the `--help` of the program and of each command, in the order of [`GROUPS`], at 80 columns.
+/// Returns the `--help` of the program and of each command, in the order of [`EXAMPLES`], at 80 columns.
 fn help_texts() -> Vec<(String, String)> {
-    let names = GROUPS
-        .iter()
-        .flat_map(|group| group.commands)
-        .map(|(name, _)| Some(*name));
-    let invocations = [None].into_iter().chain(names);
-    let texts = invocations.map(|name| {
-        let words: Vec<&str> = ["kraft-bridge"].into_iter().chain(name).collect();
+    let names = EXAMPLES.iter().map(|(name, _)| *name);
+    let texts = [""].into_iter().chain(names).map(|name| {
+        let words: Vec<&str> = ["kraft-bridge"]
+            .into_iter()
+            .chain(name.split_whitespace())
+            .collect();
         let help = command()
             .term_width(80)
             .try_get_matches_from(words.iter().chain(&["--help"]));
