@@ -163,17 +163,6 @@ mod tests {
     }
 
     #[test]
-    fn former_name_of_a_code_is_accepted() {
-        let old_name = Code::InvalidIpQuota.info().old_name.unwrap();
-        assert!(
-            old_name
-                .parse::<Acceptance>()
-                .unwrap()
-                .covers_code(Code::InvalidIpQuota)
-        );
-    }
-
-    #[test]
     fn blockers_that_risk_silent_data_loss_are_rejected() {
         for text in [
             "no-cluster-id",

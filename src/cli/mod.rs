@@ -155,10 +155,6 @@ impl Outcome {
 
 /// Parses the arguments, runs the command and returns its exit code.
 pub fn main() -> ExitCode {
-    if let Err(error) = rehearse::reject_quorum(std::env::args_os().skip(1)) {
-        Output::new(std::env::args_os().any(|word| word == "--json")).error(&error);
-        return ExitCode::from(2);
-    }
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     #[cfg(feature = "kerberos")]
     kraft_bridge_kerberos::isolate_process();

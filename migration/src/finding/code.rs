@@ -34,8 +34,6 @@ pub struct CodeInfo {
     pub section: &'static str,
     /// Stable kebab-case name.
     pub name: &'static str,
-    /// Former name, which `--accept` and readers of reports still recognize.
-    pub old_name: Option<&'static str>,
     /// Severity, and for a blocker how it can be overridden.
     pub class: Class,
     /// One-line description without values.
@@ -57,7 +55,6 @@ impl CodeInfo {
     pub(super) const DEFAULT: CodeInfo = CodeInfo {
         section: "",
         name: "",
-        old_name: None,
         class: Class::Info,
         summary: "",
         impact: "",
@@ -74,10 +71,9 @@ impl Code {
         self.info().name
     }
 
-    /// Returns the code with this current or former name.
+    /// Returns the code with this name.
     pub fn from_name(name: &str) -> Option<Code> {
-        let mut all = Code::ALL.iter().copied();
-        all.find(|code| code.name() == name || code.info().old_name == Some(name))
+        Code::ALL.iter().copied().find(|code| code.name() == name)
     }
 
     /// Returns a finding at `path` that has no values to report: its problem is this code's summary.

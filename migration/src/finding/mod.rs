@@ -100,9 +100,9 @@ pub struct Notice {
 }
 
 impl Notice {
-    /// Returns true if the notice has this code, by its current or its former name.
+    /// Returns true if the notice has this code.
     pub fn is(&self, code: Code) -> bool {
-        Code::from_name(&self.code) == Some(code)
+        self.code == code.name()
     }
 
     /// Splits the action into the impact and the fix, which may be empty.

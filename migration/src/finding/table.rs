@@ -1,4 +1,4 @@
-//! The table of finding codes. [`CodeInfo`] describes the columns; `was` gives a former name.
+//! The table of finding codes. [`CodeInfo`] describes the columns.
 //!
 //! After a change, regenerate `docs/findings.md` with `UPDATE_DOCS=1 cargo test`.
 
@@ -8,7 +8,7 @@ use super::{Accept, CodeInfo};
 
 macro_rules! codes {
     ($( $section:literal: $(
-        $code:ident = $name:literal $( was $old_name:literal )?, $class:expr,
+        $code:ident = $name:literal, $class:expr,
             summary: $summary:literal,
             impact: $impact:expr
             $( , $column:ident: $value:expr )*;
@@ -27,7 +27,6 @@ macro_rules! codes {
                     Code::$code => &CodeInfo {
                         section: $section,
                         name: $name,
-                        $( old_name: Some($old_name), )?
                         class: $class,
                         summary: $summary,
                         impact: $impact,
@@ -122,7 +121,7 @@ codes! {
         fix: "read the live ensemble or another server's directory. Accept this blocker only if no log file \
             was lost",
         note: "if the server has a separate `dataLogDir`, pass it with `--zookeeper-log-dir`";
-    MigrationInProgress = "migration-in-progress" was "kafka-migration-under-way", Blocker(ByCode),
+    MigrationInProgress = "migration-in-progress", Blocker(ByCode),
         summary: "an online migration has already started",
         impact: "ZooKeeper may be out of date",
         fix: "if the migration is finalized, nothing is left to migrate; otherwise finalize it or roll it \
@@ -130,7 +129,7 @@ codes! {
             Apache Kafka controllers",
         note: "during dual write, brokers prepare their own log directories, so `prepare-broker --apply` is \
             not needed and would prevent a rollback";
-    MigrationEnabled = "migration-enabled" was "kafka-migration-prepared", Info,
+    MigrationEnabled = "migration-enabled", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",
         fix: "remove zookeeper.metadata.migration.enable from the new configuration files";
@@ -153,7 +152,7 @@ codes! {
         impact: "at most 100 findings are listed per znode",
         fix: "fix the listed findings, then run the command again",
         note: "the severity is the highest among the findings that are not listed";
-    SecretRedacted = "secret-redacted" was "secret-left-out", Blocker(ByCode),
+    SecretRedacted = "secret-redacted", Blocker(ByCode),
         summary: "a secret was redacted from the capture",
         impact: "the credential or password cannot be migrated",
         fix: "create a capture that includes secrets, or read from ZooKeeper directly",
@@ -173,7 +172,7 @@ codes! {
             you create topics. Otherwise Kafka 4 may place new replicas on it, and rejects feature \
             upgrades. An online migration waits for the broker until it has no replicas or the controllers \
             are started with `--decommissioned ID`";
-    OrphanedBrokerConfig = "orphaned-broker-config" was "config-of-unknown-broker", Info,
+    OrphanedBrokerConfig = "orphaned-broker-config", Info,
         summary: "a broker has dynamic configs, but hosts no replicas and is not running",
         impact: "migrated unchanged",
         fix: "if the broker was permanently removed, delete the configs with kafka-configs.sh";
@@ -181,12 +180,12 @@ codes! {
         summary: "the configuration file is for a broker that this cluster does not have",
         impact: "a file from another cluster supplies the wrong secret, ACL store and settings",
         fix: "check that this file belongs to a broker of this cluster";
-    MultipleLogDirs = "multiple-log-dirs" was "several-log-dirs", Blocker(ByCode),
+    MultipleLogDirs = "multiple-log-dirs", Blocker(ByCode),
         summary: "the target release supports only one log directory in KRaft mode",
         impact: "the broker would not start",
         fix: "choose release 3.7 or later with --release-version",
         note: "for an online migration, upgrade such brokers to 3.9 first";
-    MalformedEndpoint = "malformed-endpoint" was "odd-endpoint", Warning,
+    MalformedEndpoint = "malformed-endpoint", Warning,
         summary: "a broker registration has a malformed endpoint",
         impact: "not migrated; brokers register their listeners again at startup";
     UnsupportedCertificate = "unsupported-certificate", Blocker(ByCode),
@@ -294,7 +293,7 @@ codes! {
             may lose its latest messages",
         fix: "Kafka runs that election automatically if unclean.leader.election.enable is true; otherwise \
             use kafka-leader-election.sh";
-    EmptyIsrSingleReplica = "empty-isr-single-replica" was "isr-empty-of-one", Info,
+    EmptyIsrSingleReplica = "empty-isr-single-replica", Info,
         summary: "the ISR is empty, and there is only one replica",
         impact: "migrated with that replica in the ISR; no messages are lost";
     LeaderNotInIsr = "leader-not-in-isr", Warning,
@@ -312,13 +311,13 @@ codes! {
         summary: "a reassignment adds or removes a broker that is not a replica",
         impact: "migrated unchanged",
         fix: "if it does not complete, cancel it with `kafka-reassign-partitions.sh --cancel`";
-    ReassignmentInProgress = "reassignment-in-progress" was "reassignment-under-way", Info,
+    ReassignmentInProgress = "reassignment-in-progress", Info,
         summary: "a reassignment is in progress",
         impact: "migrated; it resumes when the brokers have restarted",
         note: "the reassignment keeps its throttle. Raise it with `kafka-reassign-partitions.sh \
             --additional --throttle`, because `kafka-configs.sh` does not alter a broker that has dynamic \
             passwords unless they are given again";
-    ReassignmentIncomplete = "reassignment-incomplete" was "reassignment-half-done", Blocker(ByCode),
+    ReassignmentIncomplete = "reassignment-incomplete", Blocker(ByCode),
         summary: "a reassignment started by Kafka before 2.4 is incomplete",
         impact: "the replicas that it should remove would remain permanently",
         fix: "let the reassignment complete while the old cluster is running";
@@ -330,14 +329,14 @@ codes! {
         summary: "a preferred leader election is pending",
         impact: "not migrated",
         fix: RESUBMIT;
-    MalformedRequest = "malformed-request" was "odd-request", Warning,
+    MalformedRequest = "malformed-request", Warning,
         summary: "an admin request is malformed",
         impact: "not migrated; Kafka ignores it too",
         is_omission: true;
 
     "Configs and quotas":
 
-    TopicConfigRejected = "topic-config-rejected" was "topic-config-refused", Blocker(INVALID_LOG),
+    TopicConfigRejected = "topic-config-rejected", Blocker(INVALID_LOG),
         summary: "the target release rejects a topic config",
         impact: "no broker will start, even one that does not host the topic",
         fix: "while the old cluster is running, run `kafka-configs.sh --bootstrap-server HOST:PORT --alter \
@@ -357,7 +356,7 @@ codes! {
         impact: "not migrated",
         note: "Kafka 4.0 removed `message.format.version`, `message.downconversion.enable` and \
             `message.timestamp.difference.max.ms`";
-    OrphanedTopicConfig = "orphaned-topic-config" was "config-of-no-topic", Info,
+    OrphanedTopicConfig = "orphaned-topic-config", Info,
         summary: "configs belong to a topic that does not exist",
         impact: "not migrated; a new topic with this name will not inherit them";
     BrokerConfigIgnored = "broker-config-ignored", Warning,
@@ -376,7 +375,7 @@ codes! {
     ConfigValueNotText = "config-value-not-text", Warning,
         summary: "a config is stored as an unquoted value, which Kafka cannot read",
         impact: "migrated as a string";
-    InvalidBrokerId = "invalid-broker-id" was "no-broker-id", Blocker(ByCode),
+    InvalidBrokerId = "invalid-broker-id", Blocker(ByCode),
         summary: "a broker config znode is not named after a broker id",
         impact: "its configs cannot be migrated",
         fix: "delete the znode",
@@ -418,11 +417,11 @@ codes! {
         summary: "a password is stored in plaintext, so ZooKeeper-mode brokers ignore it",
         impact: "migrated unchanged, and it will take effect in KRaft mode",
         fix: "if that is not intended, delete it with kafka-configs.sh";
-    PasswordInPlaintext = "password-in-plaintext" was "password-in-clear", Info,
+    PasswordInPlaintext = "password-in-plaintext", Info,
         summary: "encrypted passwords will be stored in plaintext",
         impact: "the KRaft metadata log does not encrypt dynamic configs",
         fix: "restrict access to the metadata log directories";
-    InvalidIpQuota = "invalid-ip-quota" was "quota-of-no-address", Blocker(ByCode),
+    InvalidIpQuota = "invalid-ip-quota", Blocker(ByCode),
         summary: "an IP quota is not set on an IP address",
         impact: "a broker that cannot resolve the name stops enforcing most client quotas",
         fix: "move the quota to an IP address with kafka-configs.sh while the old cluster is running. \
@@ -455,14 +454,14 @@ codes! {
 
     "ACLs and credentials":
 
-    AclStoreNotRead = "acl-store-not-read" was "acls-elsewhere", Blocker(ByCode),
+    AclStoreNotRead = "acl-store-not-read", Blocker(ByCode),
         summary: "the authorizer stores its ACLs in another ensemble or chroot, which was not read",
         impact: "without these ACLs, the new cluster would deny or allow every request",
         fix: "pass the broker's server.properties as --from, which also reads the ACL ensemble, or use a \
             capture that was created that way",
         note: "an online migration reads only the brokers' own ensemble. Copy the ACLs there, and remove \
             `authorizer.zookeeper.url` from all configuration files";
-    AuthorizerRequired = "authorizer-required" was "acls-need-an-authorizer", Info,
+    AuthorizerRequired = "authorizer-required", Info,
         summary: "the cluster has ACLs",
         impact: "migrated, but enforced only by nodes that set an authorizer",
         fix: "set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer in the new \
@@ -528,10 +527,10 @@ codes! {
         summary: "the host of an ACL contains a slash, but is not a valid CIDR range",
         impact: "migrated unchanged; the ACL has never matched, and does not in Kafka 4.4 either",
         fix: "remove the ACL with `kafka-acls.sh --remove`";
-    InvalidClusterResourceName = "invalid-cluster-resource-name" was "acl-of-no-cluster", Info,
+    InvalidClusterResourceName = "invalid-cluster-resource-name", Info,
         summary: "cluster ACLs have a resource name that never matches",
         impact: "migrated unchanged; they still have no effect";
-    NonUserPrincipalAcl = "non-user-principal-acl" was "acl-of-other-principal", Info,
+    NonUserPrincipalAcl = "non-user-principal-acl", Info,
         summary: "ACLs have principals that are not of type User",
         impact: "migrated unchanged",
         fix: "keep the same principal builder in KRaft mode",
@@ -540,11 +539,11 @@ codes! {
     DuplicateAcl = "duplicate-acl", Info,
         summary: "an ACL is stored twice",
         impact: "migrated once";
-    LowScramIterations = "low-scram-iterations" was "few-scram-iterations", Warning,
+    LowScramIterations = "low-scram-iterations", Warning,
         summary: "a SCRAM credential has fewer iterations than Kafka's minimum",
         impact: "migrated unchanged",
         fix: "set the password again";
-    DefaultUserScramCredential = "default-user-scram-credential" was "scram-of-default-user", Warning,
+    DefaultUserScramCredential = "default-user-scram-credential", Warning,
         summary: "a SCRAM credential is set for the default user",
         impact: "not migrated; no client can authenticate with it",
         is_omission: true;
@@ -554,7 +553,7 @@ codes! {
             authentication with Kafka 4: they get \"invalid credentials\" for a correct password",
         fix: "upgrade such clients to librdkafka 2.6.1 or later first, or migrate with `--release-version \
             3.9` and run 3.9 brokers";
-    TokenSecretRequired = "token-secret-required" was "tokens-need-their-key", Warning,
+    TokenSecretRequired = "token-secret-required", Warning,
         summary: "the cluster has delegation tokens",
         impact: "migrated, but valid only with the brokers' secret key. Without a key, Kafka logs an error \
             on every metadata change and never removes the tokens",
@@ -573,7 +572,7 @@ codes! {
         impact: "not migrated; KRaft cannot store them",
         fix: "export them with `kraft-bridge offsets` and import them with `kafka-consumer-groups.sh \
             --reset-offsets --from-file`";
-    MalformedConsumerOffset = "malformed-consumer-offset" was "odd-consumer-offset", Warning,
+    MalformedConsumerOffset = "malformed-consumer-offset", Warning,
         summary: "a ZooKeeper-based consumer offset is malformed",
         impact: "omitted from the output of `kraft-bridge offsets`",
         is_omission: true;
@@ -670,7 +669,7 @@ codes! {
         note: "give each controller its own `log.dirs` for that run, then copy the directories to their \
             hosts, preserving owner and modes. For a node that is both broker and controller, copy only \
             `__cluster_metadata-0` and `bootstrap.checkpoint`, then run `prepare-broker` there";
-    ControllerIdConflict = "controller-id-conflict" was "controller-with-id-of-broker", Blocker(ByCode),
+    ControllerIdConflict = "controller-id-conflict", Blocker(ByCode),
         summary: "a controller has the node.id of a broker",
         impact: "the broker could no longer register",
         fix: "give the controller an unused node.id, here and in controller.quorum.voters";
@@ -678,8 +677,7 @@ codes! {
         summary: "a configuration file does not set log.dirs",
         impact: "the metadata log contains all credentials and must survive a reboot",
         fix: "set log.dirs to a persistent directory";
-    ControllerScramAuthentication = "controller-scram-authentication" was "controllers-log-in-by-scram",
-        Blocker(ByCode),
+    ControllerScramAuthentication = "controller-scram-authentication", Blocker(ByCode),
         summary: "controllers authenticate to each other with SCRAM",
         impact: "no leader could be elected: SCRAM credentials are stored in the metadata log, which \
             controllers cannot read until they have authenticated to each other",
@@ -958,11 +956,11 @@ codes! {
         impact: "the directory cannot be changed",
         fix: "shut the broker down cleanly, then run this command again",
         note: "without `--apply`, this is only information";
-    UncleanShutdown = "unclean-shutdown" was "unclean-stop", Warning,
+    UncleanShutdown = "unclean-shutdown", Warning,
         summary: "the broker was not shut down cleanly",
         impact: "if its host also crashed, it may have lost recent messages that the cluster assumes it has",
         fix: "start it after the other brokers; Kafka recovers every log at startup, which takes a while";
-    MetaPropertiesMissing = "meta-properties-missing" was "identity-missing", Blocker(INVALID_DIRECTORY),
+    MetaPropertiesMissing = "meta-properties-missing", Blocker(INVALID_DIRECTORY),
         summary: "a log directory has replicas, but no meta.properties",
         impact: "the owner of the replicas is unknown",
         fix: "if you are sure that they belong to this broker, create the file with version=0 and \
@@ -975,17 +973,16 @@ codes! {
             check that log.dirs is unchanged and each disk is mounted. Accept this blocker only if the \
             directory is this broker's, or replaces a lost disk",
         note: "Kafka 0.8.2 writes no `meta.properties`, so `prepare-broker --apply` creates it";
-    MalformedMetaProperties = "malformed-meta-properties" was "identity-malformed",
-        Blocker(INVALID_DIRECTORY),
+    MalformedMetaProperties = "malformed-meta-properties", Blocker(INVALID_DIRECTORY),
         summary: "a meta.properties file is malformed or has an unsupported version",
         impact: "the owner of the directory is unknown",
         fix: "restore the file, with the same version, broker.id and cluster.id as in the other log \
             directories";
-    NodeIdMismatch = "node-id-mismatch" was "other-node", Blocker(INVALID_DIRECTORY),
+    NodeIdMismatch = "node-id-mismatch", Blocker(INVALID_DIRECTORY),
         summary: "a log directory belongs to another node",
         impact: "Kafka will not start with this directory",
         fix: "correct log.dirs or node.id";
-    ClusterIdMismatch = "cluster-id-mismatch" was "other-cluster", Blocker(INVALID_DIRECTORY),
+    ClusterIdMismatch = "cluster-id-mismatch", Blocker(INVALID_DIRECTORY),
         summary: "a log directory belongs to another cluster",
         impact: "Kafka will not start with this directory",
         fix: "correct log.dirs or --from";
@@ -993,7 +990,7 @@ codes! {
         summary: "a log directory has a reserved directory.id",
         impact: "Kafka will not start with this directory",
         fix: "remove the directory.id line from the file";
-    DuplicateDirectoryId = "duplicate-directory-id" was "directory-id-twice", Blocker(INVALID_DIRECTORY),
+    DuplicateDirectoryId = "duplicate-directory-id", Blocker(INVALID_DIRECTORY),
         summary: "two log directories have the same directory.id",
         impact: "Kafka will not start with both directories",
         fix: "if the two directories contain different replicas, only the file was copied: delete the \
@@ -1028,7 +1025,7 @@ codes! {
         impact: "the log is kept",
         fix: "if brokers have run with it, it is the cluster's metadata: leave it in place. Move it away on \
             every controller and migrate again only if no broker has, or if the old cluster has run since";
-    MalformedMetadataLog = "malformed-metadata-log" was "metadata-log-odd", Blocker(INVALID_DIRECTORY),
+    MalformedMetadataLog = "malformed-metadata-log", Blocker(INVALID_DIRECTORY),
         summary: "the metadata log contains a subdirectory",
         impact: "the log cannot be moved aside",
         fix: "move the subdirectory elsewhere";
@@ -1047,8 +1044,7 @@ codes! {
         note: "accepting this blocker deletes nothing, but followers may then truncate or stop replicating. \
             Before you migrate again, stop all controllers and empty all of their directories; on a node \
             that is also a broker, remove only `__cluster_metadata-0` and `bootstrap.checkpoint`";
-    MalformedPartitionMetadata = "malformed-partition-metadata" was "partition-metadata-malformed",
-        Blocker(INVALID_DIRECTORY),
+    MalformedPartitionMetadata = "malformed-partition-metadata", Blocker(INVALID_DIRECTORY),
         summary: "a partition.metadata file is malformed",
         impact: "Kafka would mark the whole log directory as failed",
         fix: "remove the file, then run this command again";
@@ -1060,7 +1056,7 @@ codes! {
         summary: "a replica has a topic id, but the source has none",
         impact: "Kafka would treat the replica as a stray",
         fix: RESOLVE_TOPIC_ID;
-    DuplicateReplicaDirectory = "duplicate-replica-directory" was "replica-twice", Blocker(INVALID_DIRECTORY),
+    DuplicateReplicaDirectory = "duplicate-replica-directory", Blocker(INVALID_DIRECTORY),
         summary: "a replica exists in two log directories",
         impact: "Kafka will not start with both copies",
         fix: "keep the one that the broker served last (it has the newest segment files and may be the \
@@ -1160,7 +1156,7 @@ codes! {
             and retention uses the file's modification time",
         fix: "until these segments are gone, reset consumer groups by offset, not with --to-datetime or \
             --by-duration, and preserve modification times when copying log directories";
-    OffsetsWithFixedExpiry = "offsets-with-fixed-expiry" was "offsets-with-own-expiry", Warning,
+    OffsetsWithFixedExpiry = "offsets-with-fixed-expiry", Warning,
         summary: "offsets were committed in the format of Kafka 2.0 or older",
         impact: "they expire at a fixed time, regardless of the new offsets.retention.minutes",
         fix: "for each group that will not commit in the new cluster before then, commit its offsets again \
@@ -1173,7 +1169,7 @@ codes! {
         summary: "the metadata log ends inside a transaction",
         impact: "not compared",
         fix: "compare again after a controller has become active and ended or aborted the transaction";
-    MigrationNotStarted = "migration-not-started" was "migration-not-begun", Blocker(VERIFY_ONLY),
+    MigrationNotStarted = "migration-not-started", Blocker(VERIFY_ONLY),
         summary: "the metadata log is in the pre-migration state",
         impact: "not compared",
         fix: "do not start Kafka 4 on this log, because it would treat the log as the cluster's metadata";
@@ -1185,7 +1181,7 @@ codes! {
         summary: "ZooKeeper contains no metadata of the kinds to compare",
         impact: "not compared",
         fix: "check the source, its chroot and --only";
-    KraftNotAuthoritative = "kraft-not-authoritative" was "copy-not-in-force", Warning,
+    KraftNotAuthoritative = "kraft-not-authoritative", Warning,
         summary: "the metadata log is only a copy",
         impact: "ZooKeeper is still the source of truth",
         fix: "do not start brokers in KRaft mode, and do not start Apache Kafka controllers on this log";

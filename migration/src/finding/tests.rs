@@ -81,11 +81,9 @@ fn reference_page_is_current() {
 }
 
 #[test]
-fn current_and_former_names_identify_one_code() {
+fn names_are_unique() {
     for &code in Code::ALL {
-        for name in std::iter::once(code.name()).chain(code.info().old_name) {
-            assert_eq!(Code::from_name(name), Some(code), "{name} is used twice");
-        }
+        assert_eq!(Code::from_name(code.name()), Some(code));
     }
 }
 
@@ -98,10 +96,9 @@ fn every_blocker_has_a_fix() {
 }
 
 #[test]
-fn notice_keeps_impact_and_fix_and_knows_former_names() {
+fn notice_keeps_impact_and_fix() {
     let finding = Code::SecretRedacted.at("/config/users/a", "redacted");
-    let mut notice = Notice::from(finding.clone());
-    notice.code = "secret-left-out".to_owned();
+    let notice = Notice::from(finding.clone());
 
     assert_eq!(notice.advice(), (finding.impact, &*finding.fix));
     assert!(notice.is(Code::SecretRedacted) && !notice.is(Code::Unreadable));
