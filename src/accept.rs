@@ -85,7 +85,7 @@ impl Acceptance {
     }
 
     fn covers(&self, finding: &Finding) -> bool {
-        let is_at = |path: &String| *path == finding.path || Some(path.as_str()) == key_of(&finding.path);
+        let is_at = |path: &String| *path == finding.path || Some(path.as_str()) == finding.key();
         self.code == finding.code && self.path.as_ref().is_none_or(is_at)
     }
 }

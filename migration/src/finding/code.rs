@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use super::{Code, Finding, Severity};
+use super::{Code, Finding, KEY_SEPARATOR, Severity};
 
 /// The way in which `--accept` can override a blocker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +79,11 @@ impl Code {
     /// Returns a finding at `path` that has no values to report: its problem is this code's summary.
     pub fn summary_at(self, path: impl Into<String>) -> Finding {
         self.at(path, self.info().summary)
+    }
+
+    /// Returns a finding about a configuration key in a file or znode. `--accept CODE@KEY` matches it.
+    pub fn at_key(self, path: impl fmt::Display, key: &str, problem: impl Into<String>) -> Finding {
+        self.at(format!("{path}{KEY_SEPARATOR}{key}"), problem)
     }
 
     /// Returns a finding at `path`, with this code's severity, impact and fix.

@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 pub use self::code::{Accept, Class, CodeInfo};
 pub use self::table::Code;
 
+/// Separates a file or znode from a configuration key in [`Finding::path`].
+const KEY_SEPARATOR: &str = ": ";
 /// Separates the impact from the fix in [`Notice::action`].
 const FIX_SEPARATOR: &str = ". Fix: ";
 
@@ -37,7 +39,7 @@ pub enum Severity {
 pub struct Finding {
     /// Severity of the finding.
     pub severity: Severity,
-    /// Path of the affected znode or file.
+    /// The affected znode or file, followed by the [key](Finding::key) if there is one.
     pub path: String,
     /// The kind of finding.
     pub code: Code,
@@ -59,6 +61,12 @@ impl Finding {
     pub fn with_advice(self, impact: &'static str, fix: impl Into<Cow<'static, str>>) -> Finding {
         let fix = fix.into();
         Finding { impact, fix, ..self }
+    }
+
+    /// Returns the configuration key of a finding that [`Code::at_key`] created. It is stored in the path, which is
+    /// the only location in JSON.
+    pub fn key(&self) -> Option<&str> {
+        self.path.rsplit_once(KEY_SEPARATOR).map(|(_, key)| key)
     }
 
     /// Returns the impact and the fix as one text.

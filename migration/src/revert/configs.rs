@@ -47,15 +47,14 @@ impl Revert<'_> {
             findings.push(Code::RevertConfigDropped.at(location, format!("{key} is set")));
             return None;
         };
-        let location = format!("{znode}: {key}");
         let value = record.value.as_deref().unwrap_or_default().trim();
         if let Some((code, problem)) = self.rejection(record.resource_type, key, value) {
-            findings.push(code.at(location, problem));
+            findings.push(code.at_key(znode, key, problem));
             return None;
         }
         if self.is_unknown(key) {
             let problem = format!("Kafka {} does not have this config", self.release);
-            findings.push(Code::RevertConfigIgnored.at(location, problem));
+            findings.push(Code::RevertConfigIgnored.at_key(znode, key, problem));
         }
         Some(record)
     }

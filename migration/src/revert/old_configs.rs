@@ -45,7 +45,7 @@ impl Revert<'_> {
     fn misfits(&self, broker: &ZkBrokerConfig) -> Vec<Finding> {
         let mut findings = Vec::new();
         let mut add = |key: &str, problem: String, fix: &'static str| {
-            let finding = Code::RevertOldConfig.at(location(broker, key), problem);
+            let finding = Code::RevertOldConfig.at_key(broker.path.display(), key, problem);
             findings.push(finding.with_advice(Code::RevertOldConfig.info().impact, fix));
         };
         if let Some(first) = self
@@ -93,7 +93,7 @@ impl Revert<'_> {
         let acls = self.image.acls.values().count();
         let unenforced = (acls > 0 && broker.authorizer.is_none()).then(|| {
             let problem = format!("the cluster has {}", counted(acls, "ACL", "ACLs"));
-            Code::RevertAclsNotEnforced.at(location(broker, "authorizer.class.name"), problem)
+            Code::RevertAclsNotEnforced.at_key(broker.path.display(), "authorizer.class.name", problem)
         });
         // KIP-681 renamed the key.
         let (key, has_key) = if self.release.is_before(2, 8) {
@@ -105,7 +105,7 @@ impl Revert<'_> {
         let tokens = self.image.tokens.len();
         let unusable = (tokens > 0 && !has_key).then(|| {
             let problem = format!("the cluster has {}", counted(tokens, "token", "tokens"));
-            Code::RevertTokenSecret.at(location(broker, key), problem)
+            Code::RevertTokenSecret.at_key(broker.path.display(), key, problem)
         });
         unenforced.into_iter().chain(unusable)
     }
@@ -116,7 +116,7 @@ impl Revert<'_> {
         let own = broker.min_insync_replicas;
         (default.parse() != Ok(own)).then(|| {
             let problem = format!("the file has {own}, and the cluster-wide default is {default}");
-            Code::RevertMinIsrDefault.at(location(broker, MIN_INSYNC_REPLICAS), problem)
+            Code::RevertMinIsrDefault.at_key(broker.path.display(), MIN_INSYNC_REPLICAS, problem)
         })
     }
 
@@ -173,9 +173,7 @@ impl Revert<'_> {
                 locations.extend(files.map(|broker| broker.path.display().to_string()));
             }
         }
-        let finding = |location| {
-            Code::RevertUncleanElection.at(format!("{location}: {UNCLEAN_ELECTION}"), "it is true")
-        };
+        let finding = |location| Code::RevertUncleanElection.at_key(location, UNCLEAN_ELECTION, "it is true");
         locations.into_iter().map(finding).collect()
     }
 
@@ -193,10 +191,6 @@ impl Revert<'_> {
             .get(key)
             .map(String::as_str)
     }
-}
-
-fn location(broker: &ZkBrokerConfig, key: &str) -> String {
-    format!("{}: {key}", broker.path.display())
 }
 
 /// Returns the first two numbers of a version such as `0.10.2-IV0` or `2.8`.

@@ -145,7 +145,7 @@ impl<'a> File<'a> {
 
 /// Returns a finding about one key of a file.
 pub(crate) fn key_finding(code: Code, path: &Path, key: &str, problem: impl Into<String>) -> Finding {
-    code.at(format!("{}: {key}", path.display()), problem)
+    code.at_key(path.display(), key, problem)
 }
 
 /// Returns a finding about a whole file.

@@ -13,7 +13,7 @@ use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 
 use self::read::Reading;
 use super::Driver;
-use crate::accept::{accept, key_of, parse_accepted};
+use crate::accept::{accept, parse_accepted};
 
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.
@@ -76,11 +76,7 @@ impl Driver<'_> {
         }
         if let Some(&first) = restart.next.first().filter(|launch| launch.node == node.id) {
             let mut edits = self.lost_edits(goal, reading, first)?;
-            edits.retain(|edit| {
-                findings
-                    .iter()
-                    .all(|other| key_of(&other.path) != key_of(&edit.path))
-            });
+            edits.retain(|edit| findings.iter().all(|other| other.key() != edit.key()));
             findings.extend(edits);
         }
         Ok(findings)

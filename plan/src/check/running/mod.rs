@@ -229,10 +229,7 @@ pub fn reverted_broker(
     };
     let mut findings = node.compare(next, line(release), None);
     for finding in &mut findings {
-        if [": broker.id", ": log.dirs"]
-            .iter()
-            .any(|key| finding.path.ends_with(key))
-        {
+        if matches!(finding.key(), Some("broker.id" | "log.dirs")) {
             *finding = Code::RevertConfigDiffers.at(&finding.path, &finding.problem);
         }
     }

@@ -62,8 +62,9 @@ fn disagreement(
         .values()
         .map(|(value, ids)| format!("{value} on broker {}", short_list(ids)));
     (groups.len() > 1).then(|| {
-        Code::BrokersDisagree.at(
-            format!("brokers: {name}"),
+        Code::BrokersDisagree.at_key(
+            "brokers",
+            name,
             format!("{name} differs: {}", values.join(", but ")),
         )
     })
