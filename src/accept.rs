@@ -90,11 +90,6 @@ impl Acceptance {
     }
 }
 
-/// Returns the configuration key in a finding's path of the form `FILE: KEY`.
-pub(crate) fn key_of(path: &str) -> Option<&str> {
-    path.rsplit_once(": ").map(|(_, key)| key)
-}
-
 /// Downgrades the accepted blockers to warnings, keeping their suggested fix.
 pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
     for finding in findings {

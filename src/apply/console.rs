@@ -4,7 +4,7 @@ use std::fmt;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::{Finding, Notice};
+use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::span;
@@ -31,7 +31,7 @@ pub(super) enum Event {
     /// The question at the last point of rollback, or before the outage of a revert.
     Question(String),
     /// The findings of checks. Before the question, those of all steps so far.
-    Findings(Vec<Notice>),
+    Findings(Vec<Finding>),
     #[serde(untagged)]
     Progress(Progress),
 }
@@ -49,8 +49,7 @@ impl Console {
     /// Adds findings to the current step. They are printed before the next stop or start or at the end of the run,
     /// and with the confirmation. A blocker fails the current action.
     pub(super) fn note(&mut self, findings: &[Finding]) {
-        self.findings
-            .add(None, findings.iter().cloned().map(Notice::from));
+        self.findings.add(None, findings.iter().cloned());
     }
 
     /// Prints the findings that this run has not printed yet.

@@ -7,7 +7,7 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use anyhow::Context;
-use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, list_names};
@@ -23,7 +23,7 @@ pub(crate) struct DryRun {
     /// The reason why `--apply` would stop; `None` if there is none.
     pub(crate) problem: Option<String>,
     /// The findings that the confirmation would show, and the blockers.
-    pub(crate) findings: Vec<Notice>,
+    pub(crate) findings: Vec<Finding>,
     /// The consequences of the stops.
     pub(crate) warnings: Vec<String>,
     /// The changes of a revert, if its checks ran.
@@ -45,13 +45,15 @@ pub(crate) fn dry_run(
     let _lock = Journal::open(plan)?;
     let copy = copy_plan(plan).context("cannot copy the plan for the dry run")?;
     // Messages name the files that the operator can edit.
-    let restore = |text: &str| text.replace(&*copy.path.to_string_lossy(), &plan.path.to_string_lossy());
+    let (from, to) = (copy.path.to_string_lossy(), plan.path.to_string_lossy());
+    let restore = |text: &str| text.replace(&*from, &to);
     let result = drive(&copy, plan, goal, options, out);
     fs::remove_dir_all(&copy.path).map_err(FileError::at(&copy.path, "remove"))?;
     let mut result = result.map_err(|error| anyhow::Error::msg(restore(&plain_text(&error))))?;
-    let findings = result.findings.iter_mut();
-    let texts = findings.flat_map(|finding| [&mut finding.path, &mut finding.problem, &mut finding.action]);
-    for text in texts.chain(&mut result.problem).chain(&mut result.warnings) {
+    for finding in &mut result.findings {
+        finding.replace_path(&from, &to);
+    }
+    for text in result.problem.iter_mut().chain(&mut result.warnings) {
         *text = restore(text);
     }
     result.findings.sort();

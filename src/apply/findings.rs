@@ -5,13 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use kraft_bridge_migration::finding::{Notice, Severity};
+use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 /// A finding and the node that reported it; `None` for this host.
-type Reported = (Notice, Option<NodeId>);
+type Reported = (Finding, Option<NodeId>);
 
 /// The latest findings of each step or check.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub(super) struct Findings {
     /// The findings that this run has added, each with whether it was printed.
     added: BTreeMap<Reported, bool>,
     /// The blockers since the last [`Findings::take_problem`].
-    blockers: BTreeSet<Notice>,
+    blockers: BTreeSet<Finding>,
 }
 
 impl Findings {
@@ -54,17 +54,17 @@ impl Findings {
     }
 
     /// Adds findings to the current step.
-    pub(super) fn add(&mut self, node: Option<NodeId>, notices: impl IntoIterator<Item = Notice>) {
-        for notice in notices {
-            self.insert(self.step.clone(), (notice, node));
+    pub(super) fn add(&mut self, node: Option<NodeId>, findings: impl IntoIterator<Item = Finding>) {
+        for finding in findings {
+            self.insert(self.step.clone(), (finding, node));
         }
     }
 
     /// Replaces the findings of a check, whichever step ran it before.
-    pub(super) fn replace(&mut self, check: &str, notices: impl IntoIterator<Item = impl Into<Notice>>) {
+    pub(super) fn replace(&mut self, check: &str, findings: impl IntoIterator<Item = Finding>) {
         self.by_source.remove(check);
-        for notice in notices {
-            self.insert(check.to_owned(), (notice.into(), None));
+        for finding in findings {
+            self.insert(check.to_owned(), (finding, None));
         }
     }
 
@@ -85,14 +85,14 @@ impl Findings {
     }
 
     /// Returns the findings of this run that have not been printed.
-    pub(super) fn take_new(&mut self) -> Vec<Notice> {
+    pub(super) fn take_new(&mut self) -> Vec<Finding> {
         merge(self.take_unprinted())
     }
 
     /// Returns the findings of all steps so far.
-    pub(super) fn take_all(&mut self) -> Vec<Notice> {
+    pub(super) fn take_all(&mut self) -> Vec<Finding> {
         let mut all = self.take_unprinted();
-        all.retain(|(notice, _)| self.blockers.contains(notice));
+        all.retain(|(finding, _)| self.blockers.contains(finding));
         all.extend(self.by_source.values().flatten().cloned());
         self.added
             .extend(all.iter().map(|reported| (reported.clone(), true)));
@@ -110,17 +110,17 @@ impl Findings {
 }
 
 /// Returns each finding once. One about a file of the nodes names them, because their hosts use the same paths.
-fn merge(reported: Vec<Reported>) -> Vec<Notice> {
-    let mut nodes = BTreeMap::<Notice, BTreeSet<Option<NodeId>>>::new();
-    for (notice, node) in reported {
-        nodes.entry(notice).or_default().insert(node);
+fn merge(reported: Vec<Reported>) -> Vec<Finding> {
+    let mut nodes = BTreeMap::<Finding, BTreeSet<Option<NodeId>>>::new();
+    for (finding, node) in reported {
+        nodes.entry(finding).or_default().insert(node);
     }
-    let locate = |(mut notice, ids): (Notice, BTreeSet<Option<NodeId>>)| {
-        if notice.path.starts_with('/') && !ids.contains(&None) {
+    let locate = |(mut finding, ids): (Finding, BTreeSet<Option<NodeId>>)| {
+        if finding.path.starts_with('/') && !ids.contains(&None) {
             let noun = if ids.len() == 1 { "node" } else { "nodes" };
-            notice.problem = format!("{noun} {}: {}", short_list(ids.iter().flatten()), notice.problem);
+            finding.problem = format!("{noun} {}: {}", short_list(ids.iter().flatten()), finding.problem);
         }
-        notice
+        finding
     };
     nodes.into_iter().map(locate).collect()
 }
@@ -132,14 +132,14 @@ mod tests {
 
     use super::*;
 
-    fn warning(path: &str, problem: &str) -> Notice {
-        Code::OldFormatCompacted.at(path, problem).into()
+    fn warning(path: &str, problem: &str) -> Finding {
+        Code::OldFormatCompacted.at(path, problem)
     }
 
-    fn problems(notices: Vec<Notice>) -> Vec<String> {
-        notices
+    fn problems(findings: Vec<Finding>) -> Vec<String> {
+        findings
             .into_iter()
-            .map(|notice| notice.problem)
+            .map(|finding| finding.problem)
             .sorted()
             .collect()
     }
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn blocker_fails_only_the_action_that_found_it() {
         let mut findings = Findings::default();
-        findings.add(None, [Code::RevertCompression.at("a", "zstd").into()]);
+        findings.add(None, [Code::RevertCompression.at("a", "zstd")]);
         assert!(findings.take_problem().unwrap().contains("1 blocker"));
         assert_eq!(findings.take_problem(), None);
     }

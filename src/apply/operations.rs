@@ -7,7 +7,7 @@ use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_migration::capture::file::SecretsMode;
-use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
@@ -76,7 +76,7 @@ pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<
     )?)
 }
 
-fn plan_warnings(plan: &Plan) -> anyhow::Result<Vec<Notice>> {
+fn plan_warnings(plan: &Plan) -> anyhow::Result<Vec<Finding>> {
     let path = plan.warnings();
     let bytes = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
     serde_json::from_slice(bytes.as_deref().unwrap_or(b"[]"))

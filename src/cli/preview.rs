@@ -102,7 +102,7 @@ impl Preview {
             .result
             .findings
             .iter()
-            .any(|finding| is_not_checked(&finding.code))
+            .any(|finding| is_not_checked(finding.code.name()))
         {
             Diagnostic::warning("no check failed, but review what was not checked; nothing was changed")
         } else {

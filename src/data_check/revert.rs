@@ -108,6 +108,5 @@ fn with_revert_advice(finding: Finding) -> Finding {
         }
         _ => return finding,
     };
-    let impact = finding.impact;
-    finding.with_advice(impact, fix)
+    finding.with_fix(fix)
 }

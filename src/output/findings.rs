@@ -9,7 +9,7 @@ use kraft_bridge_migration::parity::summary::LINE_MAX;
 use kraft_bridge_protocol::text::{Escaped, counted, shell_quoted, short_list};
 
 use super::Diagnostic;
-use crate::accept::{Acceptance, key_of};
+use crate::accept::Acceptance;
 
 /// Maximum number of findings described per diagnostic.
 const EXAMPLES_MAX: usize = 5;
@@ -23,13 +23,19 @@ struct Group<'a> {
     advice: (&'a str, &'a str),
 }
 
+/// The findings of one diagnostic.
+#[derive(Default)]
+struct Members<'a> {
+    /// Path and problem of each finding.
+    findings: Vec<(&'a str, &'a str)>,
+    /// The way to override the first finding; `None` if there is none.
+    accept: Option<String>,
+}
+
 /// Findings for display. Each diagnostic is followed by an empty line.
 #[derive(Default)]
 pub(crate) struct FindingsText<'a> {
-    /// Path and problem of each finding.
-    groups: BTreeMap<Group<'a>, Vec<(&'a str, &'a str)>>,
-    /// True if the command takes `--accept`.
-    offers_accept: bool,
+    groups: BTreeMap<Group<'a>, Members<'a>>,
     /// True for a plan's run, which the operator confirms. It lists every distinct problem, and shows `not checked` in
     /// place of the severity of a check that had no result.
     is_for_run: bool,
@@ -38,34 +44,31 @@ pub(crate) struct FindingsText<'a> {
 impl<'a> FindingsText<'a> {
     /// Groups the findings of a command that takes `--accept`.
     pub(crate) fn new(findings: &'a [Finding]) -> FindingsText<'a> {
-        let mut text = FindingsText {
-            offers_accept: true,
-            ..FindingsText::default()
-        };
+        let mut text = FindingsText::default();
         for finding in findings {
             let group = Group {
                 severity: Reverse(finding.severity),
                 code: finding.code.name(),
-                advice: (finding.impact, &finding.fix),
+                advice: (&finding.impact, &finding.fix),
             };
-            text.groups
-                .entry(group)
-                .or_default()
-                .push((&finding.path, &finding.problem));
+            let members = text.groups.entry(group).or_insert_with(|| Members {
+                findings: Vec::new(),
+                accept: accept_option(finding),
+            });
+            members.findings.push((&finding.path, &finding.problem));
         }
         text
     }
 
     /// Groups the findings of a plan's run or dry run.
-    pub(crate) fn for_run(notices: &'a [Notice]) -> FindingsText<'a> {
+    pub(crate) fn for_run(findings: &'a [Finding]) -> FindingsText<'a> {
         FindingsText {
-            offers_accept: true,
             is_for_run: true,
-            ..FindingsText::from_notices(notices)
+            ..FindingsText::new(findings)
         }
     }
 
-    /// Groups the notices of a parity report or of a node task.
+    /// Groups the notices of a parity report.
     pub(crate) fn from_notices(notices: impl IntoIterator<Item = &'a Notice>) -> FindingsText<'a> {
         let mut text = FindingsText::default();
         for notice in notices {
@@ -74,10 +77,8 @@ impl<'a> FindingsText<'a> {
                 code: &notice.code,
                 advice: notice.advice(),
             };
-            text.groups
-                .entry(group)
-                .or_default()
-                .push((&notice.path, &notice.problem));
+            let members = text.groups.entry(group).or_default();
+            members.findings.push((&notice.path, &notice.problem));
         }
         text
     }
@@ -85,10 +86,8 @@ impl<'a> FindingsText<'a> {
 
 impl fmt::Display for FindingsText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (group, findings) in &self.groups {
+        for (group, Members { findings, accept }) in &self.groups {
             let (code, (impact, fix)) = (group.code, group.advice);
-            let is_overridable = self.offers_accept && group.severity.0 == Severity::Blocker;
-            let accept = accept_option(code, findings[0].0).filter(|_| is_overridable);
             let has_note = Code::from_name(code).is_some_and(|code| !code.info().note.is_empty());
             let link =
                 (has_note && group.severity.0 > Severity::Info).then(|| format!("docs/findings.md#{code}"));
@@ -114,8 +113,9 @@ pub(crate) fn is_not_checked(code: &str) -> bool {
 }
 
 /// Returns true if a confirmation must show the finding. Node tasks check what `not-checked-here` reports.
-pub(crate) fn needs_review(notice: &Notice) -> bool {
-    notice.severity > Severity::Info || (is_not_checked(&notice.code) && !notice.is(Code::NotCheckedHere))
+pub(crate) fn needs_review(finding: &Finding) -> bool {
+    finding.severity > Severity::Info
+        || (is_not_checked(finding.code.name()) && finding.code != Code::NotCheckedHere)
 }
 
 /// Returns a diagnostic with the headline and the locations of a non-empty group.
@@ -149,10 +149,15 @@ fn describe(group: &Group<'_>, findings: &[(&str, &str)], lists_all: bool) -> Di
 }
 
 /// Returns how to override a blocker, if `--accept` allows that.
-fn accept_option(code: &str, path: &str) -> Option<String> {
+fn accept_option(finding: &Finding) -> Option<String> {
+    if finding.severity < Severity::Blocker {
+        return None;
+    }
+    let (code, path) = (finding.code.name(), &finding.path);
     let is_valid = |argument: &String| argument.parse::<Acceptance>().is_ok();
     // Accepting one key leaves the check in force for the others.
-    let for_key = key_of(path)
+    let for_key = finding
+        .key()
         .map(|key| format!("{code}@{key}"))
         .filter(|_| is_valid(&code.to_owned()));
     let argument = for_key
@@ -172,9 +177,9 @@ mod tests {
 
     #[test]
     fn run_lists_every_distinct_problem() {
-        let notice = |index| Notice::from(Code::UnknownQuota.at("/config/users/a", format!("key{index}")));
-        let notices = Vec::from_iter((0..7).map(notice));
-        let text = FindingsText::for_run(&notices).to_string();
+        let finding = |index| Code::UnknownQuota.at("/config/users/a", format!("key{index}"));
+        let findings = Vec::from_iter((0..7).map(finding));
+        let text = FindingsText::for_run(&findings).to_string();
         assert!(text.contains("key6") && !text.contains("--json"), "{text}");
     }
 

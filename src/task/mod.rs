@@ -22,7 +22,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kraft_bridge_migration::finding::Notice;
+use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Manifest, Node, Plan};
@@ -84,7 +84,7 @@ pub(crate) struct Response {
     pub(crate) export: Option<String>,
     /// The findings that the run shows to the operator. A blocker fails the step.
     #[serde(default)]
-    pub(crate) findings: Vec<Notice>,
+    pub(crate) findings: Vec<Finding>,
     /// In a revert: the changes that `revert-broker` would make.
     #[serde(default)]
     pub(crate) directories: Vec<DirectoryChanges>,
@@ -181,9 +181,7 @@ impl Request {
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
         for finding in &mut response.findings {
-            for text in [&mut finding.path, &mut finding.problem, &mut finding.action] {
-                *text = text.replace(&*copy, &original);
-            }
+            finding.replace_path(&copy, &original);
         }
         Response {
             id: self.id,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::finding::{Code, Notice};
+use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;
@@ -122,9 +122,7 @@ impl Runner<'_> {
         output
             .findings
             .retain(|finding| !FILE_DIFFERENCES.contains(&finding.code));
-        self.response
-            .findings
-            .extend(output.findings.into_iter().map(Notice::from));
+        self.response.findings.extend(output.findings);
         let changes = output.directories.iter().map(|directory| DirectoryChanges {
             files_set_aside: directory.files_set_aside,
             converted_segments: directory.converted_segments,

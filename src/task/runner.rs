@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
@@ -96,7 +96,7 @@ impl<'a> Runner<'a> {
     fn defer_voter_check(&mut self) {
         self.response
             .findings
-            .retain(|finding| !finding.is(Code::VoterNotChecked));
+            .retain(|finding| finding.code != Code::VoterNotChecked);
     }
 
     fn recheck(&mut self) -> anyhow::Result<()> {
@@ -232,7 +232,7 @@ impl<'a> Runner<'a> {
         let release = (stage == Stage::Final).then_some(self.plan.manifest.release);
         let accepted = parse_accepted(&self.plan.manifest)?;
         let output = prepare_broker(&self.config(stage), &self.source(), release, &accepted, mode)?;
-        self.report(output.plan.findings.into_iter().map(Notice::from).collect())?;
+        self.report(output.plan.findings)?;
         ensure!(
             !output.failed_check,
             "the broker is not prepared, because its directories have changed; do not start it in KRaft mode. \
@@ -250,11 +250,11 @@ impl<'a> Runner<'a> {
         findings.sort();
         findings.dedup();
         accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
-        self.report(findings.into_iter().map(Notice::from).collect())
+        self.report(findings)
     }
 
     /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
-    fn report(&mut self, mut findings: Vec<Notice>) -> anyhow::Result<()> {
+    fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
         let text = FindingsText::for_run(&findings).to_string();
         let is_clear = findings
             .iter()
@@ -262,7 +262,7 @@ impl<'a> Runner<'a> {
         ensure!(is_clear, "blockers were found:\n{text}");
         self.response.log += &text;
         // Preflight reports those that are not the principal of a node.
-        findings.retain(|finding| !finding.is(Code::SuperUsersAdded));
+        findings.retain(|finding| finding.code != Code::SuperUsersAdded);
         self.response
             .findings
             .extend(findings.into_iter().filter(needs_review));

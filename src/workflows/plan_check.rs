@@ -6,7 +6,7 @@ use std::fmt;
 use std::net::UdpSocket;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_plan::{Method, Plan, check};
 use kraft_bridge_protocol::NodeId;
@@ -271,7 +271,7 @@ impl PlanReport {
     }
 
     /// Returns the warnings and the skipped checks, for the confirmation of `apply`.
-    pub(crate) fn for_review(&self) -> Vec<Notice> {
+    pub(crate) fn for_review(&self) -> Vec<Finding> {
         let skipped = self.checks.iter().filter_map(|check| {
             let reason = check
                 .not_checked
@@ -279,7 +279,7 @@ impl PlanReport {
             Some(Code::ConnectionNotChecked.at(check.name, reason))
         });
         let findings = self.findings.iter().cloned().chain(skipped);
-        findings.map(Notice::from).filter(needs_review).collect()
+        findings.filter(needs_review).collect()
     }
 
     /// Returns the verdict, which is not part of the report's text.

@@ -98,7 +98,7 @@ impl Code {
             path: path.into(),
             code: self,
             problem: problem.into(),
-            impact: info.impact,
+            impact: info.impact.into(),
             fix: info.fix.into(),
         }
     }

@@ -34,8 +34,8 @@ pub enum Severity {
 }
 
 /// A problem with its location, impact and fix. Created by [`Code::at`] and serialized as a [`Notice`].
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(into = "Notice")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "Notice", try_from = "Notice")]
 pub struct Finding {
     /// Severity of the finding.
     pub severity: Severity,
@@ -46,7 +46,7 @@ pub struct Finding {
     /// Description of the problem, with the relevant values. Never contains a secret.
     pub problem: String,
     /// The consequence of the problem, or how the migration handles it.
-    pub impact: &'static str,
+    pub impact: Cow<'static, str>,
     /// The action for the operator; empty if no action is needed.
     pub fix: Cow<'static, str>,
 }
@@ -59,8 +59,21 @@ impl Finding {
 
     /// Replaces the code's general impact and fix with those of a special case.
     pub fn with_advice(self, impact: &'static str, fix: impl Into<Cow<'static, str>>) -> Finding {
+        let impact = impact.into();
+        Finding { impact, ..self }.with_fix(fix)
+    }
+
+    /// Replaces the code's general fix with that of a special case.
+    pub fn with_fix(self, fix: impl Into<Cow<'static, str>>) -> Finding {
         let fix = fix.into();
-        Finding { impact, fix, ..self }
+        Finding { fix, ..self }
+    }
+
+    /// Replaces `from` with `to` in every text that can contain a path.
+    pub fn replace_path(&mut self, from: &str, to: &str) {
+        for text in [&mut self.path, &mut self.problem, self.fix.to_mut()] {
+            *text = text.replace(from, to);
+        }
     }
 
     /// Returns the configuration key of a finding that [`Code::at_key`] created. It is stored in the path, which is
@@ -72,7 +85,7 @@ impl Finding {
     /// Returns the impact and the fix as one text.
     pub fn action(&self) -> String {
         if self.fix.is_empty() {
-            self.impact.to_owned()
+            self.impact.to_string()
         } else {
             format!("{}{FIX_SEPARATOR}{}", self.impact, self.fix)
         }
@@ -92,7 +105,7 @@ impl fmt::Display for Finding {
     }
 }
 
-/// A finding as stored in JSON output and reports, which another version may have written.
+/// The JSON form of a finding. Signed reports keep this form, because another version may have written them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Notice {
     /// Severity of the notice.
@@ -130,5 +143,26 @@ impl From<Finding> for Notice {
             code: finding.code.name().to_owned(),
             problem: finding.problem,
         }
+    }
+}
+
+/// The name of a code that this build does not have.
+#[derive(Debug, thiserror::Error)]
+#[error("unknown finding code {0:?}")]
+pub struct UnknownCode(String);
+
+impl TryFrom<Notice> for Finding {
+    type Error = UnknownCode;
+
+    fn try_from(notice: Notice) -> Result<Finding, UnknownCode> {
+        let (impact, fix) = notice.advice();
+        Ok(Finding {
+            impact: impact.to_owned().into(),
+            fix: fix.to_owned().into(),
+            code: Code::from_name(&notice.code).ok_or(UnknownCode(notice.code))?,
+            severity: notice.severity,
+            path: notice.path,
+            problem: notice.problem,
+        })
     }
 }

@@ -96,10 +96,11 @@ fn every_blocker_has_a_fix() {
 }
 
 #[test]
-fn notice_keeps_impact_and_fix() {
-    let finding = Code::SecretRedacted.at("/config/users/a", "redacted");
+fn finding_survives_its_json_form() {
+    let finding = Code::SecretRedacted.at_key("/config/users/a", "password", "redacted");
     let notice = Notice::from(finding.clone());
 
-    assert_eq!(notice.advice(), (finding.impact, &*finding.fix));
+    assert_eq!(finding.key(), Some("password"));
     assert!(notice.is(Code::SecretRedacted) && !notice.is(Code::Unreadable));
+    assert_eq!(Finding::try_from(notice).unwrap(), finding);
 }

@@ -46,7 +46,7 @@ impl Revert<'_> {
         let mut findings = Vec::new();
         let mut add = |key: &str, problem: String, fix: &'static str| {
             let finding = Code::RevertOldConfig.at_key(broker.path.display(), key, problem);
-            findings.push(finding.with_advice(Code::RevertOldConfig.info().impact, fix));
+            findings.push(finding.with_fix(fix));
         };
         if let Some(first) = self
             .brokers

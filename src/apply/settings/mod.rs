@@ -91,7 +91,7 @@ impl Driver<'_> {
             let file = self.file(reading.launch)?;
             edits = node.ineffective_edits(file.path(), &file, None);
             for edit in &mut edits {
-                edit.impact = "a restart with this file would undo the running value";
+                edit.impact = "a restart with this file would undo the running value".into();
             }
         }
         if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {

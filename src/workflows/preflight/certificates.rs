@@ -168,15 +168,12 @@ fn chain_problem(chain: &[impl AsRef<[u8]>], trusted: &[Vec<u8>]) -> Option<Cert
 }
 
 fn unsupported(path: String, problem: String, fix: String) -> Finding {
-    let finding = Code::UnsupportedCertificate.at(path, problem);
-    Finding {
-        fix: fix.into(),
-        ..finding
-    }
+    Code::UnsupportedCertificate.at(path, problem).with_fix(fix)
 }
 
 /// Downgrades a blocker for a certificate that the controllers may not need.
 fn as_warning(finding: Finding, impact: &'static str) -> Finding {
+    let impact = impact.into();
     match finding.severity {
         Severity::Blocker => Finding { impact, ..finding }.with_severity(Severity::Warning),
         _ => finding,

@@ -66,8 +66,10 @@ impl Phase {
                 || (finding.code == Code::BrokersRunning && !self.is_online)
             {
                 finding.severity = Severity::Info;
-                finding.impact = "expected in a preview; --apply requires a stopped broker and, for an offline \
-                     migration, a source that was read after all brokers stopped";
+                finding.impact =
+                    "expected in a preview; --apply requires a stopped broker and, for an offline \
+                     migration, a source that was read after all brokers stopped"
+                        .into();
                 finding.fix = "".into();
             }
         }

@@ -86,7 +86,7 @@ impl<'a> RunningNode<'a> {
             {
                 let info = Code::RestartChangesSetting.info();
                 if finding.code != Code::RetentionReduced {
-                    finding.impact = info.impact;
+                    finding.impact = info.impact.into();
                 }
                 let fix = if finding.severity == Severity::Blocker {
                     info.fix
