@@ -11,7 +11,7 @@ use super::apply::ExecutorArgs;
 use super::plan_args::AcceptArgs;
 use crate::apply::{DryRun, dry_run, quoted};
 use crate::journal;
-use crate::output::{Diagnostic, FindingsText, Output, Terminal, is_not_checked};
+use crate::output::{Diagnostic, FindingsText, Output, Terminal};
 use crate::workflows::rollback::RehearsedChanges;
 
 /// The remaining steps of a goal, and the result of their dry run.
@@ -102,7 +102,7 @@ impl Preview {
             .result
             .findings
             .iter()
-            .any(|finding| is_not_checked(finding.code.name()))
+            .any(|finding| finding.code.info().is_inconclusive)
         {
             Diagnostic::warning("no check failed, but review what was not checked; nothing was changed")
         } else {

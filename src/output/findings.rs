@@ -88,11 +88,13 @@ impl fmt::Display for FindingsText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (group, Members { findings, accept }) in &self.groups {
             let (code, (impact, fix)) = (group.code, group.advice);
-            let has_note = Code::from_name(code).is_some_and(|code| !code.info().note.is_empty());
+            let info = Code::from_name(code).map(Code::info);
+            let has_note = info.is_some_and(|info| !info.note.is_empty());
+            let is_inconclusive = info.is_some_and(|info| info.is_inconclusive);
             let link =
                 (has_note && group.severity.0 > Severity::Info).then(|| format!("docs/findings.md#{code}"));
             let mut diagnostic = describe(group, findings, self.is_for_run);
-            if self.is_for_run && is_not_checked(code) && group.severity.0 < Severity::Blocker {
+            if self.is_for_run && is_inconclusive && group.severity.0 < Severity::Blocker {
                 diagnostic = diagnostic.title("not checked");
             }
             let diagnostic = diagnostic
@@ -107,15 +109,10 @@ impl fmt::Display for FindingsText<'_> {
     }
 }
 
-/// Returns true for the code of a check that has neither passed nor failed.
-pub(crate) fn is_not_checked(code: &str) -> bool {
-    code.contains("not-checked")
-}
-
 /// Returns true if a confirmation must show the finding. Node tasks check what `not-checked-here` reports.
 pub(crate) fn needs_review(finding: &Finding) -> bool {
     finding.severity > Severity::Info
-        || (is_not_checked(finding.code.name()) && finding.code != Code::NotCheckedHere)
+        || (finding.code.info().is_inconclusive && finding.code != Code::NotCheckedHere)
 }
 
 /// Returns a diagnostic with the headline and the locations of a non-empty group.

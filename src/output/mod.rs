@@ -20,7 +20,7 @@ use serde::Serialize;
 
 pub(crate) use self::diagnostic::{Diagnostic, Level};
 pub(crate) use self::error::error_message;
-pub(crate) use self::findings::{FindingsText, is_not_checked, needs_review};
+pub(crate) use self::findings::{FindingsText, needs_review};
 pub(crate) use self::table::Column;
 pub(crate) use self::terminal::Terminal;
 

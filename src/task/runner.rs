@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, InPlan, Severity};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
@@ -24,7 +24,6 @@ use crate::offline::log_dir_paths;
 use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::format::{FormatOptions, format_node};
 use crate::workflows::migrate_in_plan;
-use crate::workflows::plan_check::EXPECTED;
 use crate::workflows::prepare_broker::{PrepareMode, prepare_broker, undo_prepare};
 use crate::workflows::record_offsets::record_offsets;
 use crate::{MigrateOptions, Release, Source};
@@ -153,9 +152,9 @@ impl<'a> Runner<'a> {
                 .push(Code::BrokersRunning.name().parse().map_err(anyhow::Error::msg)?);
         }
         let mut output = migrate_in_plan(&self.source(), own, &options)?;
-        output
-            .findings
-            .retain(|finding| finding.severity == Severity::Blocker || !EXPECTED.contains(&finding.code));
+        output.findings.retain(|finding| {
+            finding.severity == Severity::Blocker || finding.code.info().in_plan != InPlan::Expected
+        });
         self.require_no_blockers(output.findings)?;
         self.response.digest = output.records.map(|records| records.digest);
         Ok(())

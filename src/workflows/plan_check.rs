@@ -6,7 +6,7 @@ use std::fmt;
 use std::net::UdpSocket;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, FileCheck, Finding, InPlan, Severity};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_plan::{Method, Plan, check};
 use kraft_bridge_protocol::NodeId;
@@ -20,51 +20,19 @@ use crate::accept::{Acceptance, accept, count_blockers, parse_accepted};
 use crate::admin::BrokerClient;
 use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
-/// Findings about the cluster that are expected, or whose advice the plan's files already follow.
-pub(crate) const EXPECTED: [Code; 6] = [
-    Code::AuthorizerRequired,
-    Code::BrokersRunning,
-    Code::CaptureNotConsistent,
-    Code::FileConfigRejected,
-    Code::NoSuperUsers,
-    Code::TokenSecretRequired,
-];
-/// Findings about the cluster that `apply` itself causes.
-const CAUSED_BY_APPLY: [Code; 4] = [
-    Code::BrokerNotRunning,
-    Code::ControllerElected,
-    Code::MigrationEnabled,
-    Code::MigrationInProgress,
-];
-
 const METADATA: &str = "cluster metadata";
-const MATCH: &str = "plan matches the cluster";
 const CONNECTIONS: &str = "connections to the brokers";
 /// The reasons to skip a check that leave nothing unchecked in `apply`.
 const NO_BROKERS: &str = "no broker runs in ZooKeeper mode";
 const ON_OTHER_HOSTS: &str = "`apply` checks the other hosts' files";
-/// The checks of the files, each with the codes that it reports. All other codes belong to the last.
-#[rustfmt::skip]
-const FILE_CHECKS: [(&str, &[Code]); 6] = [
-    (MATCH, &[Code::BrokerConfigMissing, Code::PlanForOtherCluster, Code::PlanOutOfDate, Code::RegistrationDiffers]),
-    ("keys, values and classes", &[
-        Code::ClassNotChecked, Code::ClassNotFound, Code::ConfigFileInvalid, Code::DuplicateKey, Code::InvalidValue,
-        Code::OauthHandlerRemoved, Code::RemovedKey, Code::UnknownKey,
-    ]),
-    ("effective settings", &[
-        Code::BehaviourChanged, Code::BrokersDisagree, Code::DefaultChanged,
-        Code::DynamicListenerConfigs, Code::DynamicThreads, Code::ListenerKeysIgnored,
-        Code::RemoteStorageDisabled, Code::RetentionReduced, Code::SettingChanged, Code::StaticQuotaIgnored,
-    ]),
-    ("ids, voters and addresses", &[
-        Code::AddressConflict, Code::ControllerIdConflict, Code::ControllersDiffer, Code::LogDirsMissing,
-        Code::TopologyMismatch,
-    ]),
-    ("stores and config providers", &[
-        Code::CertificateRejected, Code::NotCheckedHere, Code::TlsStoreUnreadable, Code::UnresolvedReference,
-        Code::ValueNotChecked,
-    ]),
-    ("credentials and principals", &[]),
+/// The checks of the files and their names, in the order of the report.
+const FILE_CHECKS: [(FileCheck, &str); 6] = [
+    (FileCheck::Cluster, "plan matches the cluster"),
+    (FileCheck::Keys, "keys, values and classes"),
+    (FileCheck::Settings, "effective settings"),
+    (FileCheck::Topology, "ids, voters and addresses"),
+    (FileCheck::Stores, "stores and config providers"),
+    (FileCheck::Credentials, "credentials and principals"),
 ];
 
 /// Result of [`check_plan`]. Serializes as `kraft-bridge preflight PLAN --json`.
@@ -123,12 +91,15 @@ pub(crate) fn check_plan_with(
     let mut groups = vec![(METADATA, metadata_findings(plan, &captured, is_live), None)];
     let mut rest = check::plan(plan, &captured.cluster, &local_hosts(plan));
     let has_invalid_file = rest.iter().any(|finding| finding.code == Code::ConfigFileInvalid);
-    for (name, codes) in FILE_CHECKS {
-        let own = rest.extract_if(.., |finding| codes.is_empty() || codes.contains(&finding.code));
+    for (check, name) in FILE_CHECKS {
+        // The last check takes the rest, so that no finding is dropped.
+        let own = rest.extract_if(.., |finding| {
+            finding.code.info().file_check == check || check == FileCheck::Credentials
+        });
         groups.push((
             name,
             own.collect(),
-            (has_invalid_file && name != MATCH).then_some("a file is invalid"),
+            (has_invalid_file && check != FileCheck::Cluster).then_some("a file is invalid"),
         ));
     }
     let running = captured.cluster.running_brokers();
@@ -175,8 +146,11 @@ fn metadata_findings(plan: &Plan, captured: &CapturedCluster, is_live: bool) -> 
             ));
         }
     }
-    findings.retain(|finding| !EXPECTED.contains(&finding.code));
-    findings.retain(|finding| !(is_started && CAUSED_BY_APPLY.contains(&finding.code)));
+    findings.retain(|finding| match finding.code.info().in_plan {
+        InPlan::Reported => true,
+        InPlan::Expected => false,
+        InPlan::CausedByApply => !is_started,
+    });
     findings
 }
 

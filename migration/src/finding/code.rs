@@ -27,6 +27,34 @@ pub enum Class {
     Info,
 }
 
+/// The treatment of a finding about the cluster's metadata when a plan is checked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InPlan {
+    /// Reported as without a plan.
+    Reported,
+    /// Omitted, because it is expected or the plan's files already follow its advice.
+    Expected,
+    /// Omitted once `apply` has started.
+    CausedByApply,
+}
+
+/// A line of `preflight PLAN` that counts findings about the plan's files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileCheck {
+    /// Whether the plan matches the cluster.
+    Cluster,
+    /// Keys, values and classes.
+    Keys,
+    /// Effective settings.
+    Settings,
+    /// Ids, voters and addresses.
+    Topology,
+    /// Stores and config providers.
+    Stores,
+    /// Credentials and principals.
+    Credentials,
+}
+
 /// One row of the table. Texts start in lower case and have no final period; commands are in backticks.
 #[derive(Debug)]
 pub struct CodeInfo {
@@ -48,6 +76,17 @@ pub struct CodeInfo {
     pub is_offline_only: bool,
     /// True if `preflight` counts each finding among the "other items" that are not migrated.
     pub is_omission: bool,
+    /// True if only a revert reports the code.
+    pub is_revert: bool,
+    /// True if the check has neither passed nor failed.
+    pub is_inconclusive: bool,
+    /// True if the finding is about the nodes as they run now. A plan keeps neither it nor its acceptance, which
+    /// would cover later changes too.
+    pub is_for_one_run: bool,
+    /// Whether the check of a plan omits the finding.
+    pub in_plan: InPlan,
+    /// The line that counts the finding if it is about a plan's files.
+    pub file_check: FileCheck,
 }
 
 impl CodeInfo {
@@ -62,6 +101,17 @@ impl CodeInfo {
         note: "",
         is_offline_only: false,
         is_omission: false,
+        is_revert: false,
+        is_inconclusive: false,
+        is_for_one_run: false,
+        in_plan: InPlan::Reported,
+        file_check: FileCheck::Credentials,
+    };
+
+    /// The values of the optional columns in the sections of a revert.
+    pub(super) const REVERT: CodeInfo = CodeInfo {
+        is_revert: true,
+        ..CodeInfo::DEFAULT
     };
 }
 

@@ -13,7 +13,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-pub use self::code::{Accept, Class, CodeInfo};
+pub use self::code::{Accept, Class, CodeInfo, FileCheck, InPlan};
 pub use self::table::Code;
 
 /// Separates a file or znode from a configuration key in [`Finding::path`].

@@ -4,10 +4,11 @@
 
 use super::Accept::{ByCode, Never, PerZnode};
 use super::Class::{Blocker, Info, Warning};
-use super::{Accept, CodeInfo};
+use super::InPlan::{CausedByApply, Expected};
+use super::{Accept, CodeInfo, FileCheck};
 
 macro_rules! codes {
-    ($( $section:literal: $(
+    ($( $section:literal, $defaults:ident: $(
         $code:ident = $name:literal, $class:expr,
             summary: $summary:literal,
             impact: $impact:expr
@@ -31,7 +32,7 @@ macro_rules! codes {
                         summary: $summary,
                         impact: $impact,
                         $( $column: $value, )*
-                        ..CodeInfo::DEFAULT
+                        ..CodeInfo::$defaults
                     },
                 )*)* }
             }
@@ -61,7 +62,7 @@ const CHECK_STRAY: &str = "if this broker served the partition until it stopped,
     is verified";
 
 codes! {
-    "Source and cluster":
+    "Source and cluster", DEFAULT:
 
     NoClusterId = "no-cluster-id", Blocker(INVALID_LOG),
         summary: "the cluster has no id",
@@ -85,12 +86,14 @@ codes! {
             stopped before their sessions expired. Do not accept the blocker: start ZooKeeper for a minute, \
             or read another server's directory. In an online migration, wait until `kraft-bridge status` \
             shows the phase dual-write before you restart a broker in KRaft mode",
-        is_offline_only: true;
+        is_offline_only: true,
+        in_plan: Expected;
     ControllerElected = "controller-elected", Warning,
         summary: "a broker is still registered as the controller",
         impact: "a broker may still be running",
         fix: "check that all brokers have stopped. The znodes of a killed broker disappear when its session \
-            expires";
+            expires",
+        in_plan: CausedByApply;
     PersistentRegistration = "persistent-registration", Blocker(ByCode),
         summary: "a broker registration is a persistent znode, not an ephemeral one",
         impact: "no session owns the znode, so it never expires; it was probably restored from a backup",
@@ -106,7 +109,8 @@ codes! {
         fix: "stop all brokers and any other client that writes to Kafka's znodes, then read the source \
             again",
         note: "this is a warning while brokers are running",
-        is_offline_only: true;
+        is_offline_only: true,
+        in_plan: Expected;
     SnapshotWithoutLogs = "snapshot-without-logs", Blocker(ByCode),
         summary: "the source is a ZooKeeper snapshot without its transaction logs",
         impact: "later changes are missing, and changes made while the snapshot was written may be \
@@ -128,11 +132,13 @@ codes! {
             back. To see its phase, run `kraft-bridge status`, or read the ZkMigrationState metric of \
             Apache Kafka controllers",
         note: "during dual write, brokers prepare their own log directories, so `prepare-broker --apply` is \
-            not needed and would prevent a rollback";
+            not needed and would prevent a rollback",
+        in_plan: CausedByApply;
     MigrationEnabled = "migration-enabled", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",
-        fix: "remove zookeeper.metadata.migration.enable from the new configuration files";
+        fix: "remove zookeeper.metadata.migration.enable from the new configuration files",
+        in_plan: CausedByApply;
     Unreadable = "unreadable", Blocker(PerZnode),
         summary: "a znode cannot be read",
         impact: "its content would not be migrated",
@@ -161,7 +167,7 @@ codes! {
         summary: "znodes do not belong to Kafka",
         impact: "not migrated";
 
-    "Brokers":
+    "Brokers", DEFAULT:
 
     BrokerNotRunning = "broker-not-running", Warning,
         summary: "a broker that hosts replicas is not running",
@@ -171,7 +177,8 @@ codes! {
             `kafka-cluster.sh unregister --bootstrap-server HOST:PORT --id ID` in the new cluster before \
             you create topics. Otherwise Kafka 4 may place new replicas on it, and rejects feature \
             upgrades. An online migration waits for the broker until it has no replicas or the controllers \
-            are started with `--decommissioned ID`";
+            are started with `--decommissioned ID`",
+        in_plan: CausedByApply;
     OrphanedBrokerConfig = "orphaned-broker-config", Info,
         summary: "a broker has dynamic configs, but hosts no replicas and is not running",
         impact: "migrated unchanged",
@@ -199,9 +206,10 @@ codes! {
     CertificateNotChecked = "certificate-not-checked", Warning,
         summary: "a broker's certificate could not be read",
         impact: "if kraft-bridge controllers do not support it, their connections with this broker will fail",
-        fix: "run `preflight` on the broker's host, with its configuration file";
+        fix: "run `preflight` on the broker's host, with its configuration file",
+        is_inconclusive: true;
 
-    "Topics and partitions":
+    "Topics and partitions", DEFAULT:
 
     TopicWithoutId = "topic-without-id", Warning,
         summary: "a topic has no id in ZooKeeper",
@@ -334,7 +342,7 @@ codes! {
         impact: "not migrated; Kafka ignores it too",
         is_omission: true;
 
-    "Configs and quotas":
+    "Configs and quotas", DEFAULT:
 
     TopicConfigRejected = "topic-config-rejected", Blocker(INVALID_LOG),
         summary: "the target release rejects a topic config",
@@ -350,7 +358,8 @@ codes! {
     FileConfigRejected = "file-config-rejected", Warning,
         summary: "Kafka 4 rejects a value in the broker's configuration file",
         impact: "a 4.x broker cannot use this value",
-        fix: "use a different value in the new configuration files";
+        fix: "use a different value in the new configuration files",
+        in_plan: Expected;
     TopicConfigDropped = "topic-config-dropped", Warning,
         summary: "the target release no longer supports a topic config",
         impact: "not migrated",
@@ -452,7 +461,7 @@ codes! {
         fix: "set the correct values on one znode with kafka-configs.sh, then delete the other with \
             zookeeper-shell.sh";
 
-    "ACLs and credentials":
+    "ACLs and credentials", DEFAULT:
 
     AclStoreNotRead = "acl-store-not-read", Blocker(ByCode),
         summary: "the authorizer stores its ACLs in another ensemble or chroot, which was not read",
@@ -465,7 +474,8 @@ codes! {
         summary: "the cluster has ACLs",
         impact: "migrated, but enforced only by nodes that set an authorizer",
         fix: "set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer in the new \
-            configuration files";
+            configuration files",
+        in_plan: Expected;
     AclsWithoutAuthorizer = "acls-without-authorizer", Warning,
         summary: "the cluster has ACLs, but the broker sets no authorizer",
         impact: "migrated; they will be enforced as soon as a new configuration file sets an authorizer";
@@ -485,7 +495,8 @@ codes! {
         impact: "in KRaft mode only super users are authorized until the ACLs are loaded, so no broker \
             could register",
         fix: "add the principals of the controllers and brokers to super.users in the new configuration \
-            files";
+            files",
+        in_plan: Expected;
     UnknownAclResourceType = "unknown-acl-resource-type", Blocker(ByCode),
         summary: "ACLs have an unknown resource type",
         impact: "these ACLs cannot be migrated",
@@ -560,12 +571,13 @@ codes! {
         fix: "set delegation.token.secret.key on all controllers and brokers to the existing key. If there \
             is none, set any value until these tokens expire",
         note: "this is a warning only if the old configuration sets no key. The key's old name is \
-            `delegation.token.master.key`";
+            `delegation.token.master.key`",
+        in_plan: Expected;
     TokenExpired = "token-expired", Info,
         summary: "a delegation token has expired",
         impact: "not migrated";
 
-    "Other ZooKeeper state":
+    "Other ZooKeeper state", DEFAULT:
 
     ConsumerOffsets = "consumer-offsets", Warning,
         summary: "ZooKeeper contains offsets of the old high-level consumer",
@@ -584,7 +596,7 @@ codes! {
         impact: "producer ids will restart at 0",
         fix: "restore the znode if it was lost";
 
-    "Other Kafka distributions":
+    "Other Kafka distributions", DEFAULT:
 
     VendorTieredStorage = "vendor-tiered-storage", Blocker(ByCode),
         summary: "Confluent tiered storage is enabled",
@@ -621,18 +633,20 @@ codes! {
         fix: "if the feature is in use, replace it before the migration",
         is_omission: true;
 
-    "Inputs of a plan":
+    "Inputs of a plan", DEFAULT:
 
     BrokerConfigMissing = "broker-config-missing", Blocker(ByCode),
         summary: "a broker of the cluster has no configuration file in the plan",
         impact: "the broker would not be migrated, and its replicas would be offline",
         fix: "create a new plan with a --broker-config for every broker. If the broker is permanently gone, \
-            first move its replicas with `kafka-reassign-partitions.sh`";
+            first move its replicas with `kafka-reassign-partitions.sh`",
+        file_check: FileCheck::Cluster;
     BrokersDisagree = "brokers-disagree", Blocker(ByCode),
         summary: "the brokers have different values for a setting that the controllers apply in KRaft mode",
         impact: "one value will apply to the whole cluster",
         fix: "restart the brokers with the same value, and create a new plan or set it in all files of this one. \
-            Or set the intended value in the controllers' files, and accept this blocker";
+            Or set the intended value in the controllers' files, and accept this blocker",
+        file_check: FileCheck::Settings;
     BrokerCredentialsUnknown = "broker-credentials-unknown", Blocker(ByCode),
         summary: "the brokers' SASL credentials are not in their configuration files",
         impact: "kraft-bridge cannot connect to the brokers",
@@ -659,7 +673,7 @@ codes! {
             host. In an online migration, the principal of its certificate or keytab needs ClusterAction on the \
             brokers";
 
-    "New configuration files":
+    "New configuration files", DEFAULT:
 
     VotersMissing = "voters-missing", Blocker(ByCode),
         summary: "the metadata log would not list all controllers as voters",
@@ -672,11 +686,13 @@ codes! {
     ControllerIdConflict = "controller-id-conflict", Blocker(ByCode),
         summary: "a controller has the node.id of a broker",
         impact: "the broker could no longer register",
-        fix: "give the controller an unused node.id, here and in controller.quorum.voters";
+        fix: "give the controller an unused node.id, here and in controller.quorum.voters",
+        file_check: FileCheck::Topology;
     LogDirsMissing = "log-dirs-missing", Blocker(Never("log.dirs must be set")),
         summary: "a configuration file does not set log.dirs",
         impact: "the metadata log contains all credentials and must survive a reboot",
-        fix: "set log.dirs to a persistent directory";
+        fix: "set log.dirs to a persistent directory",
+        file_check: FileCheck::Topology;
     ControllerScramAuthentication = "controller-scram-authentication", Blocker(ByCode),
         summary: "controllers authenticate to each other with SCRAM",
         impact: "no leader could be elected: SCRAM credentials are stored in the metadata log, which \
@@ -700,7 +716,8 @@ codes! {
     AuthorizerNotChecked = "authorizer-not-checked", Warning,
         summary: "the new authorizer is not part of Apache Kafka",
         impact: "its decisions were not checked",
-        fix: "check that the class is installed, supports KRaft mode and enforces the same rules";
+        fix: "check that the class is installed, supports KRaft mode and enforces the same rules",
+        is_inconclusive: true;
     AllowEveryoneEnabled = "allow-everyone-enabled", Blocker(ByCode),
         summary: "the new configuration enables allow.everyone.if.no.acl.found",
         impact: "clients gain access that the old brokers deny",
@@ -740,7 +757,8 @@ codes! {
         fix: "correct the location, the type or the password; run this command as Kafka's user, in its working \
             directory",
         note: "`migrate` and `prepare-broker` only warn about a file that they cannot read. `ssl.key.password` \
-            is not checked for a PKCS#12 store";
+            is not checked for a PKCS#12 store",
+        file_check: FileCheck::Stores;
     OldConfigMissing = "old-config-missing", Warning,
         summary: "the broker's old configuration was not given",
         impact: "a weaker security or retention setting would go unnoticed",
@@ -749,19 +767,22 @@ codes! {
         summary: "a broker's address is set by port, host.name, advertised.port or advertised.host.name",
         impact: "Kafka ignores these keys since 3.0, so the broker would use another address than its \
             clients expect",
-        fix: "replace them with listeners and advertised.listeners";
+        fix: "replace them with listeners and advertised.listeners",
+        file_check: FileCheck::Settings;
     StaticQuotaIgnored = "static-quota-ignored", Warning,
         summary: "a default quota is set by quota.producer.default or quota.consumer.default",
         impact: "Kafka ignores these keys since 3.0, so clients without their own quota are not throttled",
         fix: "after the migration, set the quota with `kafka-configs.sh --entity-type clients \
-            --entity-default`";
+            --entity-default`",
+        file_check: FileCheck::Settings;
     DynamicListenerConfigs = "dynamic-listener-configs", Blocker(ByCode),
         summary: "a broker's dynamic listener configs differ from its configuration file",
         impact: "in KRaft mode the broker opens its listeners from the file alone, and may reject all of \
             its dynamic configs",
         fix: "set the same values in this file",
         note: "this applies to JAAS configs, key stores, trust stores and their passwords. The broker logs \
-            only `configs could not be applied`";
+            only `configs could not be applied`",
+        file_check: FileCheck::Settings;
     ControllerCredentialsMissing = "controller-credentials-missing", Blocker(ByCode),
         summary: "a broker has no credentials for the SASL mechanism of the controller listener",
         impact: "the broker does not start",
@@ -771,7 +792,8 @@ codes! {
         summary: "an OAUTHBEARER callback handler is in the package `oauthbearer.secured`, which Kafka 4.0 \
             removed",
         impact: "the node does not start",
-        fix: "remove `.secured` from the class name, or pass --release-version if the node will run Kafka 3";
+        fix: "remove `.secured` from the class name, or pass --release-version if the node will run Kafka 3",
+        file_check: FileCheck::Keys;
     OauthClaimsUnverified = "oauth-claims-unverified", Blocker(ByCode),
         summary: "an OAUTHBEARER listener has a JWKS URL, but no expected issuer or audience",
         impact: "a node of Kafka 4.4 or later does not start",
@@ -787,68 +809,81 @@ codes! {
             configuration file",
         impact: "the broker would reject all of its dynamic configs",
         fix: "set the same values in this file",
-        note: "the broker logs only `configs could not be applied`";
+        note: "the broker logs only `configs could not be applied`",
+        file_check: FileCheck::Settings;
     RemoteStorageDisabled = "remote-storage-disabled", Blocker(ByCode),
         summary: "a topic uses remote storage, but the broker does not enable it",
         impact: "the broker could not serve the tiered messages",
         fix: "copy the remote.*, rsm.* and rlmm.* keys from the old configuration",
         note: "controllers validate topic configs against their own files. Copy \
             `remote.log.storage.system.enable`, `log.retention.*`, `log.local.retention.*` and \
-            `log.cleanup.policy` to them, including values that are set dynamically for all brokers";
+            `log.cleanup.policy` to them, including values that are set dynamically for all brokers",
+        file_check: FileCheck::Settings;
     RetentionReduced = "retention-reduced", Blocker(ByCode),
         summary: "the new configuration retains less data than the old one",
         impact: "the broker would delete messages or offsets when it starts",
         fix: "copy the old values into this file. Accept this blocker if the change is intended",
-        note: "the check covers `log.retention.*`, `log.cleanup.policy` and `offsets.retention.minutes`";
+        note: "the check covers `log.retention.*`, `log.cleanup.policy` and `offsets.retention.minutes`",
+        file_check: FileCheck::Settings;
     DualWriteNotStarted = "dual-write-not-started",
         Blocker(Never("a broker in KRaft mode would get no metadata")),
         summary: "the online migration has not reached dual write",
         impact: "a broker in KRaft mode would get no metadata, and exit after a minute",
         fix: "do not restart the broker in KRaft mode until `kraft-bridge status` shows the phase dual-write";
 
-    "Settings and plans":
+    "Settings and plans", DEFAULT:
 
     ConfigFileInvalid = "config-file-invalid", Blocker(Never("the file must be fixed first")),
         summary: "a file of the plan is missing or invalid",
         impact: "the node would not start, and some checks of the file were skipped",
-        fix: "correct the file, or run `kraft-bridge plan` again";
+        fix: "correct the file, or run `kraft-bridge plan` again",
+        file_check: FileCheck::Keys;
     UnknownKey = "unknown-key", Blocker(ByCode),
         summary: "a key that the old configuration does not have is unknown to Kafka",
         impact: "Kafka ignores it without an error",
         fix: "correct or remove the key. Accept this blocker if a plugin reads it",
-        note: "without an old configuration to compare with, this is a warning";
+        note: "without an old configuration to compare with, this is a warning",
+        file_check: FileCheck::Keys;
     RemovedKey = "removed-key", Warning,
         summary: "keys of the old configuration no longer have an effect",
         impact: "Kafka ignores them",
-        fix: "remove them";
+        fix: "remove them",
+        file_check: FileCheck::Keys;
     DuplicateKey = "duplicate-key", Blocker(ByCode),
         summary: "a key is set more than once, with different values",
         impact: "Kafka uses only the last value",
-        fix: "keep one line";
+        fix: "keep one line",
+        file_check: FileCheck::Keys;
     InvalidValue = "invalid-value", Blocker(ByCode),
         summary: "Kafka rejects the value of a key",
         impact: "the node would not start, or would not work",
-        fix: "correct the value";
+        fix: "correct the value",
+        file_check: FileCheck::Keys;
     UnresolvedReference = "unresolved-reference", Blocker(ByCode),
         summary: "no config provider resolves a reference",
         impact: "the node would not start, or would use the reference itself as the value",
-        fix: "correct the reference, config.providers or the file that the provider reads";
+        fix: "correct the reference, config.providers or the file that the provider reads",
+        file_check: FileCheck::Stores;
     ClassNotFound = "class-not-found", Blocker(ByCode),
         summary: "a class is not part of the Kafka release that the node will run",
         impact: "the node would not start",
-        fix: "correct the class name. Accept this blocker if you install the class yourself";
+        fix: "correct the class name. Accept this blocker if you install the class yourself",
+        file_check: FileCheck::Keys;
     ClassNotChecked = "class-not-checked", Warning,
         summary: "a plugin class is not part of Apache Kafka",
         impact: "not checked",
         fix: "install it in the new release's libs directory on every node; `kraft-bridge rehearse` checks \
-            that the installation on its own host can load it";
+            that the installation on its own host can load it",
+        file_check: FileCheck::Keys,
+        is_inconclusive: true;
     SettingChanged = "setting-changed", Blocker(ByCode),
         summary: "the effective value of a setting would change",
         impact: "the cluster would behave differently after the migration",
         fix: "set the old value in this file. Accept this blocker if the change is intended",
         note: "the comparison includes dynamic configs, listener prefixes and synonyms such as \
             `log.retention.hours`. A controller's file is compared for the settings that controllers decide in \
-            KRaft mode. `--accept setting-changed@KEY` accepts one key in all files";
+            KRaft mode. `--accept setting-changed@KEY` accepts one key in all files",
+        file_check: FileCheck::Settings;
     RestartChangesSetting = "restart-changes-setting", Blocker(ByCode),
         summary: "a node runs with another value than the one that it would restart with",
         impact: "the restart would undo the running value",
@@ -856,7 +891,8 @@ codes! {
             change is intended",
         note: "the running values come from DescribeConfigs, and from the command line and the file of the \
             node's process. They are compared in every dry run and before every stop. \
-            `--accept restart-changes-setting@KEY` accepts one key";
+            `--accept restart-changes-setting@KEY` accepts one key",
+        is_for_one_run: true;
     SettingsNotChecked = "settings-not-checked", Blocker(ByCode),
         summary: "the value that a node runs with is unknown",
         impact: "a restart could shorten the retention or weaken the security without notice",
@@ -864,7 +900,9 @@ codes! {
             node tasks as root or as Kafka's user. Otherwise, compare this file with the node's by hand, and \
             accept this blocker",
         note: "it is a warning for keys that concern neither retention nor security, and in `plan`, which does \
-            not run on the nodes' hosts";
+            not run on the nodes' hosts",
+        is_inconclusive: true,
+        is_for_one_run: true;
     RunningValueUsed = "running-value-used", Warning,
         summary: "a node runs with other values than its file has",
         impact: "the plan's files now have the running values",
@@ -876,17 +914,20 @@ codes! {
     RegistrationDiffers = "registration-differs", Blocker(ByCode),
         summary: "a broker has registered other listeners or another rack than its file has",
         impact: "the broker runs with settings from elsewhere, such as --override, and would restart without them",
-        fix: "add those settings to the file that is passed as --broker-config, and run `kraft-bridge plan` again";
+        fix: "add those settings to the file that is passed as --broker-config, and run `kraft-bridge plan` again",
+        file_check: FileCheck::Cluster;
     DefaultChanged = "default-changed", Warning,
         summary: "settings that no file sets have another default in the new release",
         impact: "the new defaults apply",
-        fix: "to keep an old default, set it in each node's final file";
+        fix: "to keep an old default, set it in each node's final file",
+        file_check: FileCheck::Settings;
     BehaviourChanged = "behaviour-changed", Warning,
         summary: "the new release or KRaft mode applies an unchanged setting differently",
         impact: "clients or brokers would behave differently after the migration",
         fix: "change the setting that the finding names, if the old behaviour is required",
         note: "this covers `min.insync.replicas` (Kafka 3.7), the expiration of producer ids (3.4), \
-            `offsets.topic.replication.factor` (0.11), and the session timeout of brokers";
+            `offsets.topic.replication.factor` (0.11), and the session timeout of brokers",
+        file_check: FileCheck::Settings;
     VariableIgnored = "variable-ignored", Warning,
         summary: "an environment file for the Bitnami image has variables that only other images read",
         impact: "they have no effect. Any other image would not start with the generated files",
@@ -895,15 +936,18 @@ codes! {
     TopologyMismatch = "topology-mismatch", Blocker(ByCode),
         summary: "a node's id, roles, quorum, address or migration mode differs from the plan",
         impact: "the node would not join the cluster at this step",
-        fix: "restore the value. To change the nodes, run `kraft-bridge plan` again";
+        fix: "restore the value. To change the nodes, run `kraft-bridge plan` again",
+        file_check: FileCheck::Topology;
     ControllersDiffer = "controllers-differ", Blocker(ByCode),
         summary: "the controllers' files disagree on a setting",
         impact: "the value would depend on which controller is active",
-        fix: "set the same value on all controllers";
+        fix: "set the same value on all controllers",
+        file_check: FileCheck::Topology;
     AddressConflict = "address-conflict", Blocker(ByCode),
         summary: "two processes on one host would use the same port or directory",
         impact: "one of them would not start",
-        fix: "use another port or directory. Accept this blocker if they run in separate containers";
+        fix: "use another port or directory. Accept this blocker if they run in separate containers",
+        file_check: FileCheck::Topology;
     CredentialsRejected = "credentials-rejected", Blocker(ByCode),
         summary: "a listener would reject the protocol, mechanism or credentials of a node or of kraft-bridge",
         impact: "the connection would fail during the migration",
@@ -911,7 +955,8 @@ codes! {
     CertificateRejected = "certificate-rejected", Blocker(ByCode),
         summary: "a certificate is not trusted, or does not name the host that its peers connect to",
         impact: "the TLS handshake would fail during the migration",
-        fix: "use a key store whose certificate names the host, and a trust store with its CA";
+        fix: "use a key store whose certificate names the host, and a trust store with its CA",
+        file_check: FileCheck::Stores;
     SuperUserMissing = "super-user-missing", Blocker(ByCode),
         summary: "the principal of a node or of kraft-bridge is not a super user",
         impact: "its requests would be denied: brokers could not register, and controllers could not elect a \
@@ -920,18 +965,24 @@ codes! {
     ConnectionNotChecked = "connection-not-checked", Warning,
         summary: "credentials could not be checked",
         impact: "not checked",
-        fix: "check them by hand; `kraft-bridge rehearse` tries those of the final files";
+        fix: "check them by hand; `kraft-bridge rehearse` tries those of the final files",
+        is_inconclusive: true;
     ValueNotChecked = "value-not-checked", Warning,
         summary: "a value comes from a config provider that kraft-bridge cannot read",
         impact: "not checked",
-        fix: "check that the node's process can resolve it";
+        fix: "check that the node's process can resolve it",
+        file_check: FileCheck::Stores,
+        is_inconclusive: true;
     NotCheckedHere = "not-checked-here", Info,
         summary: "a store or a config provider's value is not available on this host",
-        impact: "not checked here; `apply` checks it on the host";
+        impact: "not checked here; `apply` checks it on the host",
+        file_check: FileCheck::Stores,
+        is_inconclusive: true;
     ProgramNotChecked = "program-not-checked", Warning,
         summary: "the executor does not check whether a program can start",
         impact: "if the program is missing or broken, its node stays down",
-        fix: "check it by hand, or add the verb `check` to the executor, as docs/executors.md describes";
+        fix: "check it by hand, or add the verb `check` to the executor, as docs/executors.md describes",
+        is_inconclusive: true;
     FallbackCannotStart = "fallback-cannot-start", Warning,
         summary: "a program that only a rollback, a revert or an undo needs cannot start",
         impact: "this run does not need the program, but cannot be reversed without it",
@@ -939,17 +990,19 @@ codes! {
     PlanForOtherCluster = "plan-for-other-cluster", Blocker(Never("the plan describes other brokers")),
         summary: "the cluster id differs from the plan's",
         impact: "the plan does not describe this cluster",
-        fix: "check zookeeper.connect and --from, or run `kraft-bridge plan` again";
+        fix: "check zookeeper.connect and --from, or run `kraft-bridge plan` again",
+        file_check: FileCheck::Cluster;
     PlanOutOfDate = "plan-out-of-date", Blocker(ByCode),
         summary: "the brokers or their files have changed since the plan was created",
         impact: "the migration would omit a broker, or revert the change",
-        fix: "start any stopped broker, or run `kraft-bridge plan` again";
+        fix: "start any stopped broker, or run `kraft-bridge plan` again",
+        file_check: FileCheck::Cluster;
     BrokerUnreachable = "broker-unreachable", Blocker(ByCode),
         summary: "a running broker does not accept a connection with the plan's settings",
         impact: "the migration would stop at a step that connects to it",
         fix: "correct the protocol, the credentials or the trust store in this file";
 
-    "Broker log directories":
+    "Broker log directories", DEFAULT:
 
     BrokerRunning = "broker-running", Blocker(Never("the broker must be stopped first")),
         summary: "a log directory is locked by a running Kafka process",
@@ -1007,7 +1060,8 @@ codes! {
         impact: "its directory.id was not checked",
         fix: "if the node is an initial voter, run `migrate` with its --config, or copy \
             __cluster_metadata-0 and bootstrap.checkpoint from the host where `migrate` ran. Then run \
-            prepare-broker again";
+            prepare-broker again",
+        is_inconclusive: true;
     ForeignDirectory = "foreign-directory", Blocker(INVALID_DIRECTORY),
         summary: "a directory name is not a valid partition name",
         impact: "Kafka will fail to start",
@@ -1132,7 +1186,8 @@ codes! {
         summary: "the committed offset of a partition is unknown",
         impact: "the replica was not checked",
         fix: "pass the files that `kraft-bridge record-offsets` wrote on all brokers after the last \
-            shutdown";
+            shutdown",
+        is_inconclusive: true;
     OldFormatCompacted = "old-format-compacted", Warning,
         summary: "a compacted topic contains batches in message format v0 or v1",
         impact: "Kafka 4 cannot replicate them once its log cleaner has rewritten them: a new or replaced \
@@ -1163,7 +1218,7 @@ codes! {
             as soon as the brokers are up: `kafka-consumer-groups.sh --bootstrap-server HOST:PORT \
             --reset-offsets --to-current --all-topics --group GROUP --execute`";
 
-    "Metadata comparison":
+    "Metadata comparison", DEFAULT:
 
     OpenTransaction = "open-transaction", Blocker(VERIFY_ONLY),
         summary: "the metadata log ends inside a transaction",
@@ -1206,9 +1261,10 @@ codes! {
         summary: "messages were not checked",
         impact: "this report covers metadata only",
         note: "to check messages, pass the files from `record-offsets` with `--offsets`, and \
-            `--bootstrap-server`";
+            `--bootstrap-server`",
+        is_inconclusive: true;
 
-    "Data check":
+    "Data check", DEFAULT:
 
     RecordsLost = "records-lost", Blocker(VERIFY_ONLY),
         summary: "committed records are not in the leader's log",
@@ -1300,7 +1356,7 @@ codes! {
         impact: "the log start offset has advanced",
         fix: "no action is needed if the brokers' log.retention.* settings are the intended ones";
 
-    "Transactions":
+    "Transactions", DEFAULT:
 
     TransactionInProgress = "transaction-in-progress", Blocker(ByCode),
         summary: "a transaction can end while one of its partitions has no leader",
@@ -1328,15 +1384,17 @@ codes! {
         summary: "the state of the transactions could not be read",
         impact: "transactions may be hanging, or may lose their markers when the brokers stop or start",
         fix: "fix the cause, and run the command again. Otherwise keep the transactional producers stopped, and \
-            run `kafka-transactions.sh find-hanging` before they start";
+            run `kafka-transactions.sh find-hanging` before they start",
+        is_inconclusive: true;
     TransactionOutcomeNotChecked = "transaction-outcome-not-checked", Warning,
         summary: "a transaction was in progress when the brokers stopped",
         impact: "if its coordinator started before the partition had a leader, its records may have the outcome \
             of the producer's next transaction",
         fix: "search the brokers' logs for \"Couldn't find leader endpoint\". No action is needed if it does not \
-            occur";
+            occur",
+        is_inconclusive: true;
 
-    "Revert: metadata":
+    "Revert: metadata", REVERT:
 
     RevertNotMigrated = "revert-not-migrated", Blocker(Never("ZooKeeper is still up to date")),
         summary: "the metadata log is not the cluster's source of truth",
@@ -1421,7 +1479,7 @@ codes! {
         impact: "they fail with UNSUPPORTED_VERSION",
         fix: "downgrade those clients first, or revert to a newer release";
 
-    "Revert: log directories":
+    "Revert: log directories", REVERT:
 
     RevertExportLive = "revert-export-live", Blocker(Never("the controllers must be stopped first")),
         summary: "a controller was running during its export",
@@ -1485,9 +1543,10 @@ codes! {
     RevertExportNotChecked = "revert-export-not-checked", Warning,
         summary: "the broker has no copy of the metadata log",
         impact: "the export was not compared with it",
-        fix: "if the broker has run in KRaft mode, check metadata.log.dir";
+        fix: "if the broker has run in KRaft mode, check metadata.log.dir",
+        is_inconclusive: true;
 
-    "Revert: groups and transactions":
+    "Revert: groups and transactions", REVERT:
 
     RevertGroupProtocol = "revert-group-protocol", Warning,
         summary: "a group uses the consumer or the streams rebalance protocol, which ZooKeeper mode lacks",
@@ -1545,6 +1604,4 @@ codes! {
         impact: "the old broker could fail to recover, replicate or compact the log",
         fix: "revert to Kafka 2.1 or later. Or change compression.type in the producers and the topic, and wait \
             until retention has deleted these batches";
-
-    "Revert: data check":
 }

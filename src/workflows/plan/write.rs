@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{self, Path};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_plan::generate::Generated;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 use kraft_bridge_raft::storage::atomic_file::{if_exists, rename, sync_directory, write_new};
@@ -58,10 +58,8 @@ pub(super) fn write(
         &plan.path.join("alerts.yml"),
         alert_rules(&plan.manifest).as_bytes(),
     )?;
-    // `apply` reads the running settings again.
-    let is_repeated = |code| [Code::RestartChangesSetting, Code::SettingsNotChecked].contains(&code);
     let mut warnings = generated.findings.clone();
-    warnings.retain(|finding| finding.severity == Severity::Warning && !is_repeated(finding.code));
+    warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);
     write_new(&plan.warnings(), &serde_json::to_vec_pretty(&warnings)?)?;
     let renamed = Plan {
         path: directory.clone(),
