@@ -34,7 +34,6 @@
 //! # anyhow::Ok(())
 //! ```
 
-mod accept;
 mod admin;
 mod apply;
 mod broker_dir;
@@ -53,10 +52,10 @@ mod task;
 mod verify;
 mod workflows;
 
-pub use accept::Acceptance;
 pub use admin::{QuorumUri, QuorumUriError};
 pub use data_check::DataCheckOptions;
 pub use kraft_bridge_metadata::release::Release;
+pub use kraft_bridge_migration::finding::{Acceptance, AcceptanceError};
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};
 pub use workflows::{
     Destination, MigrateOptions, MigrateOutput, MigrationMethod, PreflightOutput, RecordSummary,

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -36,7 +37,7 @@ pub struct Manifest {
     #[serde(default)]
     pub node_principals: Vec<String>,
     /// Blockers that the operator accepted, as for `--accept`.
-    pub accepted: Vec<String>,
+    pub accepted: Vec<Acceptance>,
     /// All brokers and controllers, ordered by id.
     pub nodes: Vec<Node>,
 }
@@ -122,6 +123,22 @@ pub enum Program {
 impl Manifest {
     /// The layout version that this build reads and writes.
     pub const FORMAT: u32 = 1;
+
+    /// Returns the accepted blockers that concern a revert. Those of the migration were accepted for other data.
+    pub fn accepted_for_revert(&self) -> Vec<Acceptance> {
+        let accepted = self.accepted.iter();
+        accepted
+            .filter(|it| it.code().info().is_revert)
+            .cloned()
+            .collect()
+    }
+
+    /// Returns true if a blocker that the plan accepts for a revert, or else for the migration, restricts the order
+    /// in which the brokers may start.
+    pub fn needs_start_order(&self, is_revert: bool) -> bool {
+        let mut accepted = self.accepted.iter().map(|it| it.code().info());
+        accepted.any(|info| info.needs_start_order && info.is_revert == is_revert)
+    }
 
     /// Returns the node with this id.
     pub fn node(&self, id: NodeId) -> Option<&Node> {

@@ -19,7 +19,6 @@ use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use super::{Findings, files};
-use crate::accept::parse_accepted;
 use crate::admin::upgrade_features;
 use crate::report::{ReportDocument, write_page};
 use crate::workflows::plan_check::check_plan;
@@ -126,7 +125,7 @@ fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
         quorum: plan.quorum().parse()?,
         command_config: Some(plan.controller_client()),
     };
-    let output = crate::preflight(&Source::for_plan(plan), &method, &parse_accepted(&plan.manifest)?)?;
+    let output = crate::preflight(&Source::for_plan(plan), &method, &plan.manifest.accepted)?;
     let shadow = output.shadow.as_ref();
     let is_reading = shadow.is_some_and(|shadow| !shadow.is_ready && shadow.waiting_for.is_empty());
     ensure!(

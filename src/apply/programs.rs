@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::anyhow;
 use itertools::Itertools;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::finding::{Code, Finding, accept};
 use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::sequencer::{Launch, Programs};
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Driver, plain_text};
-use crate::accept::{accept, parse_accepted};
 
 /// The name under which the findings are saved.
 const CHECK: &str = "programs";
@@ -46,7 +45,7 @@ impl Driver<'_> {
             );
         }
         findings.extend(not_checked(&launches, &outputs));
-        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+        accept(&mut findings, &self.plan.manifest.accepted);
         self.console.findings.replace(CHECK, findings);
         Ok(())
     }

@@ -6,7 +6,7 @@ use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity, accept};
 use kraft_bridge_migration::health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_plan::Node;
 use kraft_bridge_plan::restart::{
@@ -16,7 +16,6 @@ use kraft_bridge_plan::sequencer::{Input, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, files, operations, plain_text, tasks};
-use crate::accept::{accept, parse_accepted};
 use crate::data_check::{find_hanging, reverted_topics};
 use crate::revert::CommittedMetadata;
 use crate::task::Request;
@@ -77,7 +76,7 @@ impl Driver<'_> {
                 order: None,
             },
         };
-        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+        accept(&mut findings, &self.plan.manifest.accepted);
         self.console.note(&findings);
         Ok(order)
     }
@@ -176,9 +175,7 @@ impl Driver<'_> {
         topology: &Topology,
     ) -> anyhow::Result<BTreeMap<NodeId, BrokerLogs>> {
         let (plan, has_transactions) = (self.plan, topology.has_transactions());
-        let mut accepted = plan.manifest.accepted.iter();
-        let accepts_missing =
-            point.is_revert() && accepted.any(|code| code.starts_with(Code::RevertReplicaMissing.name()));
+        let accepts_missing = point.is_revert() && plan.manifest.needs_start_order(true);
         let task = match point {
             RestartPoint::OfflineStart | RestartPoint::RevertStart if has_transactions => Task::ReadProducers,
             RestartPoint::Rolled => return Ok(BTreeMap::new()),

@@ -4,15 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use itertools::Itertools;
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_raft::storage::atomic_file;
-
-use crate::Acceptance;
-
-/// Blockers about the nodes as they run now. If the plan kept their acceptance, it would cover later changes too.
-const FOR_ONE_RUN: [Code; 2] = [Code::RestartChangesSetting, Code::SettingsNotChecked];
 
 /// A plan, and blockers to add to those that it accepts.
 #[derive(Debug, Args)]
@@ -28,8 +23,8 @@ pub(super) struct PlanArgs {
 pub(super) struct AcceptArgs {
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key. The plan
     /// remembers it, except in a dry run and for running settings; can be repeated.
-    #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
-    accept: Vec<String>,
+    #[arg(long, value_name = "CODE[@ZNODE]")]
+    accept: Vec<Acceptance>,
 }
 
 impl PlanArgs {
@@ -54,7 +49,7 @@ impl AcceptArgs {
         plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
         if is_saved && !self.accept.is_empty() {
             let mut saved = plan.manifest.clone();
-            saved.accepted.retain(|text| is_lasting(text));
+            saved.accepted.retain(Acceptance::is_lasting);
             let manifest = serde_json::to_string_pretty(&saved)? + "\n";
             atomic_file::replace(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
         }
@@ -71,17 +66,7 @@ impl AcceptArgs {
     pub(super) fn arguments(&self) -> String {
         let accepted = self.accept.iter();
         accepted
-            .map(|code| format!(" --accept {}", shell_quoted(code)))
+            .map(|it| format!(" --accept {}", shell_quoted(&it.to_string())))
             .join("")
     }
-}
-
-/// Returns true if a plan keeps this override for later runs.
-pub(super) fn is_lasting(text: &str) -> bool {
-    !FOR_ONE_RUN.iter().any(|code| text.starts_with(code.name()))
-}
-
-/// Validates an override, and returns its text for the manifest.
-pub(super) fn acceptance(text: &str) -> Result<String, String> {
-    text.parse().map(|_: Acceptance| text.to_owned())
 }

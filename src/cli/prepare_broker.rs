@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::finding::Acceptance;
 
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::Source;
-use crate::accept::Acceptance;
 use crate::output::Output;
 use crate::workflows::prepare_broker::{PrepareMode, check_offsets, prepare_broker, undo_prepare};
 

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_migration::finding::{Acceptance, count_blockers};
 use kraft_bridge_migration::revert::ZkRelease;
 
 use super::Outcome;
-use crate::accept::{Acceptance, count_blockers};
 use crate::output::Output;
 use crate::revert::broker::{RevertOptions, revert_broker, undo_revert};
 

@@ -4,12 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use kraft_bridge_migration::finding::{Code, Finding, Notice, Severity};
+use kraft_bridge_migration::finding::{Acceptance, Code, Finding, Notice, Severity};
 use kraft_bridge_migration::parity::summary::LINE_MAX;
 use kraft_bridge_protocol::text::{Escaped, counted, shell_quoted, short_list};
 
 use super::Diagnostic;
-use crate::accept::Acceptance;
 
 /// Maximum number of findings described per diagnostic.
 const EXAMPLES_MAX: usize = 5;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::finding::{Finding, count_blockers};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
@@ -14,7 +14,6 @@ use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::{CommittedMetadata, MetadataRevert, Mode};
-use crate::accept::count_blockers;
 use crate::output::{Diagnostic, FindingsText, Terminal};
 
 /// The tree that a revert writes.

@@ -6,14 +6,14 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
-use kraft_bridge_plan::{Manifest, Plan, Stage};
+use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
@@ -57,14 +57,6 @@ pub(crate) struct DirectoryChanges {
 pub(crate) fn exports(plan: &Plan, is_final: bool) -> PathBuf {
     plan.state()
         .join(if is_final { "revert" } else { "revert-check" })
-}
-
-/// Returns the accepted blockers that concern a revert. Those of the migration were accepted for other data.
-pub(crate) fn accepted(manifest: &Manifest) -> impl Iterator<Item = &String> {
-    manifest
-        .accepted
-        .iter()
-        .filter(|code| code.starts_with("revert-"))
 }
 
 impl Runner<'_> {
@@ -134,16 +126,16 @@ impl Runner<'_> {
 
     fn revert_broker(&self, task: RevertTask, input: RevertInput) -> anyhow::Result<RevertOutput> {
         let manifest = &self.plan.manifest;
-        let codes = accepted(manifest)
-            .map(String::as_str)
-            .chain(FILE_DIFFERENCES.map(Code::name));
-        let accept: Result<_, String> = codes.map(str::parse).collect();
+        let mut accept = manifest.accepted_for_revert();
+        for code in FILE_DIFFERENCES {
+            accept.push(code.name().parse()?);
+        }
         revert_broker(&RevertOptions {
             config: self.config(input.stage),
             old_config: self.config(manifest.revert_stage(input.release)),
             from: exports(self.plan, task != RevertTask::Check),
             to: input.release,
-            accept: accept.map_err(anyhow::Error::msg).context("plan.json")?,
+            accept,
             apply: task == RevertTask::Apply,
         })
     }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Code, Finding, InPlan, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, InPlan, Severity, accept};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
@@ -18,7 +18,6 @@ use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};
 use super::revert::RevertInput;
 use super::{CommandLine, Response, directories};
-use crate::accept::{accept, parse_accepted};
 use crate::broker_dir::{JOURNAL, read_logs};
 use crate::offline::log_dir_paths;
 use crate::output::{FindingsText, error_message, needs_review};
@@ -142,14 +141,12 @@ impl<'a> Runner<'a> {
         let own = self.config(Stage::Final);
         let mut options = MigrateOptions {
             release: self.plan.manifest.release,
-            accepted: parse_accepted(&self.plan.manifest)?,
+            accepted: self.plan.manifest.accepted.clone(),
             dry_run,
             other_voters: voter_configs(self.plan).filter(|file| *file != own).collect(),
         };
         if dry_run {
-            options
-                .accepted
-                .push(Code::BrokersRunning.name().parse().map_err(anyhow::Error::msg)?);
+            options.accepted.push(Code::BrokersRunning.name().parse()?);
         }
         let mut output = migrate_in_plan(&self.source(), own, &options)?;
         output.findings.retain(|finding| {
@@ -229,8 +226,8 @@ impl<'a> Runner<'a> {
 
     fn prepare_broker(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
         let release = (stage == Stage::Final).then_some(self.plan.manifest.release);
-        let accepted = parse_accepted(&self.plan.manifest)?;
-        let output = prepare_broker(&self.config(stage), &self.source(), release, &accepted, mode)?;
+        let accepted = &self.plan.manifest.accepted;
+        let output = prepare_broker(&self.config(stage), &self.source(), release, accepted, mode)?;
         self.report(output.plan.findings)?;
         ensure!(
             !output.failed_check,
@@ -248,7 +245,7 @@ impl<'a> Runner<'a> {
     pub(super) fn require_no_blockers(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
         findings.sort();
         findings.dedup();
-        accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+        accept(&mut findings, &self.plan.manifest.accepted);
         self.report(findings)
     }
 

@@ -8,7 +8,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::finding::{Acceptance, Code, Finding, accept, count_blockers};
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, ZookeeperInput};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, ids};
@@ -23,7 +23,6 @@ use super::drop_in_background;
 use super::preflight::report;
 use super::source::Source;
 use super::verify::default_compare_options;
-use crate::accept::{Acceptance, accept, count_blockers};
 use crate::offline::{OutputDir, RecordTally, add_voters, controllers, pipeline, read_back, verify_written};
 use crate::output::progress;
 

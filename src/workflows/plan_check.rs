@@ -6,7 +6,9 @@ use std::fmt;
 use std::net::UdpSocket;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::{Code, FileCheck, Finding, InPlan, Severity};
+use kraft_bridge_migration::finding::{
+    Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
+};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_plan::{Method, Plan, check};
 use kraft_bridge_protocol::NodeId;
@@ -16,7 +18,6 @@ use serde::Serialize;
 
 use super::preflight::{certificates, report};
 use super::source::{CapturedCluster, Source, SourceLocation};
-use crate::accept::{Acceptance, accept, count_blockers, parse_accepted};
 use crate::admin::BrokerClient;
 use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
@@ -73,13 +74,13 @@ pub(crate) fn check_plan(plan: &Plan) -> anyhow::Result<PlanReport> {
 ///
 /// # Errors
 ///
-/// Fails if the source cannot be read, or if the manifest accepts an unknown code. Blockers are part of the result.
+/// Fails if the source cannot be read. Blockers are part of the result.
 pub(crate) fn check_plan_with(
     plan: &Plan,
     source: &Source,
     accepted: &[Acceptance],
 ) -> anyhow::Result<PlanReport> {
-    let accepted = [accepted, &parse_accepted(&plan.manifest)?].concat();
+    let accepted = [accepted, &plan.manifest.accepted].concat();
     let mut source = source.clone();
     if source.legacy_broker()?.is_none() {
         source.old_config = Some(plan.old_config());

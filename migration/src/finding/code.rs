@@ -83,6 +83,8 @@ pub struct CodeInfo {
     /// True if the finding is about the nodes as they run now. A plan keeps neither it nor its acceptance, which
     /// would cover later changes too.
     pub is_for_one_run: bool,
+    /// True if, once the blocker is accepted, a broker must not start before other leaders are elected.
+    pub needs_start_order: bool,
     /// Whether the check of a plan omits the finding.
     pub in_plan: InPlan,
     /// The line that counts the finding if it is about a plan's files.
@@ -104,6 +106,7 @@ impl CodeInfo {
         is_revert: false,
         is_inconclusive: false,
         is_for_one_run: false,
+        needs_start_order: false,
         in_plan: InPlan::Reported,
         file_check: FileCheck::Credentials,
     };

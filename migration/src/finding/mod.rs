@@ -3,6 +3,7 @@
 //! A check reports a [`Code`], a location and the values that it found. Everything that is the same for all
 //! findings of a code is declared once, in `table.rs`, from which `docs/findings.md` is generated.
 
+mod accept;
 mod code;
 mod table;
 #[cfg(test)]
@@ -13,6 +14,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::accept::{Acceptance, AcceptanceError, accept, count_blockers};
 pub use self::code::{Accept, Class, CodeInfo, FileCheck, InPlan};
 pub use self::table::Code;
 

@@ -1130,7 +1130,8 @@ codes! {
             removes the broker from Isr and Elr. A partition without a leader had only this broker in sync: \
             elect another replica with `kafka-leader-election.sh --bootstrap-server HOST:PORT \
             --election-type unclean --topic TOPIC --partition N`, which loses the messages that only this \
-            broker had";
+            broker had",
+        needs_start_order: true;
     OnlyReplicaMissing = "only-replica-missing", Blocker(ByCode),
         summary: "the only replica of a partition is missing",
         impact: "the partition would be empty",
@@ -1516,7 +1517,8 @@ codes! {
         impact: "if it is elected while empty, the other replicas truncate all their messages",
         fix: "check that log.dirs lists every directory, that each disk is mounted, and that the replica was not \
             moved or renamed. Accept this blocker only if it is lost. `revert` then starts this broker after \
-            the partition has another leader; without a plan, do so yourself";
+            the partition has another leader; without a plan, do so yourself",
+        needs_start_order: true;
     RevertNoStartOrder = "revert-no-start-order", Blocker(ByCode),
         summary: "no order of the brokers' starts keeps an incomplete replica from becoming the leader",
         impact: "the other replicas would truncate their messages",

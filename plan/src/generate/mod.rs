@@ -26,7 +26,7 @@ use std::path::PathBuf;
 
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
-use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::finding::{Acceptance, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::NodeId;
@@ -61,7 +61,7 @@ pub struct Options {
     /// True if the operator supplied client properties for the brokers.
     pub has_command_config: bool,
     /// Blockers that the operator accepted.
-    pub accepted: Vec<String>,
+    pub accepted: Vec<Acceptance>,
 }
 
 /// The content of a plan directory.

@@ -572,10 +572,7 @@ fn check_goal(manifest: &Manifest, history: &History, goal: Goal) -> Result<(), 
         }
         _ => {}
     }
-    let has_lost_replica = manifest
-        .accepted
-        .iter()
-        .any(|code| code == "replica-in-sync-missing");
+    let has_lost_replica = manifest.needs_start_order(false);
     let has_combined_nodes = manifest.controllers().any(|node| node.broker.is_some());
     match manifest.method {
         Method::Offline if has_lost_replica => Err(Rejection::Unsupported(

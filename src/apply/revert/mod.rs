@@ -15,6 +15,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_migration::finding::accept;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
@@ -26,12 +27,11 @@ use serde::Serialize;
 use super::console::Console;
 use super::executor::Executor;
 use super::{files, operations, tasks};
-use crate::accept::{accept, parse_accepted};
 use crate::data_check::check_reverted;
 use crate::output::Terminal;
 use crate::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
 use crate::revert::{export_file, receipt_file, revert_metadata};
-use crate::task::revert::{DirectoryChanges, RevertInput, accepted, exports};
+use crate::task::revert::{DirectoryChanges, RevertInput, exports};
 use crate::task::{Request, Response};
 
 /// One run of a plan's revert or its undo.
@@ -150,7 +150,7 @@ impl<'a> Revert<'a> {
                 let metadata = CommittedMetadata::load(&directory)?;
                 let options = operations::data_check(self.plan, directory);
                 let mut findings = check_reverted(&metadata.cluster_id, metadata.image(), &options)?;
-                accept(&mut findings, &parse_accepted(&self.plan.manifest)?);
+                accept(&mut findings, &self.plan.manifest.accepted);
                 findings
             }
         };
@@ -159,13 +159,12 @@ impl<'a> Revert<'a> {
     }
 
     fn revert_metadata(&self, mode: Mode, is_final: bool) -> anyhow::Result<MetadataOutput> {
-        let accepted: Result<_, String> = accepted(&self.plan.manifest).map(|text| text.parse()).collect();
         revert_metadata(&MetadataRevert {
             exports: exports(self.plan, is_final),
             old_configs: self.configs(self.plan),
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
             release: self.release,
-            accepted: accepted.map_err(anyhow::Error::msg).context("plan.json")?,
+            accepted: self.plan.manifest.accepted_for_revert(),
             backup: backup(self.plan),
             mode,
         })

@@ -5,7 +5,7 @@ mod read;
 use std::fs;
 
 use kraft_bridge_config::Properties;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity, accept};
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
@@ -13,16 +13,14 @@ use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 
 use self::read::Reading;
 use super::Driver;
-use crate::accept::{accept, parse_accepted};
 
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.
     pub(super) fn compare_settings(&mut self, goal: Goal, restarts: &[Restart]) -> anyhow::Result<()> {
-        let accepted = parse_accepted(&self.plan.manifest)?;
         for (restart, reading) in restarts.iter().zip(self.read_settings(restarts)?) {
             let mut findings = self.differences(goal, restart, &reading)?;
             findings.extend(reading.doubt.clone());
-            accept(&mut findings, &accepted);
+            accept(&mut findings, &self.plan.manifest.accepted);
             // `preflight` has reported the changes that the plan itself makes.
             findings.retain(|finding| {
                 finding.severity == Severity::Blocker
@@ -60,7 +58,7 @@ impl Driver<'_> {
                 }
             }
         }
-        accept(&mut findings, &parse_accepted(manifest)?);
+        accept(&mut findings, &manifest.accepted);
         self.console.note(&findings);
         Ok(())
     }

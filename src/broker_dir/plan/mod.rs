@@ -10,7 +10,7 @@ mod strays;
 use std::path::{Path, PathBuf};
 
 pub(super) use identity::check_owner;
-use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity, count_blockers};
 pub(crate) use leftovers::ran_in_kraft_mode;
 pub(super) use replicas::topic_id;
 use serde::Serialize;
@@ -19,7 +19,6 @@ use strays::Restorations;
 use super::scan::LogDir;
 use super::step::{FileChange, FileStep};
 use super::{BrokerNode, ExpectedState};
-use crate::accept::count_blockers;
 
 /// The changes that one broker's log directories need.
 #[derive(Clone, Debug, Default, Serialize)]

@@ -37,7 +37,7 @@ mod undo;
 use std::path::Path;
 
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_migration::finding::{Acceptance, Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::OffsetAndEpoch;
 
@@ -47,7 +47,6 @@ pub(crate) use self::state::Stage;
 pub(crate) use self::undo::RevertUndo;
 use super::BrokerNode;
 use super::coordinator::Conversion;
-use crate::accept::Acceptance;
 
 /// The inputs of one broker's revert.
 pub(crate) struct BrokerRevert<'a> {

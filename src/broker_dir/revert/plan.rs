@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_migration::finding::{Code, Finding, Severity, accept, count_blockers};
 use serde::Serialize;
 
 use super::changes::Changes;
@@ -11,7 +11,6 @@ use super::journal::{RevertJournal, RevertRun};
 use super::replicas::{self, SortedReplicas};
 use super::state::{self, DirectoryState, Stage};
 use super::{BrokerRevert, finding, identity, metadata_log, space};
-use crate::accept::{accept, count_blockers};
 use crate::broker_dir::LogDir;
 use crate::broker_dir::coordinator::{CoordinatorTopic, Inspection, unsupported_compression};
 

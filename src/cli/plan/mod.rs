@@ -10,6 +10,7 @@ use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Method;
 use kraft_bridge_plan::generate::{Options, Version};
 use kraft_bridge_protocol::NodeId;
@@ -17,9 +18,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::summary::Summary;
 use super::Outcome;
-use super::plan_args::{acceptance, is_lasting};
 use crate::Source;
-use crate::accept::parse_accepted;
 use crate::output::Output;
 use crate::workflows::plan::{PlanRequest, create_plan};
 use crate::workflows::plan_check::check_plan_with;
@@ -68,8 +67,8 @@ pub(crate) struct Plan {
     keep_controllers: bool,
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
     /// repeated.
-    #[arg(long, value_name = "CODE[@ZNODE]", value_parser = acceptance)]
-    accept: Vec<String>,
+    #[arg(long, value_name = "CODE[@ZNODE]")]
+    accept: Vec<Acceptance>,
     /// Read a capture, a ZooKeeper data directory or a zk:// address instead of the brokers' ensemble, and do
     /// not connect to the brokers.
     #[arg(long, value_name = "SOURCE")]
@@ -93,12 +92,7 @@ impl Plan {
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
                 has_command_config: self.command_config.is_some(),
-                accepted: self
-                    .accept
-                    .iter()
-                    .filter(|text| is_lasting(text))
-                    .cloned()
-                    .collect(),
+                accepted: self.accept.iter().filter(|it| it.is_lasting()).cloned().collect(),
             },
             broker_configs: self.broker_config,
             from: self.from,
@@ -117,11 +111,7 @@ impl Plan {
         })?;
         let summary = Summary {
             changes: changes::distinct(&generated),
-            report: report.with_check(
-                "the brokers' files",
-                generated.findings,
-                &parse_accepted(&plan.manifest)?,
-            ),
+            report: report.with_check("the brokers' files", generated.findings, &plan.manifest.accepted),
             path: plan.path,
             manifest: plan.manifest,
         };

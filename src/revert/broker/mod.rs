@@ -8,7 +8,7 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_migration::finding::{Acceptance, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::{RunningConfig, check};
 use kraft_bridge_protocol::NodeId;
@@ -16,7 +16,6 @@ use kraft_bridge_raft::storage::DirLock;
 use serde::Serialize;
 
 use super::CommittedMetadata;
-use crate::accept::Acceptance;
 use crate::broker_dir::coordinator::Conversion;
 use crate::broker_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
 use crate::broker_dir::{self, Disk, LogDir};

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
+use kraft_bridge_migration::finding::count_blockers;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 
 use super::{RevertOutput, UndoOutput};
-use crate::accept::count_blockers;
 use crate::broker_dir::revert::{DirectorySummary, Stage, size_text};
 use crate::output::{Diagnostic, FindingsText, Terminal};
 

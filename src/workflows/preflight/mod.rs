@@ -11,13 +11,13 @@ use std::path::PathBuf;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
+use kraft_bridge_migration::finding::{Acceptance, accept, count_blockers};
 use kraft_bridge_migration::preflight::{Preflight as PreflightCheck, PreflightReport};
 use kraft_bridge_migration::translate::target::Target;
 use serde::Serialize;
 
 pub use self::shadow::ShadowStatus;
 use super::source::{CapturedCluster, Source};
-use crate::accept::{Acceptance, accept, count_blockers};
 use crate::admin::QuorumUri;
 
 /// The migration that [`preflight`] checks for.

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
+use kraft_bridge_migration::finding::count_blockers;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
 
 use super::{PrepareOutput, UndoOutput};
-use crate::accept::count_blockers;
 use crate::broker_dir::{DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
 use crate::output::{Diagnostic, FindingsText, Terminal};
 

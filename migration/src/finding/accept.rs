@@ -1,63 +1,83 @@
 //! `--accept`: operator overrides for blockers, by code or by znode.
 
+use std::fmt;
 use std::str::FromStr;
 
-use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity};
-use kraft_bridge_plan::Manifest;
+use itertools::Itertools;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+use super::{Accept, Class, Code, Finding, Severity};
 
 /// An operator override for a blocker, parsed from `CODE`, `CODE@/znode` or `CODE@KEY` as for `--accept`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Acceptance {
     code: Code,
     /// The znode, file or configuration key; `None` for all.
     path: Option<String>,
 }
 
-impl FromStr for Acceptance {
-    type Err = String;
+/// The reason why a text is not an [`Acceptance`].
+#[derive(Debug, thiserror::Error)]
+pub enum AcceptanceError {
+    /// No blocker has this code.
+    #[error("unknown blocker code {0:?}; valid codes: {valid}", valid = acceptable_codes())]
+    UnknownCode(String),
+    /// The blocker must be fixed, for the given reason.
+    #[error("{0} cannot be accepted: {1}")]
+    Never(Code, &'static str),
+    /// The blocker can only be accepted for one znode at a time.
+    #[error("specify each znode to skip: {0}@/path")]
+    ZnodeRequired(Code),
+    /// Partition states are at or below the znode.
+    #[error(
+        "partitions cannot be migrated without their leader epochs; restore the znode or make it readable"
+    )]
+    LeaderEpochs,
+}
 
-    fn from_str(text: &str) -> Result<Acceptance, String> {
+impl FromStr for Acceptance {
+    type Err = AcceptanceError;
+
+    fn from_str(text: &str) -> Result<Acceptance, AcceptanceError> {
         let (code, path) = match text.split_once('@') {
             Some((code, path)) => (code, Some(path)),
             None => (text, None),
         };
         let known = Code::from_name(code).and_then(|code| Some((code, policy(code)?)));
-        let (code, policy) = known.ok_or_else(|| {
-            let acceptable = Code::ALL
-                .iter()
-                .filter(|code| matches!(policy(**code), Some(Accept::ByCode | Accept::PerZnode)));
-            let names: Vec<&str> = acceptable.map(|code| code.name()).collect();
-            format!("unknown blocker code {code:?}; valid codes: {}", names.join(", "))
-        })?;
-        match (policy, path) {
-            (Accept::Never(reason), _) => return Err(format!("{code} cannot be accepted: {reason}")),
-            (Accept::PerZnode, None) => {
-                return Err(format!("specify each znode to skip: {code}@/path"));
+        let (code, policy) = known.ok_or_else(|| AcceptanceError::UnknownCode(code.to_owned()))?;
+        match (policy, path.map(str::to_owned)) {
+            (Accept::Never(reason), _) => Err(AcceptanceError::Never(code, reason)),
+            (Accept::PerZnode, None) => Err(AcceptanceError::ZnodeRequired(code)),
+            (Accept::PerZnode, Some(path)) if holds_leader_epochs(&path) => {
+                Err(AcceptanceError::LeaderEpochs)
             }
-            (Accept::PerZnode, Some(path)) if holds_leader_epochs(path) => {
-                return Err(
-                    "partitions cannot be migrated without their leader epochs; restore the znode or make \
-                     it readable"
-                        .to_owned(),
-                );
-            }
-            _ => {}
+            (_, path) => Ok(Acceptance { code, path }),
         }
-        Ok(Acceptance {
-            code,
-            path: path.map(str::to_owned),
-        })
     }
 }
 
-/// Parses the blockers that a plan accepts.
-///
-/// # Errors
-///
-/// Fails if `plan.json` has an entry that `--accept` would reject.
-pub(crate) fn parse_accepted(manifest: &Manifest) -> anyhow::Result<Vec<Acceptance>> {
-    let accepted: Result<_, String> = manifest.accepted.iter().map(|text| text.parse()).collect();
-    accepted.map_err(|error| anyhow::anyhow!("plan.json: {error}"))
+impl fmt::Display for Acceptance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.code.name())?;
+        self.path.as_ref().map_or(Ok(()), |path| write!(f, "@{path}"))
+    }
+}
+
+impl Serialize for Acceptance {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Acceptance {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Acceptance, D::Error> {
+        String::deserialize(input)?.parse().map_err(de::Error::custom)
+    }
+}
+
+fn acceptable_codes() -> String {
+    let is_acceptable = |code: &&Code| matches!(policy(**code), Some(Accept::ByCode | Accept::PerZnode));
+    Code::ALL.iter().filter(is_acceptable).join(", ")
 }
 
 /// Returns how a blocker can be accepted; `None` if the code is not a blocker.
@@ -79,8 +99,18 @@ fn holds_leader_epochs(path: &str) -> bool {
 }
 
 impl Acceptance {
+    /// Returns true if a plan keeps this override for later runs.
+    pub fn is_lasting(&self) -> bool {
+        !self.code.info().is_for_one_run
+    }
+
+    /// Returns the code of the accepted blockers.
+    pub fn code(&self) -> Code {
+        self.code
+    }
+
     /// Returns true if all blockers with this code are accepted.
-    pub(crate) fn covers_code(&self, code: Code) -> bool {
+    pub fn covers_code(&self, code: Code) -> bool {
         self.code == code && self.path.is_none()
     }
 
@@ -91,7 +121,7 @@ impl Acceptance {
 }
 
 /// Downgrades the accepted blockers to warnings, keeping their suggested fix.
-pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
+pub fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
     for finding in findings {
         let covered = accepted.iter().any(|acceptance| acceptance.covers(finding));
         if covered && finding.severity == Severity::Blocker {
@@ -110,7 +140,7 @@ pub(crate) fn accept(findings: &mut [Finding], accepted: &[Acceptance]) {
 }
 
 /// Returns the number of blockers.
-pub(crate) fn count_blockers(findings: &[Finding]) -> usize {
+pub fn count_blockers(findings: &[Finding]) -> usize {
     findings
         .iter()
         .filter(|finding| finding.severity == Severity::Blocker)
@@ -155,6 +185,14 @@ mod tests {
             findings[0].fix,
             format!("accepted with --accept brokers-running, and the problem remains. Otherwise: {fix}")
         );
+    }
+
+    #[test]
+    fn json_form_is_the_validated_argument() {
+        let json = r#"["brokers-running","undecodable@/config/users/a@b"]"#;
+        let accepted: Vec<Acceptance> = serde_json::from_str(json).unwrap();
+        assert_eq!(serde_json::to_string(&accepted).unwrap(), json);
+        assert!(serde_json::from_str::<Acceptance>(r#""undecodable""#).is_err());
     }
 
     #[test]
