@@ -119,16 +119,6 @@ impl CodeInfo {
 }
 
 impl Code {
-    /// Returns the stable name, such as `topic-without-id`.
-    pub const fn name(self) -> &'static str {
-        self.info().name
-    }
-
-    /// Returns the code with this name.
-    pub fn from_name(name: &str) -> Option<Code> {
-        Code::ALL.iter().copied().find(|code| code.name() == name)
-    }
-
     /// Returns a finding at `path` that has no values to report: its problem is this code's summary.
     pub fn summary_at(self, path: impl Into<String>) -> Finding {
         self.at(path, self.info().summary)

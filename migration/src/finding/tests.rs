@@ -5,7 +5,7 @@ use super::*;
 const INTRODUCTION: &str = "\
 # Finding codes
 
-<!-- Generated from migration/src/finding/table.rs by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
+<!-- Generated from migration/src/finding/table/ by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
 
 `preflight`, `migrate`, `prepare-broker` and `verify` report each problem with a code in brackets, such as
 `error[no-cluster-id]`. Search this page for the code.
@@ -88,9 +88,10 @@ fn names_are_unique() {
 }
 
 #[test]
-fn every_blocker_has_a_fix() {
+fn rows_have_an_impact_and_blockers_a_fix() {
     for info in Code::ALL.iter().map(|code| code.info()) {
         let is_blocker = matches!(info.class, Class::Blocker(_));
+        assert!(!info.impact.is_empty(), "{}", info.name);
         assert!(!is_blocker || !info.fix.is_empty(), "{}", info.name);
     }
 }

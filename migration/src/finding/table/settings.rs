@@ -1,0 +1,174 @@
+//! Codes about settings and plans.
+
+macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
+    "Settings and plans", DEFAULT:
+
+    ConfigFileInvalid = "config-file-invalid", Blocker(Never("the file must be fixed first")),
+        summary: "a file of the plan is missing or invalid",
+        impact: "the node would not start, and some checks of the file were skipped",
+        fix: "correct the file, or run `kraft-bridge plan` again",
+        file_check: FileCheck::Keys;
+    UnknownKey = "unknown-key", Blocker(ByCode),
+        summary: "a key that the old configuration does not have is unknown to Kafka",
+        impact: "Kafka ignores it without an error",
+        fix: "correct or remove the key. Accept this blocker if a plugin reads it",
+        note: "without an old configuration to compare with, this is a warning",
+        file_check: FileCheck::Keys;
+    RemovedKey = "removed-key", Warning,
+        summary: "keys of the old configuration no longer have an effect",
+        impact: "Kafka ignores them",
+        fix: "remove them",
+        file_check: FileCheck::Keys;
+    DuplicateKey = "duplicate-key", Blocker(ByCode),
+        summary: "a key is set more than once, with different values",
+        impact: "Kafka uses only the last value",
+        fix: "keep one line",
+        file_check: FileCheck::Keys;
+    InvalidValue = "invalid-value", Blocker(ByCode),
+        summary: "Kafka rejects the value of a key",
+        impact: "the node would not start, or would not work",
+        fix: "correct the value",
+        file_check: FileCheck::Keys;
+    UnresolvedReference = "unresolved-reference", Blocker(ByCode),
+        summary: "no config provider resolves a reference",
+        impact: "the node would not start, or would use the reference itself as the value",
+        fix: "correct the reference, config.providers or the file that the provider reads",
+        file_check: FileCheck::Stores;
+    ClassNotFound = "class-not-found", Blocker(ByCode),
+        summary: "a class is not part of the Kafka release that the node will run",
+        impact: "the node would not start",
+        fix: "correct the class name. Accept this blocker if you install the class yourself",
+        file_check: FileCheck::Keys;
+    ClassNotChecked = "class-not-checked", Warning,
+        summary: "a plugin class is not part of Apache Kafka",
+        impact: "not checked",
+        fix: "install it in the new release's libs directory on every node; `kraft-bridge rehearse` checks \
+            that the installation on its own host can load it",
+        file_check: FileCheck::Keys,
+        is_inconclusive: true;
+    SettingChanged = "setting-changed", Blocker(ByCode),
+        summary: "the effective value of a setting would change",
+        impact: "the cluster would behave differently after the migration",
+        fix: "set the old value in this file. Accept this blocker if the change is intended",
+        note: "the comparison includes dynamic configs, listener prefixes and synonyms such as \
+            `log.retention.hours`. A controller's file is compared for the settings that controllers decide in \
+            KRaft mode. `--accept setting-changed@KEY` accepts one key in all files",
+        file_check: FileCheck::Settings;
+    RestartChangesSetting = "restart-changes-setting", Blocker(ByCode),
+        summary: "a node runs with another value than the one that it would restart with",
+        impact: "the restart would undo the running value",
+        fix: "set the running value in this file and in the node's other files. Accept this blocker if the \
+            change is intended",
+        note: "the running values come from DescribeConfigs, and from the command line and the file of the \
+            node's process. They are compared in every dry run and before every stop. \
+            `--accept restart-changes-setting@KEY` accepts one key",
+        is_for_one_run: true;
+    SettingsNotChecked = "settings-not-checked", Blocker(ByCode),
+        summary: "the value that a node runs with is unknown",
+        impact: "a restart could shorten the retention or weaken the security without notice",
+        fix: "start the node if it is down, grant the plan's client DescribeConfigs on the cluster, and run the \
+            node tasks as root or as Kafka's user. Otherwise, compare this file with the node's by hand, and \
+            accept this blocker",
+        note: "it is a warning for keys that concern neither retention nor security, and in `plan`, which does \
+            not run on the nodes' hosts",
+        is_inconclusive: true,
+        is_for_one_run: true;
+    RunningValueUsed = "running-value-used", Warning,
+        summary: "a node runs with other values than its file has",
+        impact: "the plan's files now have the running values",
+        fix: "remove any --override from the command that starts the node with those files";
+    FileNotInEffect = "file-not-in-effect", Warning,
+        summary: "a file has another value than the running node",
+        impact: "the next file of the node does not have this value either",
+        fix: "set the intended value in the node's files in the plan";
+    RegistrationDiffers = "registration-differs", Blocker(ByCode),
+        summary: "a broker has registered other listeners or another rack than its file has",
+        impact: "the broker runs with settings from elsewhere, such as --override, and would restart without them",
+        fix: "add those settings to the file that is passed as --broker-config, and run `kraft-bridge plan` again",
+        file_check: FileCheck::Cluster;
+    DefaultChanged = "default-changed", Warning,
+        summary: "settings that no file sets have another default in the new release",
+        impact: "the new defaults apply",
+        fix: "to keep an old default, set it in each node's final file",
+        file_check: FileCheck::Settings;
+    BehaviourChanged = "behaviour-changed", Warning,
+        summary: "the new release or KRaft mode applies an unchanged setting differently",
+        impact: "clients or brokers would behave differently after the migration",
+        fix: "change the setting that the finding names, if the old behaviour is required",
+        note: "this covers `min.insync.replicas` (Kafka 3.7), the expiration of producer ids (3.4), \
+            `offsets.topic.replication.factor` (0.11), and the session timeout of brokers",
+        file_check: FileCheck::Settings;
+    VariableIgnored = "variable-ignored", Warning,
+        summary: "an environment file for the Bitnami image has variables that only other images read",
+        impact: "they have no effect. Any other image would not start with the generated files",
+        fix: "if the broker runs another image, remove the KAFKA_CFG_* and BITNAMI_* variables, and run \
+            `kraft-bridge plan` again";
+    TopologyMismatch = "topology-mismatch", Blocker(ByCode),
+        summary: "a node's id, roles, quorum, address or migration mode differs from the plan",
+        impact: "the node would not join the cluster at this step",
+        fix: "restore the value. To change the nodes, run `kraft-bridge plan` again",
+        file_check: FileCheck::Topology;
+    ControllersDiffer = "controllers-differ", Blocker(ByCode),
+        summary: "the controllers' files disagree on a setting",
+        impact: "the value would depend on which controller is active",
+        fix: "set the same value on all controllers",
+        file_check: FileCheck::Topology;
+    AddressConflict = "address-conflict", Blocker(ByCode),
+        summary: "two processes on one host would use the same port or directory",
+        impact: "one of them would not start",
+        fix: "use another port or directory. Accept this blocker if they run in separate containers",
+        file_check: FileCheck::Topology;
+    CredentialsRejected = "credentials-rejected", Blocker(ByCode),
+        summary: "a listener would reject the protocol, mechanism or credentials of a node or of kraft-bridge",
+        impact: "the connection would fail during the migration",
+        fix: "make the two files agree";
+    CertificateRejected = "certificate-rejected", Blocker(ByCode),
+        summary: "a certificate is not trusted, or does not name the host that its peers connect to",
+        impact: "the TLS handshake would fail during the migration",
+        fix: "use a key store whose certificate names the host, and a trust store with its CA",
+        file_check: FileCheck::Stores;
+    SuperUserMissing = "super-user-missing", Blocker(ByCode),
+        summary: "the principal of a node or of kraft-bridge is not a super user",
+        impact: "its requests would be denied: brokers could not register, and controllers could not elect a \
+            leader",
+        fix: "add the principal to super.users, separated by a semicolon";
+    ConnectionNotChecked = "connection-not-checked", Warning,
+        summary: "credentials could not be checked",
+        impact: "not checked",
+        fix: "check them by hand; `kraft-bridge rehearse` tries those of the final files",
+        is_inconclusive: true;
+    ValueNotChecked = "value-not-checked", Warning,
+        summary: "a value comes from a config provider that kraft-bridge cannot read",
+        impact: "not checked",
+        fix: "check that the node's process can resolve it",
+        file_check: FileCheck::Stores,
+        is_inconclusive: true;
+    NotCheckedHere = "not-checked-here", Info,
+        summary: "a store or a config provider's value is not available on this host",
+        impact: "not checked here; `apply` checks it on the host",
+        file_check: FileCheck::Stores,
+        is_inconclusive: true;
+    ProgramNotChecked = "program-not-checked", Warning,
+        summary: "the executor does not check whether a program can start",
+        impact: "if the program is missing or broken, its node stays down",
+        fix: "check it by hand, or add the verb `check` to the executor, as docs/executors.md describes",
+        is_inconclusive: true;
+    FallbackCannotStart = "fallback-cannot-start", Warning,
+        summary: "a program that only a rollback, a revert or an undo needs cannot start",
+        impact: "this run does not need the program, but cannot be reversed without it",
+        fix: "install or repair the program";
+    PlanForOtherCluster = "plan-for-other-cluster", Blocker(Never("the plan describes other brokers")),
+        summary: "the cluster id differs from the plan's",
+        impact: "the plan does not describe this cluster",
+        fix: "check zookeeper.connect and --from, or run `kraft-bridge plan` again",
+        file_check: FileCheck::Cluster;
+    PlanOutOfDate = "plan-out-of-date", Blocker(ByCode),
+        summary: "the brokers or their files have changed since the plan was created",
+        impact: "the migration would omit a broker, or revert the change",
+        fix: "start any stopped broker, or run `kraft-bridge plan` again",
+        file_check: FileCheck::Cluster;
+    BrokerUnreachable = "broker-unreachable", Blocker(ByCode),
+        summary: "a running broker does not accept a connection with the plan's settings",
+        impact: "the migration would stop at a step that connects to it",
+        fix: "correct the protocol, the credentials or the trust store in this file";
+}}}

@@ -1,0 +1,141 @@
+//! Codes about the comparison of metadata, messages and offsets.
+
+macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
+    "Metadata comparison", DEFAULT:
+
+    OpenTransaction = "open-transaction", Blocker(VERIFY_ONLY),
+        summary: "the metadata log ends inside a transaction",
+        impact: "not compared",
+        fix: "compare again after a controller has become active and ended or aborted the transaction";
+    MigrationNotStarted = "migration-not-started", Blocker(VERIFY_ONLY),
+        summary: "the metadata log is in the pre-migration state",
+        impact: "not compared",
+        fix: "do not start Kafka 4 on this log, because it would treat the log as the cluster's metadata";
+    NotSettled = "not-settled", Blocker(VERIFY_ONLY),
+        summary: "a difference changed on every read",
+        impact: "not compared",
+        fix: "check that the active controller's writes to ZooKeeper are keeping up, then compare again";
+    NothingCompared = "nothing-compared", Blocker(VERIFY_ONLY),
+        summary: "ZooKeeper contains no metadata of the kinds to compare",
+        impact: "not compared",
+        fix: "check the source, its chroot and --only";
+    KraftNotAuthoritative = "kraft-not-authoritative", Warning,
+        summary: "the metadata log is only a copy",
+        impact: "ZooKeeper is still the source of truth",
+        fix: "do not start brokers in KRaft mode, and do not start Apache Kafka controllers on this log";
+    MigrationRolledBack = "migration-rolled-back", Warning,
+        summary: "the migration was rolled back, or ZooKeeper has no record of it",
+        impact: "the log may be stale",
+        fix: "if ZooKeeper has lost its data, or the source predates the migration, the log is the only \
+            current copy: keep it. If a broker is the controller again, the log is stale and Kafka 4 would \
+            start from it without warning: remove it";
+    LogBehind = "log-behind", Warning,
+        summary: "the metadata log that was read is older than ZooKeeper's state",
+        impact: "changes between the two offsets are reported as differences",
+        fix: "compare with the live quorum or a newer copy of the log";
+    ClusterIdUnknown = "cluster-id-unknown", Info,
+        summary: "ZooKeeper or the metadata log has no cluster id",
+        impact: "the cluster id cannot confirm that ZooKeeper and the log belong to the same cluster";
+    ConfigWithoutTopic = "config-without-topic", Warning,
+        summary: "KRaft has configs for a topic that does not exist",
+        impact: "a new topic with this name would inherit them",
+        fix: "delete them with kafka-configs.sh first";
+    MessagesNotChecked = "messages-not-checked", Info,
+        summary: "messages were not checked",
+        impact: "this report covers metadata only",
+        note: "to check messages, pass the files from `record-offsets` with `--offsets`, and \
+            `--bootstrap-server`",
+        is_inconclusive: true;
+
+    "Data check", DEFAULT:
+
+    RecordsLost = "records-lost", Blocker(VERIFY_ONLY),
+        summary: "committed records are not in the leader's log",
+        impact: "messages are lost unless they are restored",
+        fix: "stop all producers and brokers now, and delete nothing. If the log directories contain -stray \
+            directories, run `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` \
+            on each broker to restore them, and then with --check-offsets instead of --apply, before any \
+            broker starts";
+    PartitionNotMigrated = "partition-not-migrated", Blocker(VERIFY_ONLY),
+        summary: "a broker served a partition that the source does not contain",
+        impact: "its messages are not served",
+        fix: "keep its -stray directories: they contain its messages. If the topic was deleted on purpose, \
+            add `messages TOPIC-*` to --ignore";
+    PartitionMissing = "partition-missing", Blocker(VERIFY_ONLY),
+        summary: "a partition does not exist in the new cluster",
+        impact: "its messages are not served",
+        fix: "unless the topic was deleted on purpose, keep its -stray directories: they contain its \
+            messages";
+    RecordsDeleted = "records-deleted", Blocker(VERIFY_ONLY),
+        summary: "the log start offset has advanced further than retention allows",
+        impact: "older messages are no longer readable",
+        fix: "search the leader's log for \"log start offset\". If a client sent DeleteRecords, as Kafka \
+            Streams does, add `messages TOPIC-*` to --ignore";
+    PartitionWithoutLeader = "partition-without-leader", Blocker(VERIFY_ONLY),
+        summary: "a partition has no leader",
+        impact: "the partition is offline",
+        fix: "start the brokers that were in its ISR, then verify again. An unclean election would lose \
+            messages";
+    GroupOffsetsMissing = "group-offsets-missing", Blocker(VERIFY_ONLY),
+        summary: "a consumer group has lost committed offsets",
+        impact: "the group will skip or reprocess messages",
+        fix: "before the group restarts, set the offsets in the --offsets files with \
+            `kafka-consumer-groups.sh --reset-offsets`. If it has expired or was deleted on purpose, add \
+            `groups NAME` to --ignore";
+    GroupOffsetsLower = "group-offsets-lower", Blocker(VERIFY_ONLY),
+        summary: "a consumer group's committed offsets are lower than at shutdown",
+        impact: "the group will reprocess messages",
+        fix: "the --offsets files contain its earlier offsets. If it was reset on purpose, add `groups \
+            NAME` to --ignore";
+    RecordsNotReadable = "records-not-readable", Blocker(VERIFY_ONLY),
+        summary: "committed records are above the high watermark",
+        impact: "consumers cannot read them yet",
+        fix: "wait until the ISR has at least min.insync.replicas members that have caught up, then verify \
+            again";
+    ReplicaLeftIsr = "replica-left-isr", Blocker(VERIFY_ONLY),
+        summary: "a replica that was in sync has left the ISR",
+        impact: "the partition is under-replicated",
+        fix: "verify again in a minute. If the replica does not rejoin, search that broker's log for the \
+            partition";
+    NotAuthorized = "not-authorized", Blocker(VERIFY_ONLY),
+        summary: "the brokers denied a request of the data check",
+        impact: "not checked",
+        fix: "grant the principal Describe on all topics and groups and DescribeConfigs on topics, or use a \
+            super user. Open transactions also require Read on their topics and Describe on all transactional ids";
+    RequestFailed = "request-failed", Blocker(VERIFY_ONLY),
+        summary: "a request of the data check failed",
+        impact: "not checked",
+        fix: "check that every broker is running and reachable at its advertised address, then verify again";
+    OffsetsNotRecorded = "offsets-not-recorded", Blocker(VERIFY_ONLY),
+        summary: "a broker's offsets were not recorded",
+        impact: "not checked",
+        fix: "add that broker's offsets file from `kraft-bridge record-offsets`. It cannot be recorded after the \
+            broker has run in KRaft mode";
+    ReplicaNotRecorded = "replica-not-recorded", Blocker(VERIFY_ONLY),
+        summary: "a replica is missing from its broker's recorded offsets",
+        impact: "not checked",
+        fix: "a log directory was missing when the offsets were recorded; check log.dirs and that all disks \
+            are mounted";
+    OffsetsRecordedLater = "offsets-recorded-later", Blocker(VERIFY_ONLY),
+        summary: "the recorded offsets are newer than the source",
+        impact: "not checked",
+        fix: "pass the source and the --offsets files that were both created after the last shutdown in \
+            ZooKeeper mode";
+    OffsetsOutdated = "offsets-outdated", Blocker(VERIFY_ONLY),
+        summary: "the recorded offsets are older than the last shutdown",
+        impact: "not checked",
+        fix: "pass the --offsets files that were recorded after the last shutdown in ZooKeeper mode";
+    BrokerOffline = "broker-offline", Warning,
+        summary: "a broker that hosts replicas is offline",
+        impact: "its partitions are under-replicated",
+        fix: "start the broker, or reassign its replicas";
+    ReplicaOutOfSync = "replica-out-of-sync", Warning,
+        summary: "a replica that was not in sync at shutdown has not caught up",
+        impact: "the partition is under-replicated",
+        fix: "verify again later. If the replica does not catch up, search that broker's log for the \
+            partition";
+    LogStartAdvanced = "log-start-advanced", Info,
+        summary: "retention has deleted old records",
+        impact: "the log start offset has advanced",
+        fix: "no action is needed if the brokers' log.retention.* settings are the intended ones";
+}}}
