@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
+use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_plan::Method;

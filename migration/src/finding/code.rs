@@ -85,6 +85,8 @@ pub struct CodeInfo {
     pub is_for_one_run: bool,
     /// True if, once the blocker is accepted, a broker must not start before other leaders are elected.
     pub needs_start_order: bool,
+    /// True if the controllers may be unable to write to ZooKeeper at all, even to roll back.
+    pub blocks_writes: bool,
     /// Whether the check of a plan omits the finding.
     pub in_plan: InPlan,
     /// The line that counts the finding if it is about a plan's files.
@@ -107,6 +109,7 @@ impl CodeInfo {
         is_inconclusive: false,
         is_for_one_run: false,
         needs_start_order: false,
+        blocks_writes: false,
         in_plan: InPlan::Reported,
         file_check: FileCheck::Credentials,
     };

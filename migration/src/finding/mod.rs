@@ -4,6 +4,7 @@
 //! findings of a code is declared once, in `table/`, from which `docs/findings.md` is generated.
 
 mod accept;
+mod blocker;
 mod code;
 mod table;
 #[cfg(test)]
@@ -15,8 +16,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub use self::accept::{Acceptance, AcceptanceError, accept, count_blockers};
+pub use self::blocker::{Blocker, join_messages, name_brokers};
 pub use self::code::{Accept, Class, CodeInfo, FileCheck, InPlan};
-pub use self::table::Code;
+pub use self::table::{BlockerCode, Code};
 
 /// Separates a file or znode from a configuration key in [`Finding::path`].
 const KEY_SEPARATOR: &str = ": ";

@@ -20,6 +20,21 @@ const INTRODUCTION: &str = "\
 remains. Pass the same `--accept` options to `preflight`, `migrate` and `prepare-broker`.
 ";
 
+const ONLINE_INTRODUCTION: &str = r#"
+`finalize`, `rollback` and `cleanup` exit with 1 and print each blocker as `error[CODE]`. None can be accepted.
+With `--json`, and in `status --json` and a controller's `/status`, `blockers` is a list of objects:
+
+```json
+{"code": "fenced-brokers", "message": "broker 2 is fenced", "brokers": [2], "fix": "start each broker…"}
+```
+
+Codes are stable; messages may change. A blocker has no `fix` field if the fix depends on the case:
+its message then has the details.
+
+| Code | Meaning | Fix |
+|---|---|---|
+"#;
+
 /// Returns `text` as a sentence, with Markdown's special characters escaped outside backticks.
 fn sentence(text: &str) -> String {
     let first_word = text.split(' ').next().unwrap();
@@ -71,12 +86,20 @@ fn entry(info: &CodeInfo) -> String {
 #[test]
 fn reference_page_is_current() {
     let (mut contents, mut entries) = (String::from("\n"), String::new());
-    for codes in Code::ALL.chunk_by(|a, b| a.info().section == b.info().section) {
-        let section = codes[0].info().section;
+    let mut add = |section: &str, text: String| {
         contents += &format!("- [{section}](#{})\n", section.to_lowercase().replace(' ', "-"));
-        entries += &format!("\n## {section}\n");
-        entries.extend(codes.iter().map(|code| entry(code.info())));
+        entries += &format!("\n## {section}\n{text}");
+    };
+    for codes in Code::ALL.chunk_by(|a, b| a.info().section == b.info().section) {
+        let text = codes.iter().map(|code| entry(code.info())).collect();
+        add(codes[0].info().section, text);
     }
+    let mut table = ONLINE_INTRODUCTION.to_owned();
+    for info in BlockerCode::ALL.iter().map(|code| code.info()) {
+        let fix = sentence(&[info.fix, info.note].concat());
+        table += &format!("| `{}` | {} | {fix} |\n", info.name, sentence(info.summary));
+    }
+    add(BlockerCode::Unknown.info().section, table);
     kraft_bridge_harness::assert_snapshot("docs/findings.md", &format!("{INTRODUCTION}{contents}{entries}"));
 }
 

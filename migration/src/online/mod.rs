@@ -1,6 +1,5 @@
 //! The online migration: initial copy, dual write, control requests, rehearsal and status.
 
-pub mod blocker;
 pub mod control_requests;
 pub mod driver;
 pub mod dual_write;

@@ -4,7 +4,7 @@
 use kraft_bridge_metadata::acls::{CLUSTER_NAME, WILDCARD};
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer};
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
-use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
+use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 
 use crate::loader::LoadedImage;
 

@@ -4,8 +4,8 @@
 use anyhow::{Context, bail};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::finding::Blocker;
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_migration::online::blocker::Blocker;
 use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_protocol::NodeId;

@@ -4,7 +4,7 @@ mod output;
 
 use itertools::Itertools;
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::online::blocker::BlockerCode;
+use kraft_bridge_migration::finding::BlockerCode;
 use kraft_bridge_migration::online::rehearsal::{Rehearsal, ZooKeeper};
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;

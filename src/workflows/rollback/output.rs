@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use kraft_bridge_migration::diff::Difference;
-use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
+use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::rehearsal::ZnodeChanges;
 use kraft_bridge_migration::online::status::{MigrationStatus, format_ids};
 use kraft_bridge_migration::parity::summary::one_line_summary;

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_migration::finding::BlockerCode;
 use kraft_bridge_migration::health::Phase;
-use kraft_bridge_migration::online::blocker::BlockerCode;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_protocol::Timestamp;

@@ -11,6 +11,8 @@ mod configs;
 #[macro_use]
 mod log_dirs;
 #[macro_use]
+mod online;
+#[macro_use]
 mod other_state;
 #[macro_use]
 mod revert;
@@ -77,6 +79,7 @@ macro_rules! codes {
 
 const INVALID_LOG: Accept = Never("Kafka could not start from the resulting metadata log");
 const INVALID_DIRECTORY: Accept = Never("the log directory must be fixed first");
+const ONLINE: Accept = Never("the commands that report it have no override");
 const VERIFY_ONLY: Accept = Never("only `verify` reports it");
 
 const RESUBMIT: &str = "after the migration, submit the request again with a tool that uses \
@@ -101,3 +104,4 @@ codes! {
     [cluster topics configs security other_state config_files settings log_dirs
      verification transactions revert]
 }
+codes! { BlockerCode "The kind of a blocker of an online migration." [online] }

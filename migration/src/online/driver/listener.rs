@@ -5,8 +5,8 @@ use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::NodeId;
 
+use crate::finding::{Blocker, BlockerCode};
 use crate::legacy::Broker;
-use crate::online::blocker::{Blocker, BlockerCode};
 
 /// Describes why the controller cannot reach a broker on this listener; `None` if name and protocol match.
 pub(super) fn mismatch(listener: &InterBrokerListener, id: NodeId, broker: &Broker) -> Option<Blocker> {

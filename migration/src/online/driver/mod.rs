@@ -40,7 +40,7 @@ use leadership::LeadershipState;
 use next_step::NextStep;
 pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
 
-use super::blocker::Blocker;
+use crate::finding::Blocker;
 use crate::legacy::LegacyCluster;
 
 /// Interval between polls of ZooKeeper while the driver is waiting or in sync.

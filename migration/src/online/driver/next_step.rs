@@ -10,7 +10,7 @@ use super::event;
 use super::host::MigrationHost;
 use super::leadership::LeadershipState;
 use super::state::{DriverState, DriverStep, UnsafeStateError};
-use crate::online::blocker::{Blocker, join_messages};
+use crate::finding::{Blocker, join_messages};
 
 /// The next step and its unmet preconditions.
 #[derive(Default, PartialEq)]

@@ -4,7 +4,7 @@ use kraft_bridge_controller::ReadinessError;
 
 use super::error::DriverError;
 use super::state::UnsafeStateError;
-use crate::online::blocker::{Blocker, BlockerCode};
+use crate::finding::{Blocker, BlockerCode};
 
 impl From<&DriverError> for Blocker {
     fn from(error: &DriverError) -> Blocker {
@@ -40,20 +40,17 @@ impl From<UnsafeStateError> for Blocker {
     }
 }
 
-impl From<ReadinessError> for Blocker {
-    fn from(error: ReadinessError) -> Blocker {
-        let (code, broker) = match error {
-            ReadinessError::ControllerMissing(_) => (BlockerCode::ControllerMissing, None),
-            ReadinessError::ControllerNotReady(_) => (BlockerCode::ControllerNotReady, None),
-            ReadinessError::ControllerIncompatible(_) => (BlockerCode::ControllerIncompatible, None),
-            ReadinessError::NodeIdConflict(id) => (BlockerCode::NodeIdConflict, Some(id)),
-            ReadinessError::NoBrokers => (BlockerCode::NoBrokers, None),
-            ReadinessError::BrokerNotMigrating { broker, .. } => {
-                (BlockerCode::BrokerNotMigrating, Some(broker))
-            }
-            ReadinessError::BrokerFenced(id) => (BlockerCode::BrokerNotReady, Some(id)),
-            ReadinessError::BrokerMissing(id) => (BlockerCode::BrokerMissing, Some(id)),
-        };
-        Blocker::new(code, error).with_brokers(broker)
-    }
+/// Returns the blocker for a broker or controller that is not ready for the migration.
+pub(super) fn not_ready(error: ReadinessError) -> Blocker {
+    let (code, broker) = match error {
+        ReadinessError::ControllerMissing(_) => (BlockerCode::ControllerMissing, None),
+        ReadinessError::ControllerNotReady(_) => (BlockerCode::ControllerNotReady, None),
+        ReadinessError::ControllerIncompatible(_) => (BlockerCode::ControllerIncompatible, None),
+        ReadinessError::NodeIdConflict(id) => (BlockerCode::NodeIdConflict, Some(id)),
+        ReadinessError::NoBrokers => (BlockerCode::NoBrokers, None),
+        ReadinessError::BrokerNotMigrating { broker, .. } => (BlockerCode::BrokerNotMigrating, Some(broker)),
+        ReadinessError::BrokerFenced(id) => (BlockerCode::BrokerNotReady, Some(id)),
+        ReadinessError::BrokerMissing(id) => (BlockerCode::BrokerMissing, Some(id)),
+    };
+    Blocker::new(code, error).with_brokers(broker)
 }

@@ -25,10 +25,9 @@ use leaders::without_leader;
 pub use sessions::{MemoryReader, MemoryWriter, SharedZooKeeper};
 pub use zookeeper::{MultiError, ZooKeeper};
 
-use super::blocker::{Blocker, BlockerCode};
 use super::driver::{DriverConfig, MigrationDriver, Overrides};
 use crate::capture::CaptureSummary;
-use crate::finding::Finding;
+use crate::finding::{Blocker, BlockerCode, Finding};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{ControllerZnode, Decoder, LegacyCluster, MigrationZnode};
 use crate::parity::ZookeeperInput;

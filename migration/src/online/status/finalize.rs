@@ -4,7 +4,7 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 
 use super::{Assessment, fenced, not_migrating, reported_blockers};
-use crate::online::blocker::{Blocker, BlockerCode, name_brokers};
+use crate::finding::{Blocker, BlockerCode, name_brokers};
 
 /// The operator's steps after finalizing.
 const STEPS_AFTER_FINALIZE: [&str; 2] = [

@@ -10,7 +10,7 @@ use kraft_bridge_protocol::{NodeId, Offset};
 pub use rollback::RollbackStatus;
 use serde::Serialize;
 
-use super::blocker::{Blocker, BlockerCode};
+use crate::finding::{Blocker, BlockerCode};
 use crate::health::Phase;
 
 /// Status of an online migration.

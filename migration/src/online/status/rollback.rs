@@ -4,7 +4,7 @@ use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use serde::Serialize;
 
 use super::{Assessment, fenced, not_migrating, reported_blockers};
-use crate::online::blocker::{Blocker, BlockerCode, join_messages, name_brokers};
+use crate::finding::{Blocker, BlockerCode, join_messages, name_brokers};
 
 /// Next step in the shadow phase, in which the brokers still have their own controller.
 const ABANDON: &str = "abandon the migration with --apply: ZooKeeper remains the source of truth, and the copy in the \
@@ -59,7 +59,7 @@ pub(super) fn assess(response: &OnlineMigrationResponse) -> Assessment {
         ),
         // The preconditions of the initial copy are irrelevant for a rollback.
         MigrationPhase::PreMigration => {
-            let blockers = reported_blockers(response).filter(|blocker| blocker.code.blocks_writes());
+            let blockers = reported_blockers(response).filter(|blocker| blocker.code.info().blocks_writes);
             Assessment::steps([ABANDON]).unless(blockers)
         }
         MigrationPhase::Migration => {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::listener_prefix;
-use kraft_bridge_migration::online::blocker::{Blocker, BlockerCode};
+use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::PeerPool;

@@ -8,7 +8,7 @@ use kraft_bridge_metadata::image::{MetadataImage, ScramCredential};
 use kraft_bridge_metadata::records::{
     ListenerRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, ScramMechanism, TopicRecord,
 };
-use kraft_bridge_migration::online::blocker::Blocker;
+use kraft_bridge_migration::finding::Blocker;
 use kraft_bridge_migration::online::control_requests::Claim;
 use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, SocketServer, TokenCredential,

@@ -10,13 +10,14 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::LeadershipState;
 use super::initial_copy::target;
+use crate::finding::{Blocker, BlockerCode};
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::topic_path;
-use crate::online::blocker::{Blocker, BlockerCode};
 use crate::online::driver::error::DriverError;
 use crate::online::driver::host::{DriverConfig, MigrationHost};
 use crate::online::driver::listener::mismatch;
 use crate::online::driver::state::WaitingFor;
+use crate::online::driver::to_blocker::not_ready;
 use crate::preflight::content_blockers;
 use crate::translate::target::Target;
 
@@ -90,7 +91,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             (_, []) if missing.iter().all(|missing| missing.is_broker_related()) => WaitingFor::Brokers,
             _ => WaitingFor::Blockers,
         };
-        let missing = missing.into_iter().map(Blocker::from);
+        let missing = missing.into_iter().map(not_ready);
         let blocked = blocked.iter().map(Blocker::from);
         (waiting_for, missing.chain(blocked).collect())
     }

@@ -30,8 +30,8 @@ use super::state::DriverStep;
 use super::zk_cache::{ConflictingPaths, ZkCache};
 use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
+use crate::finding::Blocker;
 use crate::legacy::{LegacyCluster, MigrationZnode};
-use crate::online::blocker::Blocker;
 use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 
 /// After a rollback, how often to check whether a deposed leader has claimed leadership again.

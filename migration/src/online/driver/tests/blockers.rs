@@ -4,7 +4,7 @@ use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use super::*;
-use crate::online::blocker::join_messages;
+use crate::finding::join_messages;
 
 #[test]
 fn acls_without_authorizer_block_migration() {

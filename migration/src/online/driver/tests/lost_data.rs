@@ -1,7 +1,7 @@
 //! Tests of a ZooKeeper that loses its data during a rollback.
 
 use super::*;
-use crate::online::blocker::join_messages;
+use crate::finding::join_messages;
 
 /// A backup from before the migration has neither `/migration` nor the later changes.
 #[test]
