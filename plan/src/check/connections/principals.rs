@@ -4,23 +4,22 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use kraft_bridge_config::keystore::{pem_certificates, subject};
-use kraft_bridge_config::{AUTHORIZER_CLASS, ClientAuth, SaslCredentials, listener_prefix, super_users};
+use kraft_bridge_config::{ClientAuth, SaslCredentials, listener_prefix};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
 use super::{Client, Connections, Server};
 use crate::check::file::File;
+use crate::check::security::Access;
 use crate::check::stores::Store;
 use crate::controller_keys::SUPER_USERS;
 
 impl Connections<'_> {
     /// Checks that a client is a super user of a controller. ACLs do not apply until a controller has loaded them.
     pub(super) fn authorize(&mut self, client: &Client<'_>, server: &Server<'_>) {
-        let properties = &server.file.properties;
-        let users = properties.get(SUPER_USERS).unwrap_or_default();
-        if properties.non_empty(AUTHORIZER_CLASS).is_none()
-            || client.protocol != server.protocol
-            || users.contains("${")
-        {
+        let Some(Access { super_users, .. }) = Access::new(&server.file.properties) else {
+            return;
+        };
+        if client.protocol != server.protocol || super_users.iter().any(|user| user.contains("${")) {
             return;
         }
         let Some(principal) = principal(client, server) else {
@@ -38,7 +37,7 @@ impl Connections<'_> {
             }
             return;
         };
-        if !super_users(users).contains(&principal) {
+        if !super_users.contains(&principal) {
             let problem =
                 format!("{SUPER_USERS} does not contain {principal}, which connects to this controller");
             self.findings
@@ -59,12 +58,11 @@ impl Connections<'_> {
             self.context
                 .mentions(&format!("username=\"{}\"", user.trim_start_matches("User:")))
         };
-        for file in files
-            .iter()
-            .filter(|file| file.properties.non_empty(AUTHORIZER_CLASS).is_some())
-        {
-            let users = super_users(file.properties.get(SUPER_USERS).unwrap_or_default());
-            let added = users
+        for file in files {
+            let Some(Access { super_users, .. }) = Access::new(&file.properties) else {
+                continue;
+            };
+            let added = super_users
                 .difference(&expected)
                 .filter(|user| !is_brokers(user))
                 .join(";");

@@ -18,7 +18,7 @@ use kraft_bridge_protocol::NodeId;
 use super::context::{Context, Scope};
 use super::definitions::{self, LAST_SOURCE};
 use super::file::{File, Mode, key_finding};
-use super::{addresses, settings, sorted};
+use super::{addresses, security, settings, sorted};
 use crate::sequencer::Launch;
 use crate::{Manifest, Program, RunningConfig, Stage};
 
@@ -178,7 +178,7 @@ impl<'a> RunningNode<'a> {
             return settings::returning_to_broker(&file, old, &context);
         }
         let mut findings = settings::of_node(&file, old, &context);
-        findings.extend(settings::access_changes(&file, old, self.node_principals));
+        findings.extend(security::access_changes(&file, old, self.node_principals));
         findings.extend(addresses::changes(&file, old, &context));
         findings.extend(other_id(&file));
         // `preflight` reports the defaults of a newer release.

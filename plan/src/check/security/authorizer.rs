@@ -1,13 +1,13 @@
 //! The authorizer: its class, its default decision and its super users.
 
-use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig, super_users};
+use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
 use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
-use super::FileFindings;
+use super::{Access, FileFindings};
 
 const ANONYMOUS: &str = "User:ANONYMOUS";
 
@@ -28,17 +28,17 @@ pub(super) fn check(
     findings: &mut FileFindings,
 ) {
     let evidence = access_control_evidence(cluster, old);
-    match (config.properties.get(AUTHORIZER_CLASS), &evidence) {
-        // An empty value is the operator's explicit choice.
-        (Some(""), _) | (None, None) => {}
-        (None, Some(evidence)) => report_missing(config, evidence, findings),
-        (Some(name), _) => {
-            check_class(name, findings);
-            if evidence.is_some() {
-                allow_everyone(config, old, findings);
-            }
-            added_super_users(config, old, findings);
+    let name = config.properties.get(AUTHORIZER_CLASS);
+    // An empty value is the operator's explicit choice.
+    if let (None, Some(evidence)) = (name, &evidence) {
+        report_missing(config, evidence, findings);
+    }
+    if let Some((name, access)) = name.zip(Access::new(&config.properties)) {
+        check_class(name, findings);
+        if evidence.is_some() && access.allows_everyone {
+            allow_everyone(old, findings);
         }
+        added_super_users(config, access, old, findings);
     }
 }
 
@@ -65,11 +65,7 @@ fn check_class(name: &str, findings: &mut FileFindings) {
     }
 }
 
-fn allow_everyone(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
-    let value = config.properties.get(ALLOW_EVERYONE);
-    if !value.is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-        return;
-    }
+fn allow_everyone(old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
     let problem = format!("{ALLOW_EVERYONE}=true gives every principal access to resources without ACLs");
     match old.map(|old| old.decision_options().allow_everyone) {
         Some(Some(false)) => findings.add(Code::AllowEveryoneEnabled, problem),
@@ -81,8 +77,13 @@ fn allow_everyone(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: 
     }
 }
 
-fn added_super_users(config: &KafkaConfig, old: Option<&ZkBrokerConfig>, findings: &mut FileFindings) {
-    let mut added = super_users(config.properties.get("super.users").unwrap_or_default());
+fn added_super_users(
+    config: &KafkaConfig,
+    access: Access,
+    old: Option<&ZkBrokerConfig>,
+    findings: &mut FileFindings,
+) {
+    let mut added = access.super_users;
     let is_anonymous = added.remove(ANONYMOUS);
     let before = old
         .filter(|old| old.authorizer.is_some())

@@ -2,11 +2,13 @@
 //!
 //! Most checks need a broker's old `server.properties`.
 
+mod access;
 mod authorizer;
 mod listeners;
 #[cfg(test)]
 mod tests;
 
+pub(super) use access::{Access, access_changes, of_authorizer};
 pub use authorizer::access_control_evidence;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::ZkBrokerConfig;

@@ -4,7 +4,6 @@
 //! settings that the controllers decide in KRaft mode. Dynamic configs override both sides. Before a restart, the
 //! running node takes the place of the old file.
 
-mod authorizer;
 mod compared;
 mod defaults;
 mod disagreements;
@@ -19,8 +18,6 @@ use kraft_bridge_controller::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
-pub(super) use self::authorizer::access_changes;
-use self::authorizer::of_authorizer;
 use self::compared::{is_compared, is_in, is_per_listener, scopes};
 pub(super) use self::defaults::changed_defaults;
 pub(super) use self::disagreements::disagreements;
@@ -29,6 +26,7 @@ use super::classes;
 use super::context::{Context, Scope};
 use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, list};
 use super::file::{File, Mode};
+use super::security::of_authorizer;
 use crate::controller_keys::{
     BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SUPER_USERS, TIERED_LIMITS, TIERED_STORAGE,
 };
@@ -155,7 +153,7 @@ pub(crate) fn is_retention(key: &str) -> bool {
     key.contains("retention") || key == "log.cleanup.policy"
 }
 
-fn not_comparable(file: &File<'_>, key: &str) -> Finding {
+pub(super) fn not_comparable(file: &File<'_>, key: &str) -> Finding {
     let problem =
         format!("{key} cannot be compared, because a value is hidden or comes from a config provider");
     let finding = file.at(Code::SettingsNotChecked, key, problem);

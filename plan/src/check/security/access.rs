@@ -9,21 +9,21 @@ use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
-use super::not_comparable;
 use crate::check::context::{Context, Scope};
 use crate::check::file::File;
+use crate::check::settings::not_comparable;
 use crate::controller_keys::SUPER_USERS;
 use crate::running::is_opaque;
 
 /// The access that an authorizer grants without an ACL.
-struct Access {
-    super_users: BTreeSet<String>,
-    allows_everyone: bool,
+pub(in crate::check) struct Access {
+    pub(in crate::check) super_users: BTreeSet<String>,
+    pub(super) allows_everyone: bool,
 }
 
 impl Access {
     /// Returns `None` if there is no authorizer.
-    fn new(file: &Properties) -> Option<Access> {
+    pub(in crate::check) fn new(file: &Properties) -> Option<Access> {
         file.non_empty(AUTHORIZER_CLASS).map(|_| Access {
             super_users: super_users(file.get(SUPER_USERS).unwrap_or_default()),
             allows_everyone: file.flag(ALLOW_EVERYONE).is_ok_and(|allows| allows),
@@ -62,9 +62,9 @@ impl Access {
     }
 }
 
-/// Reports another authorizer, and access that all of `originals` grant and the file does not. `security` and
+/// Reports another authorizer, and access that all of `originals` grant and the file does not. `authorizer` and
 /// `connections` report access that is added.
-pub(super) fn of_authorizer(
+pub(in crate::check) fn of_authorizer(
     file: &File<'_>,
     originals: &[&ZkBrokerConfig],
     context: &Context<'_>,
