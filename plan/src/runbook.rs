@@ -4,9 +4,8 @@ use itertools::Itertools;
 use kraft_bridge_protocol::text::shell_quoted;
 
 use crate::sequencer::step::{
-    Changes, Condition, Group, Setup, Step, combined_nodes_needed, migration_steps, rollback_steps,
+    Changes, Group, Setup, Step, combined_nodes_needed, migration_steps, rollback_steps,
 };
-use crate::sequencer::{Operation, Task};
 use crate::{Manifest, Method, Node, Plan, Program, Stage};
 
 const ROLLING_RESTARTS: &str = "\
@@ -18,9 +17,6 @@ const ROLLING_RESTARTS: &str = "\
 2. Before it starts, its port is closed and it is no longer registered.
 3. Before the next broker stops, it is live in the expected mode and back in its ISRs.
 ";
-
-/// The details of a step that the runbook does not list, because it depends on the release of a revert.
-const REVERT_ONLY: &str = "";
 
 /// Returns the runbook of a plan, as Markdown.
 pub fn runbook(plan: &Plan) -> String {
@@ -131,9 +127,8 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
         format!("with `{program}` and {}", files.format(" or "))
     };
     match step {
-        Step::Cluster(operation) => describe_operation(operation).to_owned(),
-        Step::Run(task, group) => format!("On {}. {}", ids(group.nodes(manifest)), describe_task(task)),
-        Step::Await(condition) => describe_condition(condition).to_owned(),
+        Step::Cluster(_) | Step::Await(_) | Step::ConfirmOutage | Step::Resume(_) => step.row().details.to_owned(),
+        Step::Run(task, group) => format!("On {}. {}", ids(group.nodes(manifest)), task.row().details),
         Step::Confirm => match manifest.method {
             Method::Offline => {
                 "**A rollback is impossible once a broker starts;** only a [revert](#revert) remains. The outage \
@@ -145,7 +140,6 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
             }
         }
         .to_owned(),
-        Step::ConfirmOutage | Step::Resume(_) => REVERT_ONLY.to_owned(),
         Step::StopBrokers if is_rollback => "Only those that are running.".to_owned(),
         Step::StopBrokers => format!(
             "**The outage begins.** Once all replicas are in sync, stop {brokers} together, or one at a time if a \
@@ -185,57 +179,9 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
     }
 }
 
-fn describe_operation(operation: Operation) -> &'static str {
-    match operation {
-        Operation::Preflight => "Any blocker ends the run, and nothing has changed.",
-        Operation::Capture => "The capture, `state/cluster.capture`, contains all credentials.",
-        Operation::CheckTransactions(_) => {
-            "A transaction must not end while one of its partitions has no leader."
-        }
-        Operation::CheckShadow => "They must be waiting only for the brokers.",
-        Operation::VerifyMetadata => "ZooKeeper and KRaft must be equal.",
-        Operation::VerifyData => "No committed record or group offset may be missing.",
-        Operation::CheckFinalize => "All brokers must be in KRaft mode, and ZooKeeper must be in sync.",
-        Operation::Finalize => "The controllers stop writing to ZooKeeper.",
-        Operation::Rollback => "Metadata changes wait for some seconds. Do not delete `/controller` by hand.",
-        Operation::UpgradeFeatures => "Older brokers cannot join afterwards.",
-        Operation::Revert(_) => REVERT_ONLY,
-    }
-}
-
-fn describe_task(task: Task) -> &'static str {
-    match task {
-        Task::Check | Task::Recheck | Task::CheckKraft | Task::FindProcess | Task::ReadSettings => {
-            "This changes nothing."
-        }
-        Task::Prepare => "The written log is read back and verified, and each broker's offsets are recorded.",
-        Task::CheckPrepared | Task::CheckRestart => "An unprepared broker would start with empty replicas.",
-        Task::ReadCoordinators | Task::ReadProducers => "They are read from the log directories.",
-        Task::Format => "Their log directories must be empty.",
-        Task::Undo => "What the controllers wrote is set aside.",
-        Task::Revert(_) => REVERT_ONLY,
-    }
-}
-
-fn describe_condition(condition: Condition) -> &'static str {
-    match condition {
-        Condition::Shadow => "The controllers copy the metadata, and write nothing to ZooKeeper.",
-        Condition::DualWrite => "The controllers take over, all brokers are live, and a parity check passes.",
-        Condition::Leaders => "**The outage ends** when every partition that had a leader has one again.",
-        Condition::Replicas => REVERT_ONLY,
-        Condition::Healthy => "Each controller must run the planned program.",
-    }
-}
-
 fn nodes(manifest: &Manifest) -> String {
     let steps = migration_steps(manifest, false);
-    let setups = steps.iter().filter_map(|step| match step {
-        Step::StartBrokers(setup)
-        | Step::StartControllers(setup)
-        | Step::RestartBrokers(setup)
-        | Step::RestartControllers(setup) => Some(setup.program),
-        _ => None,
-    });
+    let setups = steps.iter().filter_map(|step| Some(step.starts()?.1.program));
     let programs = setups.chain([Program::KafkaOld]).sorted().dedup();
     let mut programs = programs.map(|program| format!("`{program}` is {}", software(manifest, program)));
     let row = |node: &Node| {

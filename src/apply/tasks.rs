@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError};
@@ -98,17 +98,15 @@ pub(super) fn find_processes(
 
 /// Returns the capture that a task reads, after taking it if it must be current.
 fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
-    Ok(match task {
-        Task::Prepare | Task::CheckPrepared | Task::CheckRestart => Some(plan.capture()),
-        Task::Recheck if plan.manifest.method == Method::Offline => None,
-        Task::ReadCoordinators | Task::ReadProducers => None,
+    Ok(match (task.row().capture, plan.manifest.method) {
+        (None, _) | (Some(Capture::LiveIfOnline), Method::Offline) => None,
+        (Some(Capture::Stored), _) => Some(plan.capture()),
         // One read of ZooKeeper serves all nodes.
-        Task::Check | Task::Recheck | Task::CheckKraft => {
+        (Some(Capture::Live | Capture::LiveIfOnline), _) => {
             let live = files::tasks(plan).join("live.capture");
             operations::capture(plan, &live)?;
             Some(live)
         }
-        Task::Format | Task::Undo | Task::FindProcess | Task::ReadSettings | Task::Revert(_) => None,
     })
 }
 

@@ -94,17 +94,15 @@ impl Situation<'_> {
     fn launches(&self, node: &Node) -> Vec<Launch> {
         let history = self.history;
         let last = history.launches.get(&node.id).copied();
-        let is_broker = node.broker.is_some();
-        let launches = history.remaining().iter().filter_map(|step| match *step {
-            Step::StartBrokers(setup) | Step::RestartBrokers(setup) => {
-                is_broker.then(|| setup.launch(node.id))
-            }
-            Step::StartControllers(setup) | Step::RestartControllers(setup) => {
-                (!is_broker).then(|| setup.launch(node.id))
-            }
-            Step::Resume(group) => last.filter(|_| is_broker == (group == Group::Brokers)),
-            _ => None,
-        });
+        let is_in = |group| node.broker.is_some() == (group == Group::Brokers);
+        let launches = history
+            .remaining()
+            .iter()
+            .filter_map(|&step| match (step, step.starts()) {
+                (_, Some((group, setup))) => is_in(group).then(|| setup.launch(node.id)),
+                (Step::Resume(group), _) => last.filter(|_| is_in(group)),
+                _ => None,
+            });
         let keeps_running = history.process(node.id) == Process::Ready && self.is_listening(node.id);
         launches
             .skip_while(|launch| keeps_running && Some(*launch) == last)

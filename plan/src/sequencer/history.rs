@@ -6,7 +6,8 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::journal::{Event, Order, outline};
 use super::revert::Revert;
-use super::step::{Changes, Condition, Group, Setup, Step, migration_steps, rollback_steps};
+use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
+use super::table::Condition;
 use super::{Action, Entry, Goal, Launch, Operation, Rejection, Task};
 use crate::{Manifest, Method, Stage};
 

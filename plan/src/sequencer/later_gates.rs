@@ -9,7 +9,8 @@ use super::Operation;
 use super::gates::{Gate, named};
 use super::history::Process;
 use super::situation::Situation;
-use super::step::{Condition, Group, Setup, Step, combined_nodes_needed};
+use super::step::{Group, Setup, Step, combined_nodes_needed};
+use super::table::Condition;
 
 impl Situation<'_> {
     /// Opens if no remaining step is known to wait for a repair. Returns the warnings of the restarts.

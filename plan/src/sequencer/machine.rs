@@ -427,7 +427,7 @@ impl Sequencer {
         self.record(Event::Failed {
             problem: problem.clone(),
         });
-        if self.history.step().is_some_and(Step::is_retried) {
+        if self.history.step().is_some_and(|step| step.row().is_retried) {
             self.sleep(Wait::new(problem), RETRY_INTERVAL);
         } else {
             self.fail(problem);

@@ -25,17 +25,21 @@ mod processes;
 mod programs;
 mod revert;
 mod rolling;
+mod row;
 #[cfg(test)]
 mod simulation;
 mod situation;
 pub(crate) mod step;
+mod table;
 #[cfg(test)]
 pub(crate) mod testing;
 
-pub use action::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
+pub use action::{Action, Launch};
 pub use comparisons::Restart;
 pub use effect::{Check, Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};
 pub use programs::Programs;
+pub use row::{Capture, Row};
+pub use table::{Operation, RevertOperation, RevertTask, Task};

@@ -67,12 +67,9 @@ impl History {
     }
 
     fn launches_of(&self, manifest: &Manifest, step: Step) -> Vec<Launch> {
-        let all =
-            |group: Group, setup: Setup| group.nodes(manifest).map(|node| setup.launch(node.id)).collect();
-        match step {
-            Step::StartBrokers(setup) | Step::RestartBrokers(setup) => all(Group::Brokers, setup),
-            Step::StartControllers(setup) | Step::RestartControllers(setup) => all(Group::Controllers, setup),
-            Step::Resume(group) => {
+        match (step, step.starts()) {
+            (_, Some((group, setup))) => group.nodes(manifest).map(|node| setup.launch(node.id)).collect(),
+            (Step::Resume(group), _) => {
                 let last = group
                     .nodes(manifest)
                     .filter_map(|node| self.launches.get(&node.id).copied());

@@ -9,7 +9,8 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use super::gates::{Gate, Wait, require};
 use super::history::{History, Process};
 use super::journal::Event;
-use super::step::{Condition, Group, Step};
+use super::step::{Group, Step};
+use super::table::Condition;
 use super::{Action, Goal, Observation, Options, Task};
 use crate::{Manifest, Method};
 
@@ -140,11 +141,8 @@ impl Situation<'_> {
     }
 
     fn outage_question(&self) -> String {
-        let mut setups = self.history.steps.iter().filter_map(|step| match step {
-            Step::StartBrokers(setup) => Some(setup.program),
-            _ => None,
-        });
-        let program = setups.next().expect("a revert starts the brokers");
+        let start = self.history.remaining().iter().find_map(|step| step.starts());
+        let program = start.expect("a revert starts the brokers").1.program;
         format!(
             "Stop all nodes of cluster {}, and start the brokers in ZooKeeper mode with {} (`{program}`)? All \
              partitions are unavailable in between. The revert cannot be undone once a broker starts.",

@@ -3,11 +3,13 @@
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Launch, Operation, RevertOperation, RevertTask, Task};
+use super::row::{Row, change, check};
+use super::table::Condition;
+use super::{Launch, Operation, Task};
 use crate::restart::RestartPoint;
 use crate::{Manifest, Method, Node, Program, Stage};
 
-/// A step of a migration, a rollback, a revert or its undo.
+/// A step of a migration, a rollback, a revert or its undo. Its serialized form is its id in journals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Step {
@@ -37,17 +39,6 @@ pub(crate) enum Group {
     Controllers,
     /// The controllers, including combined nodes.
     Voters,
-}
-
-/// A state of the cluster that a step waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Condition {
-    Shadow,
-    DualWrite,
-    Leaders,
-    Replicas,
-    Healthy,
 }
 
 /// The software and the configuration that a step starts nodes with.
@@ -248,137 +239,54 @@ impl Program {
     }
 }
 
-impl Action {
-    /// Returns true if the action changes nothing, so that a dry run executes it.
-    pub fn is_check(&self) -> bool {
-        match *self {
-            Action::Stop(_) | Action::Start(_) => false,
-            Action::Run(task, _) => Step::Run(task, Group::All).is_check(),
-            Action::Cluster(operation) => Step::Cluster(operation).is_check(),
-        }
-    }
-}
-
 impl Step {
-    /// Returns true if the step changes nothing. A resumed run repeats the checks since the last change,
-    /// because their results may be weeks old.
-    pub(crate) fn is_check(self) -> bool {
-        use Operation::{CheckFinalize, CheckShadow, Preflight, VerifyData, VerifyMetadata};
-        use RevertTask::{Check, CheckFinal, CheckStopped, Export, ExportFinal};
-        matches!(
-            self,
-            Step::Await(_)
-                | Step::Confirm
-                | Step::ConfirmOutage
-                | Step::Cluster(Operation::CheckTransactions(_))
-                | Step::Run(
-                    Task::Revert(Export | Check | ExportFinal | CheckFinal | CheckStopped),
-                    _
-                )
-                | Step::Cluster(Operation::Revert(
-                    RevertOperation::Check | RevertOperation::CheckFinal | RevertOperation::Verify
-                ))
-                | Step::Run(
-                    Task::Check | Task::Recheck | Task::CheckPrepared | Task::CheckKraft,
-                    _
-                )
-                | Step::Cluster(Preflight | CheckShadow | VerifyMetadata | VerifyData | CheckFinalize)
-        )
-    }
-
-    /// Returns true if the step can fail for a transient reason, such as an election or a pending parity check.
-    pub(crate) fn is_retried(self) -> bool {
-        use Operation::{CheckFinalize, CheckShadow, Finalize, Rollback, UpgradeFeatures};
-        matches!(
-            self,
-            Step::Cluster(CheckShadow | CheckFinalize | Finalize | Rollback | UpgradeFeatures)
-        )
-    }
-
-    pub(crate) fn title(self, manifest: &Manifest) -> String {
-        let release = manifest.release;
-        let software = |setup: Setup| setup.program.software(manifest);
+    pub(crate) fn row(self) -> Row {
         match self {
-            Step::Cluster(operation) => match operation {
-                Operation::Preflight => "Check the plan against the cluster",
-                Operation::Capture => "Capture the metadata in ZooKeeper",
-                Operation::CheckTransactions(point) => point.title(),
-                Operation::CheckShadow => "Check that the controllers can take over",
-                Operation::VerifyMetadata => "Verify the metadata",
-                Operation::VerifyData => "Verify the metadata, messages and group offsets",
-                Operation::CheckFinalize => "Check that the migration can be finalized",
-                Operation::Finalize => "Finalize the migration",
-                Operation::Rollback => "Make ZooKeeper the source of truth again",
-                Operation::UpgradeFeatures => return format!("Enable the features of Kafka {release}"),
-                Operation::Revert(operation) => operation.title(),
-            },
-            Step::Run(task, _) => match task {
-                Task::Check | Task::Recheck => "Check the directories and key stores of every node",
-                Task::Prepare => "Write the metadata log and prepare the brokers",
-                Task::CheckPrepared | Task::CheckRestart => "Check that every broker is prepared",
-                Task::ReadCoordinators | Task::ReadProducers => "Read the transactions",
-                Task::Format => "Format the controllers",
-                Task::CheckKraft => "Check that the brokers can run in KRaft mode",
-                Task::Undo => "Revert the changes to the directories",
-                Task::FindProcess | Task::ReadSettings => "Look for the processes of the nodes",
-                Task::Revert(task) => task.title(),
-            },
-            Step::Await(Condition::Shadow) => "Wait for the shadow phase",
-            Step::Await(Condition::DualWrite) => "Wait for dual write",
-            Step::Await(Condition::Leaders) => "Wait until the partitions have leaders",
-            Step::Await(Condition::Replicas) => "Wait until all replicas are in sync",
-            Step::Await(Condition::Healthy) => "Wait until all replicas and controllers have caught up",
-            Step::Confirm => "Confirm the point of no return",
-            Step::ConfirmOutage => "Confirm the outage",
-            Step::Resume(Group::Controllers) => "Start the controllers again",
-            Step::Resume(_) => "Start the brokers in KRaft mode again",
-            Step::StopBrokers => "Stop the brokers",
-            Step::StopControllers => "Stop the controllers",
-            Step::StartBrokers(setup) => return format!("Start the brokers with {}", software(setup)),
-            Step::StartControllers(setup) => {
-                return format!("Start the controllers with {}", software(setup));
-            }
-            Step::RestartBrokers(setup) => match setup.stage {
+            Step::Cluster(operation) => operation.row(),
+            Step::Run(task, _) => task.row(),
+            Step::Await(condition) => condition.row(),
+            Step::Confirm => check("Confirm the point of no return"),
+            Step::ConfirmOutage => check("Confirm the outage"),
+            Step::Resume(Group::Controllers) => change("Start the controllers again"),
+            Step::Resume(_) => change("Start the brokers in KRaft mode again"),
+            Step::StopBrokers => change("Stop the brokers"),
+            Step::StopControllers => change("Stop the controllers"),
+            Step::StartBrokers(_) => change("Start the brokers with PROGRAM"),
+            Step::StartControllers(_) => change("Start the controllers with PROGRAM"),
+            Step::RestartBrokers(setup) => change(match setup.stage {
                 Stage::Migration => "Restart the brokers in migration mode",
                 Stage::Kraft => "Restart the brokers in KRaft mode",
                 Stage::Original | Stage::Rollback | Stage::Revert(_) => {
                     "Restart the brokers in ZooKeeper mode"
                 }
-                Stage::Upgrade | Stage::Final => {
-                    return format!("Restart the brokers with {}", software(setup));
-                }
-            },
-            Step::RestartControllers(setup) => {
-                return format!("Restart the controllers with {}", software(setup));
+                Stage::Upgrade | Stage::Final => "Restart the brokers with PROGRAM",
+            }),
+            Step::RestartControllers(_) => change("Restart the controllers with PROGRAM"),
+        }
+    }
+
+    /// Returns true if the step changes nothing. A resumed run repeats the checks since the last change,
+    /// because their results may be weeks old.
+    pub(crate) fn is_check(self) -> bool {
+        self.row().is_check
+    }
+
+    /// Returns the nodes that the step starts with a new setup, and that setup.
+    pub(crate) fn starts(self) -> Option<(Group, Setup)> {
+        match self {
+            Step::StartBrokers(setup) | Step::RestartBrokers(setup) => Some((Group::Brokers, setup)),
+            Step::StartControllers(setup) | Step::RestartControllers(setup) => {
+                Some((Group::Controllers, setup))
             }
-        }
-        .to_owned()
-    }
-}
-
-impl RevertTask {
-    fn title(self) -> &'static str {
-        match self {
-            RevertTask::Export => "Export the metadata for the checks",
-            RevertTask::Check => "Check the brokers' directories",
-            RevertTask::ExportFinal => "Export the final metadata",
-            RevertTask::CheckFinal => "Check the brokers' directories again, and record the offsets",
-            RevertTask::CheckStopped => "Check that no node has run since the export",
-            RevertTask::Apply => "Prepare the brokers' directories for ZooKeeper mode",
-            RevertTask::Undo => "Restore the brokers' directories",
-            RevertTask::SetAside => "Set the controllers' directories aside",
+            _ => None,
         }
     }
-}
 
-impl RevertOperation {
-    fn title(self) -> &'static str {
-        match self {
-            RevertOperation::Check => "Check the metadata",
-            RevertOperation::CheckFinal => "Check the final metadata",
-            RevertOperation::Apply => "Back up ZooKeeper, and write the metadata to it",
-            RevertOperation::Undo => "Restore ZooKeeper from the backup",
-            RevertOperation::Verify => "Verify the messages and group offsets",
+    pub(crate) fn title(self, manifest: &Manifest) -> String {
+        let title = self.row().title;
+        match self.starts() {
+            Some((_, setup)) => title.replace("PROGRAM", &setup.program.software(manifest)),
+            None => title.replace("RELEASE", &manifest.release.to_string()),
         }
     }
 }

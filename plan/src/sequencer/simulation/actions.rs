@@ -198,23 +198,12 @@ impl Cluster {
     fn run(&mut self, task: Task, node: NodeId) {
         let is_stopped = !self.processes.contains_key(&node);
         match task {
-            Task::Check
-            | Task::Recheck
-            | Task::CheckKraft
-            | Task::CheckPrepared
-            | Task::CheckRestart
-            | Task::FindProcess
-            | Task::ReadSettings
-            | Task::Revert(_) => {
-                return;
-            }
             Task::Prepare | Task::Format => {
                 if task == Task::Format || self.has_valid_capture {
                     self.prepared.insert(node);
                 }
                 self.written.insert(node);
             }
-            Task::ReadCoordinators | Task::ReadProducers => return,
             Task::Undo => {
                 self.prepared.remove(&node);
                 self.written.remove(&node);
@@ -222,6 +211,7 @@ impl Cluster {
                     self.phase = Phase::Zookeeper;
                 }
             }
+            _ => return assert!(task.row().is_check, "{task:?} has no model"),
         }
         self.check(is_stopped, Violation::RunningProcess);
     }
