@@ -72,7 +72,7 @@ impl Situation<'_> {
             };
             let is_interrupted = self.history.process(id) != Process::Ready && !self.is_listening(id);
             // A controller's last launch may belong to an attempt that was rolled back.
-            let has_run = node.broker.is_some() || self.history.attempt.handled.contains(&id);
+            let has_run = node.broker.is_some() || self.history.may_have_run(id);
             (has_run && !next.is_empty()).then_some(Restart {
                 running,
                 next,
@@ -85,7 +85,7 @@ impl Situation<'_> {
     /// Returns true if the brokers take over the decisions that the controllers have been making.
     fn returns_to_zookeeper(&self) -> bool {
         matches!(
-            (self.history.goal, self.manifest.method),
+            (self.history.goal(), self.manifest.method),
             (Goal::Revert(_), _) | (Goal::RollBack, Method::Online)
         )
     }

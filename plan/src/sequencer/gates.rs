@@ -197,7 +197,7 @@ impl<'a> Situation<'a> {
     /// Opens if every partition that had a leader before the outage has one again.
     pub(super) fn have_leaders(&self) -> Gate {
         let mut names = self.leaderless()?;
-        if let Some(order) = &self.history.attempt.order {
+        if let Some(order) = self.history.order() {
             names.retain(|name| order.leaderless.binary_search(name).is_err());
         }
         require(names.is_empty(), || {

@@ -1,17 +1,16 @@
 //! The state that follows from replaying the journal. The sequencer has no other durable state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
+use super::attempt::{Attempt, FINALIZE};
 use super::journal::{Event, Order, outline};
+use super::procedure::Procedure;
 use super::revert::Revert;
 use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
-use super::table::Condition;
-use super::{Action, Entry, Goal, Launch, Operation, Rejection, Task};
-use crate::{Manifest, Method, Stage};
-
-const FINALIZE: Step = Step::Cluster(Operation::Finalize);
+use super::{Action, Entry, Goal, Launch, Rejection, Task};
+use crate::{Manifest, Stage};
 
 /// The last known state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,39 +25,14 @@ pub(super) enum Process {
     Starting { since: Timestamp, has_failed: bool },
 }
 
-/// The state of one migration attempt and its rollback.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Attempt {
-    /// The nodes that were stopped or started.
-    pub(super) handled: BTreeSet<NodeId>,
-    /// The nodes whose directories need [`Task::Undo`] in a rollback.
-    pub(super) written: BTreeSet<NodeId>,
-    pub(super) order: Option<Order>,
-    /// True from when all brokers have stopped until all have started again.
-    pub(super) is_in_outage: bool,
-    /// The brokers that were observed running during the outage.
-    pub(super) invalidated_by: Option<Vec<NodeId>>,
-    stopped_at: Option<Timestamp>,
-    pub(super) downtime_ms: Option<i64>,
-    pub(super) has_migration_brokers: bool,
-    pub(super) has_reached_dual_write: bool,
-    pub(super) has_requested_finalize: bool,
-    pub(super) is_past_rollback: bool,
-}
-
 #[derive(Clone, Debug)]
 pub(super) struct History {
-    pub(super) goal: Goal,
-    pub(super) steps: Vec<Step>,
-    /// The index of the first unfinished step.
-    pub(super) next: usize,
-    /// The index at which a resumed run continues: only checks lie between it and `next`.
-    pub(super) resume_at: usize,
     pub(super) launches: BTreeMap<NodeId, Launch>,
     processes: BTreeMap<NodeId, Process>,
     /// The last action that changes something, unless it reported success.
     pub(super) in_doubt: Option<Action>,
-    has_raised_protocol: bool,
+    /// The migration or its rollback. A revert leaves it and `attempt` unchanged.
+    migration: Procedure,
     pub(super) attempt: Attempt,
     pub(super) revert: Option<Revert>,
 }
@@ -67,17 +41,13 @@ impl History {
     pub(super) fn replay(manifest: &Manifest, journal: &[Entry]) -> Result<History, Rejection> {
         let brokers = Group::Brokers.ids(manifest);
         let mut history = History {
-            goal: Goal::Migrate,
-            steps: migration_steps(manifest, false),
-            next: 0,
-            resume_at: 0,
+            migration: Procedure::new(Goal::Migrate, migration_steps(manifest, false)),
             launches: brokers
                 .iter()
                 .map(|&id| (id, Setup::ORIGINAL.launch(id)))
                 .collect(),
             processes: brokers.iter().map(|&id| (id, Process::Ready)).collect(),
             in_doubt: None,
-            has_raised_protocol: false,
             attempt: Attempt::default(),
             revert: None,
         };
@@ -107,14 +77,43 @@ impl History {
         }
     }
 
+    /// Returns the procedure of the current goal.
+    pub(super) fn procedure(&self) -> &Procedure {
+        self.revert
+            .as_ref()
+            .map_or(&self.migration, |revert| &revert.procedure)
+    }
+
+    fn procedure_mut(&mut self) -> &mut Procedure {
+        self.revert
+            .as_mut()
+            .map_or(&mut self.migration, |revert| &mut revert.procedure)
+    }
+
+    pub(super) fn goal(&self) -> Goal {
+        self.procedure().goal
+    }
+
+    /// Returns the order of the current goal's outage; `None` until it is chosen.
+    pub(super) fn order(&self) -> Option<&Order> {
+        let of_revert = self.revert.as_ref().map(|revert| &revert.order);
+        of_revert.or(self.attempt.order.as_ref())
+    }
+
+    fn order_mut(&mut self) -> Option<&mut Order> {
+        let of_revert = self.revert.as_mut().map(|revert| &mut revert.order);
+        of_revert.or(self.attempt.order.as_mut())
+    }
+
     /// Returns the first unfinished step; `None` if the goal is reached.
     pub(super) fn step(&self) -> Option<Step> {
-        self.steps.get(self.next).copied()
+        self.procedure().step()
     }
 
     /// Returns the unfinished steps.
     pub(super) fn remaining(&self) -> &[Step] {
-        &self.steps[self.next..]
+        let procedure = self.procedure();
+        &procedure.steps[procedure.next..]
     }
 
     pub(super) fn process(&self, node: NodeId) -> Process {
@@ -126,22 +125,18 @@ impl History {
         self.launches.get(&node) == Some(&setup.launch(node))
     }
 
-    pub(super) fn has_handled(&self, manifest: &Manifest, group: Group) -> bool {
-        group
-            .nodes(manifest)
-            .any(|node| self.attempt.handled.contains(&node.id))
+    /// Returns false for a controller that this attempt has not started.
+    pub(super) fn may_have_run(&self, controller: NodeId) -> bool {
+        self.revert.is_some() || self.attempt.handled.contains(&controller)
+    }
+
+    pub(super) fn is_past_rollback(&self) -> bool {
+        self.revert.is_some() || self.attempt.is_past_rollback
     }
 
     /// Returns true if a step of a rollback has finished.
-    pub(super) fn has_begun_to_revert(&self) -> bool {
-        self.goal == Goal::RollBack && self.next > 0
-    }
-
-    pub(super) fn is_at_confirmation(&self) -> bool {
-        let mut checks = self.steps[self.resume_at..]
-            .iter()
-            .take_while(|step| step.is_check());
-        checks.any(|step| *step == Step::Confirm)
+    pub(super) fn has_begun_to_roll_back(&self) -> bool {
+        self.migration.goal == Goal::RollBack && self.migration.next > 0
     }
 
     pub(super) fn apply(&mut self, manifest: &Manifest, entry: &Entry) {
@@ -166,16 +161,14 @@ impl History {
                 self.attempt.stopped_at = None;
             }
             Event::Reordered { batches } => {
-                if let Some(order) = &mut self.attempt.order {
+                if let Some(order) = self.order_mut() {
                     order.batches.clone_from(batches);
                 }
             }
             Event::CaptureInvalidated { brokers } => self.attempt.invalidated_by = Some(brokers.clone()),
             Event::Finalized => {
-                if let Some(index) = self.steps.iter().position(|step| *step == FINALIZE) {
-                    self.next = index;
-                    self.finish(FINALIZE, entry.time);
-                }
+                self.procedure_mut().move_to(|step| *step == FINALIZE);
+                self.finish(FINALIZE, entry.time);
             }
             Event::Finished { step } => self.finish(*step, entry.time),
         }
@@ -183,25 +176,13 @@ impl History {
 
     pub(super) fn begin(&mut self, manifest: &Manifest, goal: Goal) {
         self.drop_void_revert();
-        if goal != self.goal {
-            self.steps = match goal {
-                Goal::RollBack => rollback_steps(manifest, self.changes(manifest)),
-                Goal::Migrate => {
-                    self.attempt = Attempt::default();
-                    migration_steps(manifest, self.has_raised_protocol)
-                }
-                Goal::Revert(release) => self.begin_revert(manifest, release),
-                Goal::UndoRevert => self
-                    .revert
-                    .iter()
-                    .flat_map(|revert| revert.undo_steps(manifest))
-                    .collect(),
-            };
-            self.goal = goal;
-            self.resume_at = 0;
+        if goal != self.goal() {
+            self.change_goal(manifest, goal);
         }
-        self.resume_at = self.revert_resume_point().unwrap_or(self.resume_at);
-        self.next = self.resume_at;
+        if let Some(revert) = &mut self.revert {
+            revert.rewind();
+        }
+        self.procedure_mut().resume();
         self.in_doubt = None;
         if self.attempt.is_past_rollback {
             // The outage may have ended while no run was watching.
@@ -209,14 +190,34 @@ impl History {
         }
     }
 
+    fn change_goal(&mut self, manifest: &Manifest, goal: Goal) {
+        match goal {
+            Goal::RollBack => {
+                self.migration = Procedure::new(goal, rollback_steps(manifest, self.changes(manifest)));
+            }
+            Goal::Migrate => {
+                let has_raised_protocol = self.attempt.has_raised_protocol;
+                self.attempt = Attempt {
+                    has_raised_protocol,
+                    ..Attempt::default()
+                };
+                self.migration = Procedure::new(goal, migration_steps(manifest, has_raised_protocol));
+            }
+            Goal::Revert(release) => {
+                self.revert = Some(Revert::new(manifest, release, self.revert.is_some()))
+            }
+            Goal::UndoRevert => self.revert.iter_mut().for_each(|revert| revert.undo(manifest)),
+        }
+    }
+
     fn changes(&self, manifest: &Manifest) -> Changes {
         Changes {
-            has_stopped_brokers: self.has_handled(manifest, Group::Brokers),
+            has_stopped_brokers: self.attempt.has_handled(manifest, Group::Brokers),
             has_migration_brokers: self.attempt.has_migration_brokers,
             has_kraft_brokers: self.launches.values().any(|launch| launch.stage == Stage::Kraft),
-            has_controllers: self.has_handled(manifest, Group::Controllers),
+            has_controllers: self.attempt.has_handled(manifest, Group::Controllers),
             has_written: !self.attempt.written.is_empty(),
-            has_raised_protocol: self.has_raised_protocol,
+            has_raised_protocol: self.attempt.has_raised_protocol,
         }
     }
 
@@ -224,71 +225,33 @@ impl History {
         let Some(step) = self.step().filter(|step| !step.is_check()) else {
             return;
         };
-        if let Some(revert) = &mut self.revert {
-            revert.execute(step);
+        match &mut self.revert {
+            Some(revert) => revert.execute(step),
+            None => self.attempt.execute(manifest, step, action, time),
         }
         self.in_doubt = Some(action.clone());
         match action {
-            // Unless it took effect, a resumed run repeats the checks and the confirmation.
-            Action::Cluster(Operation::Finalize) => {
-                self.attempt.has_requested_finalize = true;
-                return;
-            }
-            Action::Stop(nodes) => {
-                self.set(nodes, Process::Stopping);
-                self.attempt.handled.extend(nodes);
-                if step == Step::StopBrokers {
-                    self.attempt.stopped_at.get_or_insert(time);
+            Action::Stop(nodes) => self.set(nodes, Process::Stopping),
+            Action::Start(launches) => {
+                let (since, has_failed) = (time, false);
+                for launch in launches {
+                    self.set(&[launch.node], Process::Starting { since, has_failed });
+                    self.launches.insert(launch.node, *launch);
                 }
             }
-            Action::Start(launches) => launches
-                .iter()
-                .for_each(|launch| self.start(manifest, *launch, time)),
-            Action::Run(Task::Prepare | Task::Format, nodes) => self.attempt.written.extend(nodes),
             Action::Run(..) | Action::Cluster(_) => {}
         }
-        self.resume_at = self.next;
-    }
-
-    fn start(&mut self, manifest: &Manifest, launch: Launch, since: Timestamp) {
-        let has_failed = false;
-        self.set(&[launch.node], Process::Starting { since, has_failed });
-        self.launches.insert(launch.node, launch);
-        self.attempt.handled.insert(launch.node);
-        let is_broker = manifest.brokers().any(|node| node.id == launch.node);
-        match launch.stage {
-            Stage::Migration if is_broker => {
-                self.attempt.written.insert(launch.node);
-                self.attempt.has_migration_brokers = true;
-                self.has_raised_protocol |= manifest.upgrades_brokers;
-            }
-            Stage::Final if is_broker && manifest.method == Method::Offline => {
-                self.attempt.is_past_rollback = true;
-            }
-            _ => {}
+        // Unless finalizing took effect, a resumed run repeats the checks and the confirmation.
+        if step != FINALIZE {
+            self.procedure_mut().enter();
         }
     }
 
     fn finish(&mut self, step: Step, time: Timestamp) {
-        self.next += 1;
-        if !step.is_check() {
-            self.resume_at = self.next;
-        }
-        if let Some(revert) = &mut self.revert {
-            revert.finish(step);
-        }
-        let attempt = &mut self.attempt;
-        match step {
-            Step::StopBrokers => attempt.is_in_outage = true,
-            Step::StartBrokers(_) => attempt.is_in_outage = false,
-            Step::Await(Condition::Leaders) => {
-                if let Some(stopped_at) = attempt.stopped_at.take() {
-                    attempt.downtime_ms = Some(time.0.saturating_sub(stopped_at.0));
-                }
-            }
-            Step::Await(Condition::DualWrite) => attempt.has_reached_dual_write = true,
-            FINALIZE => attempt.is_past_rollback = true,
-            _ => {}
+        self.procedure_mut().finish(step);
+        match &mut self.revert {
+            Some(revert) => revert.finish(step),
+            None => self.attempt.finish(step, time),
         }
     }
 

@@ -156,12 +156,12 @@ pub struct Position {
 pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Rejection> {
     let history = History::replay(manifest, journal)?;
     Ok(Position {
-        finished: history.next,
-        total: history.steps.len(),
+        finished: history.procedure().next,
+        total: history.procedure().steps.len(),
         next: history.step().map(|step| step.title(manifest)),
-        goal: history.goal,
-        is_at_confirmation: history.is_at_confirmation(),
-        is_past_rollback: history.attempt.is_past_rollback,
+        goal: history.goal(),
+        is_at_confirmation: history.procedure().is_at_confirmation(),
+        is_past_rollback: history.is_past_rollback(),
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,
     })

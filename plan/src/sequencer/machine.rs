@@ -103,7 +103,7 @@ impl Sequencer {
     ) -> Result<Sequencer, Rejection> {
         let mut history = History::replay(manifest, journal)?;
         check_goal(manifest, &history, goal)?;
-        let is_complete = history.goal == goal && history.step().is_none();
+        let is_complete = history.goal() == goal && history.step().is_none();
         let was_interrupted = history.in_doubt.is_some();
         let needs_finalized = matches!(goal, Goal::Revert(_)) && history.is_finalize_in_doubt();
         if !is_complete {
@@ -204,7 +204,7 @@ impl Sequencer {
         while let Some(step) = self.history.step() {
             self.announce(step);
             if self.history.is_program_check_due(step, self.programs_checked_at) {
-                self.programs_checked_at = Some(self.history.next);
+                self.programs_checked_at = Some(self.history.procedure().next);
                 self.check(Check::Programs(self.history.programs(&self.manifest)));
                 return Ok(());
             }
@@ -325,7 +325,7 @@ impl Sequencer {
 
     /// Records the beginning of this run, which continues at the first check since the last change.
     fn begin(&mut self) {
-        let (goal, plan) = (self.history.goal, outline(&self.manifest));
+        let (goal, plan) = (self.history.goal(), outline(&self.manifest));
         self.record(Event::Began { goal, plan });
         self.has_begun = true;
         self.note_progress();
@@ -351,8 +351,8 @@ impl Sequencer {
         if self.step_since.is_none() {
             self.step_since = Some(self.now);
             self.report(Progress::Started {
-                number: self.history.next + 1,
-                total: self.history.steps.len(),
+                number: self.history.procedure().next + 1,
+                total: self.history.procedure().steps.len(),
                 title: step.title(&self.manifest),
             });
         }
@@ -537,13 +537,13 @@ impl Sequencer {
         self.effects.push(Effect::Exit(Ending::Failed {
             step: step.unwrap_or_else(|| "Check the state of the cluster".to_owned()),
             problem,
-            can_roll_back: !self.history.attempt.is_past_rollback,
+            can_roll_back: !self.history.is_past_rollback(),
         }));
     }
 
     fn exit(&mut self) {
         let downtime_ms = self.history.attempt.downtime_ms;
-        self.effects.push(Effect::Exit(match self.history.goal {
+        self.effects.push(Effect::Exit(match self.history.goal() {
             _ if self.is_dry_run => Ending::Checked,
             Goal::Migrate => Ending::Migrated { downtime_ms },
             Goal::RollBack => Ending::RolledBack,
@@ -560,7 +560,7 @@ fn check_goal(manifest: &Manifest, history: &History, goal: Goal) -> Result<(), 
         Goal::Migrate | Goal::RollBack => history.revert_rejection().map_or(Ok(()), Err)?,
     }
     let attempt = &history.attempt;
-    match (history.goal, goal, &attempt.invalidated_by) {
+    match (history.goal(), goal, &attempt.invalidated_by) {
         (_, Goal::RollBack, _) if attempt.is_past_rollback => return Err(Rejection::PastRollback),
         (_, Goal::RollBack, _) => return Ok(()),
         (Goal::RollBack, _, _) if history.step().is_some() => return Err(Rejection::RollbackInProgress),

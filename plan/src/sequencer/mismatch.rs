@@ -51,7 +51,7 @@ impl Situation<'_> {
         }
         if let Some(state) = revert {
             let mismatch = self.revert_mismatch(state).map(Mismatch::Other);
-            let is_undo = self.history.goal == Goal::UndoRevert;
+            let is_undo = self.history.goal() == Goal::UndoRevert;
             return mismatch.or_else(|| self.unknown_brokers().filter(|_| !is_undo));
         }
         let by_method = match self.manifest.method {
@@ -87,7 +87,10 @@ impl Situation<'_> {
 
     fn other_migration(&self) -> Option<Mismatch> {
         let phase = self.observation.phase?;
-        let has_started = self.history.has_handled(self.manifest, Group::Controllers)
+        let has_started = self
+            .history
+            .attempt
+            .has_handled(self.manifest, Group::Controllers)
             || self.history.attempt.is_past_rollback;
         (!has_started && !matches!(phase, Phase::Zookeeper | Phase::RolledBack)).then(|| {
             Mismatch::Other(format!(
@@ -131,7 +134,12 @@ impl Situation<'_> {
     fn online_mismatch(&self) -> Option<Mismatch> {
         let attempt = &self.history.attempt;
         let phase = self.observation.phase?;
-        if attempt.is_past_rollback || !self.history.has_handled(self.manifest, Group::Controllers) {
+        if attempt.is_past_rollback
+            || !self
+                .history
+                .attempt
+                .has_handled(self.manifest, Group::Controllers)
+        {
             return None;
         }
         let is_reverted = match phase {

@@ -11,6 +11,7 @@
 //! as proof that a node has stopped or started.
 
 mod action;
+mod attempt;
 mod comparisons;
 mod effect;
 mod gates;
@@ -21,6 +22,7 @@ mod machine;
 mod mismatch;
 mod observation;
 mod outage;
+mod procedure;
 mod processes;
 mod programs;
 mod revert;

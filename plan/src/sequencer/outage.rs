@@ -16,9 +16,9 @@ impl Situation<'_> {
     pub(super) fn stop_brokers(&self) -> Gate<Decision> {
         let brokers = Group::Brokers.ids(self.manifest);
         // If an earlier run has stopped no broker, its checks may be out of date.
-        let has_begun = self.history.attempt.order.is_some()
+        let has_begun = self.history.order().is_some()
             && (self.done.has_ordered || self.are_listening("broker", &brokers).is_err());
-        if !has_begun && self.history.goal == Goal::Migrate {
+        if !has_begun && self.history.goal() == Goal::Migrate {
             return self.choose_order(&brokers);
         }
         for batch in self.batches().iter().rev() {
@@ -43,17 +43,17 @@ impl Situation<'_> {
     }
 
     fn batches(&self) -> &[Vec<NodeId>] {
-        let order = self.history.attempt.order.as_ref();
+        let order = self.history.order();
         order.map_or(&[], |order| &order.batches)
     }
 
     fn outage_warnings(&self) -> Vec<String> {
-        let (Some(order), true) = (&self.history.attempt.order, self.done.stopped.is_empty()) else {
+        let (Some(order), true) = (self.history.order(), self.done.stopped.is_empty()) else {
             return Vec::new();
         };
         let mut warnings =
             vec!["all partitions are unavailable until the brokers have started again".to_owned()];
-        if order.batches.len() > 1 && self.history.goal == Goal::Migrate {
+        if order.batches.len() > 1 && self.history.goal() == Goal::Migrate {
             warnings.push(
                 "unclean leader election is enabled, so the brokers stop one at a time and start in reverse order"
                     .to_owned(),
@@ -70,7 +70,7 @@ impl Situation<'_> {
 
     pub(super) fn stop_controllers(&self) -> Gate<Decision> {
         let mut controllers = Group::Controllers.ids(self.manifest);
-        controllers.retain(|node| self.history.attempt.handled.contains(node));
+        controllers.retain(|node| self.history.may_have_run(*node));
         if let Some(stop) = self.stop_together(&controllers) {
             return Ok(Decision::Execute(stop, Vec::new()));
         }
@@ -170,7 +170,7 @@ impl Situation<'_> {
         let foreign = select(nodes, |node| {
             is_stopped(node) && self.is_listening(node) && !self.done.stopped.contains(&node)
         });
-        if !foreign.is_empty() && !matches!(self.history.goal, Goal::RollBack | Goal::UndoRevert) {
+        if !foreign.is_empty() && !matches!(self.history.goal(), Goal::RollBack | Goal::UndoRevert) {
             return Ok(Some(Decision::Fail(format!(
                 "a process that this plan has not started is using the port of {}; stop it",
                 named(noun, &foreign)
@@ -197,7 +197,7 @@ impl Situation<'_> {
             return self.are_listening(noun, nodes).map(|()| None);
         }
         self.are_closed(noun, &stopped)?;
-        if matches!(self.history.goal, Goal::RollBack | Goal::Revert(_)) {
+        if matches!(self.history.goal(), Goal::RollBack | Goal::Revert(_)) {
             // A broker exits if the znode of its previous session still exists.
             self.have_left_zookeeper(&stopped)?;
         }

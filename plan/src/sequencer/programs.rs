@@ -22,15 +22,15 @@ impl History {
     /// is the index of the step at which this run last checked the programs.
     pub(super) fn is_program_check_due(&self, step: Step, checked_at: Option<usize>) -> bool {
         match step {
-            Step::Confirm | Step::ConfirmOutage => checked_at != Some(self.next),
-            Step::StartBrokers(_) if self.can_undo() => checked_at != Some(self.next),
+            Step::Confirm | Step::ConfirmOutage => checked_at != Some(self.procedure().next),
+            Step::StartBrokers(_) if self.can_undo() => checked_at != Some(self.procedure().next),
             _ => checked_at.is_none() && !step.is_check(),
         }
     }
 
     /// Returns the check of the transactions that `action` relies on.
     pub(super) fn exposes_transactions(&self, action: &Action) -> Option<RestartPoint> {
-        match (self.goal, self.step()?, action) {
+        match (self.goal(), self.step()?, action) {
             (_, _, Action::Cluster(Operation::Finalize))
             | (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(_)) => Some(RestartPoint::Rolling),
             (Goal::Revert(_), Step::StopBrokers, _) => Some(RestartPoint::RevertStop),
@@ -44,7 +44,7 @@ impl History {
         let mut fallback = Vec::new();
         if self.can_undo() {
             fallback = launches(&Step::Resume(Group::All));
-        } else if self.goal == Goal::Migrate && !self.attempt.is_past_rollback {
+        } else if self.goal() == Goal::Migrate && !self.attempt.is_past_rollback {
             let brokers = manifest.brokers();
             fallback.extend(brokers.filter_map(|node| self.launches.get(&node.id)));
             if self.attempt.handled.is_empty() {

@@ -6,16 +6,15 @@
 //!     └──────────────────────────────────────────┘
 //! ```
 //!
-//! A revert sets the migration aside, and an undo restores it. Neither waits for a healthy cluster.
-
-use std::mem;
+//! After an undo, the migration continues where it was. Neither a revert nor an undo waits for a healthy cluster.
 
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::named;
-use super::history::{Attempt, History};
+use super::history::History;
 use super::journal::Order;
+use super::procedure::Procedure;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step, check_transactions, included};
 use super::table::Condition;
@@ -29,23 +28,15 @@ const WRITE_ZOOKEEPER: Step = operate(RevertOperation::Apply);
 const WRITE_BROKERS: Step = run(RevertTask::Apply, Group::Brokers);
 const RESTORE_ZOOKEEPER: Step = operate(RevertOperation::Undo);
 
-/// A revert, and the migration that it has interrupted or followed.
+/// The state of a revert and of its undo.
 #[derive(Clone, Debug)]
 pub(super) struct Revert {
     pub(super) state: RevertState,
     /// True once an action may have changed the cluster.
     has_acted: bool,
     has_written_brokers: bool,
-    migration: Migration,
-}
-
-/// The parts of a [`History`] that a revert replaces.
-#[derive(Clone, Debug)]
-struct Migration {
-    steps: Vec<Step>,
-    next: usize,
-    resume_at: usize,
-    attempt: Attempt,
+    pub(super) procedure: Procedure,
+    pub(super) order: Order,
 }
 
 const fn run(task: RevertTask, group: Group) -> Step {
@@ -88,16 +79,53 @@ fn revert_steps(manifest: &Manifest, release: ZkRelease) -> Vec<Step> {
 }
 
 impl Revert {
-    pub(super) fn undo_steps(&self, manifest: &Manifest) -> Vec<Step> {
+    /// Begins a revert. `has_acted` is true if it replaces an undo that has only nodes left to start.
+    pub(super) fn new(manifest: &Manifest, release: ZkRelease, has_acted: bool) -> Revert {
+        Revert {
+            state: RevertState {
+                release,
+                has_written: false,
+                is_past_undo: false,
+            },
+            has_acted,
+            has_written_brokers: false,
+            procedure: Procedure::new(Goal::Revert(release), revert_steps(manifest, release)),
+            // The brokers stop together. Their starts are ordered when the last leaders are known.
+            order: Order {
+                batches: vec![Group::Brokers.ids(manifest)],
+                leaderless: Vec::new(),
+            },
+        }
+    }
+
+    /// Begins the undo.
+    pub(super) fn undo(&mut self, manifest: &Manifest) {
         let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
-        included([
+        let steps = included([
             (self.has_written_brokers, Step::StopBrokers),
             (self.has_written_brokers, run(RevertTask::Undo, Group::Brokers)),
             (self.state.has_written, RESTORE_ZOOKEEPER),
             (true, check_transactions(RestartPoint::UndoStart)),
             (has_controllers, Step::Resume(Group::Controllers)),
             (true, Step::Resume(Group::Brokers)),
-        ])
+        ]);
+        self.procedure = Procedure::new(Goal::UndoRevert, steps);
+    }
+
+    /// Returns to the step at which a revert resumes, which can precede its last change.
+    pub(super) fn rewind(&mut self) {
+        let procedure = &mut self.procedure;
+        match procedure.goal {
+            // The nodes may have run for days since.
+            Goal::Revert(_) if !self.state.has_written => procedure.move_to(|_| true),
+            // The writes are idempotent, and check the files that the operator may have edited since.
+            Goal::Revert(_) if !self.state.is_past_undo => procedure.move_to(|step| *step == CHECK_STOPPED),
+            // A broker may have been stopped because it ran the wrong release.
+            Goal::Revert(_) if procedure.step().is_some_and(Step::is_check) => {
+                procedure.move_to(|step| matches!(step, Step::StartBrokers(_)));
+            }
+            _ => {}
+        }
     }
 
     /// Notes that an action of `step`, which is not a check, is about to run.
@@ -116,70 +144,21 @@ impl Revert {
 }
 
 impl History {
-    /// Sets the migration aside, unless an unfinished undo has left it there. Returns the steps of the revert.
-    pub(super) fn begin_revert(&mut self, manifest: &Manifest, release: ZkRelease) -> Vec<Step> {
-        let attempt = mem::take(&mut self.attempt);
-        self.attempt.is_past_rollback = true;
-        self.attempt.handled.extend(Group::All.ids(manifest));
-        // The brokers stop together. Their starts are ordered when the last leaders are known.
-        self.attempt.order = Some(Order {
-            batches: vec![Group::Brokers.ids(manifest)],
-            leaderless: Vec::new(),
-        });
-        let revert = self.revert.get_or_insert(Revert {
-            state: RevertState {
-                release,
-                has_written: false,
-                is_past_undo: false,
-            },
-            has_acted: false,
-            has_written_brokers: false,
-            migration: Migration {
-                steps: mem::take(&mut self.steps),
-                next: self.next,
-                resume_at: self.resume_at,
-                attempt,
-            },
-        });
-        revert.state.release = release;
-        revert_steps(manifest, release)
-    }
-
-    /// Restores the migration if a revert has changed nothing, or is completely undone. Call it between runs.
+    /// Returns to the migration if a revert has changed nothing, or is completely undone. Call it between runs.
     pub(super) fn drop_void_revert(&mut self) {
-        let is_undone = self.goal == Goal::UndoRevert && self.step().is_none();
-        if let Some(Revert { migration, .. }) = self.revert.take_if(|revert| is_undone || !revert.has_acted) {
-            (self.goal, self.steps, self.attempt) = (Goal::Migrate, migration.steps, migration.attempt);
-            (self.next, self.resume_at) = (migration.next, migration.resume_at);
-        }
-    }
-
-    /// Returns the index of the step at which a revert resumes; `None` if the usual rule applies.
-    pub(super) fn revert_resume_point(&self) -> Option<usize> {
-        let state = self.revert.as_ref()?.state;
-        let mut steps = self.steps.iter();
-        match self.goal {
-            // The nodes may have run for days since.
-            Goal::Revert(_) if !state.has_written => Some(0),
-            // The writes are idempotent, and check the files that the operator may have edited since.
-            Goal::Revert(_) if !state.is_past_undo => steps.position(|step| *step == CHECK_STOPPED),
-            // A broker may have been stopped because it ran the wrong release.
-            Goal::Revert(_) if self.step()?.is_check() => {
-                steps.position(|step| matches!(step, Step::StartBrokers(_)))
-            }
-            _ => None,
-        }
+        let is_undone = self.goal() == Goal::UndoRevert && self.step().is_none();
+        self.revert.take_if(|revert| is_undone || !revert.has_acted);
     }
 
     /// Returns true if a request to finalize has an unknown outcome.
     pub(super) fn is_finalize_in_doubt(&self) -> bool {
-        self.goal == Goal::Migrate && self.attempt.has_requested_finalize && !self.attempt.is_past_rollback
+        self.goal() == Goal::Migrate && self.attempt.has_requested_finalize && !self.attempt.is_past_rollback
     }
 
     /// Returns why the migration can be neither continued nor rolled back; `None` if there is no revert.
     pub(super) fn revert_rejection(&self) -> Option<Rejection> {
         let release = self.revert.as_ref()?.state.release;
-        Some(match (self.goal, self.step()) {
+        Some(match (self.goal(), self.step()) {
             (Goal::UndoRevert, _) => Rejection::UndoInProgress,
             (_, Some(_)) => Rejection::RevertInProgress,
             (_, None) => Rejection::Reverted(release),
@@ -194,7 +173,7 @@ impl History {
             }
             return release.map(drop).ok_or(Rejection::NothingToUndo);
         };
-        match (self.goal, release) {
+        match (self.goal(), release) {
             (_, None) if state.is_past_undo => Err(Rejection::PastUndo),
             (Goal::UndoRevert, Some(_)) if state.has_written => Err(Rejection::UndoInProgress),
             (Goal::Revert(_), Some(other)) if other != state.release => {
@@ -222,8 +201,8 @@ impl Situation<'_> {
             ));
         }
         let history = self.history;
-        let is_stopped = history.goal != Goal::UndoRevert
-            && history.steps[..history.next].contains(&Step::StopBrokers)
+        let is_stopped = history.goal() != Goal::UndoRevert
+            && !history.remaining().contains(&Step::StopBrokers)
             && history.step() != Some(Step::StopControllers);
         let running: Vec<NodeId> = self.observation.listening.iter().copied().collect();
         let fix = if state.has_written {

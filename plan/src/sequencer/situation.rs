@@ -62,12 +62,12 @@ impl Situation<'_> {
             "the last action did not report success, and may still take effect".to_owned()
         })?;
         let attempt = &self.history.attempt;
-        if attempt.is_past_rollback {
+        if self.history.is_past_rollback() {
             // ZooKeeper may be gone, and the only controller may be the node that has to be started.
             return Ok(());
         }
         // ZooKeeper does not show whether a migration was finalized.
-        if attempt.has_requested_finalize && !self.history.has_begun_to_revert() {
+        if attempt.has_requested_finalize && !self.history.has_begun_to_roll_back() {
             self.controllers()?;
         }
         self.phase().map(drop)
@@ -75,7 +75,7 @@ impl Situation<'_> {
 
     pub(super) fn decide(&self, step: Step) -> Gate<Decision> {
         let attempt = &self.history.attempt;
-        if !self.is_rollback() && !attempt.is_past_rollback {
+        if !self.is_rollback() && !self.history.is_past_rollback() {
             if attempt.has_requested_finalize && self.observation.phase == Some(Phase::Finalized) {
                 return Ok(Decision::Record(Event::Finalized));
             }
@@ -152,7 +152,7 @@ impl Situation<'_> {
     }
 
     pub(super) fn is_rollback(&self) -> bool {
-        self.history.goal == Goal::RollBack
+        self.history.goal() == Goal::RollBack
     }
 
     /// Returns true if a node that is not up has had enough time since an earlier run started it.
