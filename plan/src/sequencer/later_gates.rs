@@ -54,7 +54,7 @@ impl Situation<'_> {
         self.health()?;
         let is_current = self.history.step() == Some(Step::RestartBrokers(setup));
         let is_started_first = |&broker: &NodeId| {
-            let is_pending = self.is_rollback() || (is_current && !self.is_restarted(broker, setup));
+            let is_pending = self.policy.repairs_brokers || (is_current && !self.is_restarted(broker, setup));
             is_pending && self.are_live(vec![broker]).is_err()
         };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();

@@ -316,6 +316,7 @@ impl Sequencer {
         Situation {
             manifest: &self.manifest,
             options: self.options,
+            policy: self.history.goal().policy(),
             history: &self.history,
             done: &self.done,
             observation,

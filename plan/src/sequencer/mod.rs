@@ -22,6 +22,7 @@ mod machine;
 mod mismatch;
 mod observation;
 mod outage;
+mod policy;
 mod procedure;
 mod processes;
 mod programs;

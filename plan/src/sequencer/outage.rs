@@ -9,7 +9,7 @@ use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
 use super::step::{Group, Setup, combined_nodes_needed};
-use super::{Action, Goal, Launch};
+use super::{Action, Launch};
 use crate::{Manifest, Stage};
 
 impl Situation<'_> {
@@ -18,7 +18,7 @@ impl Situation<'_> {
         // If an earlier run has stopped no broker, its checks may be out of date.
         let has_begun = self.history.order().is_some()
             && (self.done.has_ordered || self.are_listening("broker", &brokers).is_err());
-        if !has_begun && self.history.goal() == Goal::Migrate {
+        if !has_begun && self.policy.orders_stops {
             return self.choose_order(&brokers);
         }
         for batch in self.batches().iter().rev() {
@@ -26,7 +26,7 @@ impl Situation<'_> {
                 return Ok(Decision::Execute(stop, self.outage_warnings()));
             }
             self.are_closed("broker", batch)?;
-            if self.history.revert.is_none() {
+            if self.policy.stops_in_zookeeper_mode {
                 self.have_left_zookeeper(batch)?;
             }
         }
@@ -53,7 +53,7 @@ impl Situation<'_> {
         };
         let mut warnings =
             vec!["all partitions are unavailable until the brokers have started again".to_owned()];
-        if order.batches.len() > 1 && self.history.goal() == Goal::Migrate {
+        if order.batches.len() > 1 && self.policy.orders_stops {
             warnings.push(
                 "unclean leader election is enabled, so the brokers stop one at a time and start in reverse order"
                     .to_owned(),
@@ -93,13 +93,12 @@ impl Situation<'_> {
                 return Ok(decision);
             }
             self.are_serving(batch, setup.stage)?;
-            if self.history.revert.is_some() && self.batches().last() != Some(batch) {
+            if self.policy.awaits_elections && self.batches().last() != Some(batch) {
                 self.are_elected(batch)?;
             }
         }
         let brokers = Group::Brokers.ids(self.manifest);
-        if self.is_rollback() {
-            // A broker that was never observed to stop may be in a controlled shutdown.
+        if self.policy.awaits_replicas {
             self.are_in_sync(&brokers)?;
             self.have_leaders()?;
         }
@@ -166,11 +165,10 @@ impl Situation<'_> {
         launch: &dyn Fn(NodeId) -> Launch,
     ) -> Gate<Option<Decision>> {
         let is_stopped = |node: NodeId| self.history.process(node) == Process::Stopped;
-        // A rollback and an undo keep the nodes that are still running.
         let foreign = select(nodes, |node| {
             is_stopped(node) && self.is_listening(node) && !self.done.stopped.contains(&node)
         });
-        if !foreign.is_empty() && !matches!(self.history.goal(), Goal::RollBack | Goal::UndoRevert) {
+        if !foreign.is_empty() && !self.policy.keeps_running_nodes {
             return Ok(Some(Decision::Fail(format!(
                 "a process that this plan has not started is using the port of {}; stop it",
                 named(noun, &foreign)
@@ -197,7 +195,7 @@ impl Situation<'_> {
             return self.are_listening(noun, nodes).map(|()| None);
         }
         self.are_closed(noun, &stopped)?;
-        if matches!(self.history.goal(), Goal::RollBack | Goal::Revert(_)) {
+        if self.policy.starts_in_zookeeper_mode {
             // A broker exits if the znode of its previous session still exists.
             self.have_left_zookeeper(&stopped)?;
         }

@@ -30,8 +30,9 @@ impl Situation<'_> {
         self.can_run(setup.stage)?;
         let live = &self.health()?.brokers;
         // A broker that is down for another reason would otherwise keep the gates of a rollback closed.
-        let is_lost =
-            |id: &NodeId| self.is_rollback() && !live.contains_key(id) && !self.done.started.contains(id);
+        let is_lost = |id: &NodeId| {
+            self.policy.repairs_brokers && !live.contains_key(id) && !self.done.started.contains(id)
+        };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();
         let pending = brokers.filter(|id| !self.is_restarted(*id, setup) || is_lost(id));
         // Restarting the controller last moves the controller role only once.
@@ -77,15 +78,16 @@ impl Situation<'_> {
     /// Returns a warning for the other partitions.
     pub(super) fn can_stop_broker(&self, broker: NodeId) -> Gate<Option<String>> {
         let health = self.health()?;
-        if !health.brokers.contains_key(&broker) && (self.is_rollback() || !self.is_listening(broker)) {
+        if !health.brokers.contains_key(&broker)
+            && (self.policy.repairs_brokers || !self.is_listening(broker))
+        {
             return self.degraded_warning(broker);
         }
         let mut others = Group::Brokers.ids(self.manifest);
         others.retain(|&other| other != broker);
         self.are_live(others)?;
         match self.phase()? {
-            // A difference between ZooKeeper and KRaft can be the reason for a rollback.
-            Phase::DualWrite if !self.is_rollback() => self.has_parity()?,
+            Phase::DualWrite if self.policy.requires_parity => self.has_parity()?,
             Phase::Zookeeper | Phase::Shadow | Phase::RolledBack => {
                 let has_controller = self.observation.zookeeper_controller.is_some();
                 require(has_controller, || "no broker is the controller".to_owned())?;
@@ -191,7 +193,7 @@ impl Situation<'_> {
     /// Opens unless the node is booting. A rollback does not wait for a start that it reverts, which may hang.
     fn can_interrupt(&self, node: NodeId, setup: Setup, is_up: bool) -> Gate {
         let was_stopped = matches!(self.history.process(node), Process::Stopping | Process::Stopped);
-        if is_up || was_stopped || (self.is_rollback() && !self.history.has_launch(node, setup)) {
+        if is_up || was_stopped || (self.policy.repairs_brokers && !self.history.has_launch(node, setup)) {
             return Ok(());
         }
         self.are_not_booting(&[node])

@@ -9,6 +9,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use super::gates::{Gate, Wait, require};
 use super::history::{History, Process};
 use super::journal::Event;
+use super::policy::Policy;
 use super::step::{Group, Step};
 use super::table::Condition;
 use super::{Action, Goal, Observation, Options, Task};
@@ -48,6 +49,7 @@ pub(super) struct Done {
 pub(super) struct Situation<'a> {
     pub(super) manifest: &'a Manifest,
     pub(super) options: Options,
+    pub(super) policy: Policy,
     pub(super) history: &'a History,
     pub(super) done: &'a Done,
     pub(super) observation: &'a Observation,
