@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::attempt::{Attempt, FINALIZE};
-use super::journal::{Event, Order, outline};
+use super::journal::{Event, Order};
 use super::procedure::Procedure;
 use super::revert::Revert;
 use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
@@ -51,7 +51,19 @@ impl History {
             attempt: Attempt::default(),
             revert: None,
         };
+        // A run that did not record its steps had this build's changes, but possibly fewer checks.
+        let mut may_lack_checks = false;
         for (line, entry) in (1..).zip(journal) {
+            match &entry.event {
+                Event::Began(header) => may_lack_checks = header.steps.is_none(),
+                Event::Finished { step } if may_lack_checks => {
+                    history.procedure_mut().skip_checks(Some(*step))
+                }
+                Event::Executing { action } if may_lack_checks && !action.is_check() => {
+                    history.procedure_mut().skip_checks(None);
+                }
+                _ => {}
+            }
             if let Some(problem) = history.misfit(manifest, &entry.event, line == 1) {
                 return Err(Rejection::Journal { line, problem });
             }
@@ -64,12 +76,7 @@ impl History {
     /// Returns why an event cannot follow the earlier ones.
     fn misfit(&self, manifest: &Manifest, event: &Event, is_first: bool) -> Option<String> {
         match event {
-            Event::Began { plan, .. } => (*plan != outline(manifest)).then(|| {
-                format!(
-                    "it belongs to the {plan}, but the plan is the {}",
-                    outline(manifest)
-                )
-            }),
+            Event::Began(header) => header.misfit(manifest),
             _ if is_first => Some("the beginning of the journal is missing".to_owned()),
             Event::Finished { step } => (self.step() != Some(*step))
                 .then(|| format!("\"{}\" is not the next step", step.title(manifest))),
@@ -141,7 +148,7 @@ impl History {
 
     pub(super) fn apply(&mut self, manifest: &Manifest, entry: &Entry) {
         match &entry.event {
-            Event::Began { goal, .. } => self.begin(manifest, *goal),
+            Event::Began(header) => self.begin(manifest, header.goal, header.steps.as_deref()),
             Event::Executing { action } => self.execute(manifest, action, entry.time),
             Event::Succeeded => match self.in_doubt.take() {
                 Some(Action::Stop(nodes)) => self.set(&nodes, Process::Stopped),
@@ -174,7 +181,8 @@ impl History {
         }
     }
 
-    pub(super) fn begin(&mut self, manifest: &Manifest, goal: Goal) {
+    /// Begins a run with its `recorded` steps, or else with this build's.
+    pub(super) fn begin(&mut self, manifest: &Manifest, goal: Goal, recorded: Option<&[Step]>) {
         self.drop_void_revert();
         if goal != self.goal() {
             self.change_goal(manifest, goal);
@@ -182,7 +190,7 @@ impl History {
         if let Some(revert) = &mut self.revert {
             revert.rewind();
         }
-        self.procedure_mut().resume();
+        self.procedure_mut().resume(recorded);
         self.in_doubt = None;
         if self.attempt.is_past_rollback {
             // The outage may have ended while no run was watching.

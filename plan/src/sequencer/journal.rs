@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::header::Header;
 use super::history::History;
 use super::step::Step;
 use super::{Action, Goal, Launch};
@@ -24,8 +24,8 @@ pub struct Entry {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub(super) enum Event {
-    /// A run has begun. `plan` is the [`outline`] of its manifest.
-    Began { goal: Goal, plan: String },
+    /// A run has begun.
+    Began(Header),
     /// The action is executed next.
     Executing { action: Action },
     /// The last action reported success.
@@ -176,26 +176,4 @@ pub fn require_no_revert(manifest: &Manifest, journal: &[Entry]) -> Result<(), R
     History::replay(manifest, journal)?
         .revert_rejection()
         .map_or(Ok(()), Err)
-}
-
-/// Describes the parts of a manifest that determine the steps, and therefore the meaning of a journal.
-pub(super) fn outline(manifest: &Manifest) -> String {
-    format!(
-        "{} migration of cluster {} to Kafka {}, brokers {}, controllers {}{}{}",
-        manifest.method,
-        manifest.cluster_id,
-        manifest.release,
-        manifest.brokers().map(|node| node.id).join(" "),
-        manifest.controllers().map(|node| node.id).join(" "),
-        if manifest.upgrades_brokers {
-            ", through Kafka 3.9"
-        } else {
-            ""
-        },
-        if manifest.keeps_controllers {
-            ", keeping the controllers"
-        } else {
-            ""
-        },
-    )
 }

@@ -10,8 +10,9 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::comparisons::Compared;
 use super::gates::{Gate, Wait};
+use super::header::Header;
 use super::history::History;
-use super::journal::{Event, outline};
+use super::journal::Event;
 use super::mismatch::{Mismatch, stale_capture};
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::Step;
@@ -107,7 +108,7 @@ impl Sequencer {
         let was_interrupted = history.in_doubt.is_some();
         let needs_finalized = matches!(goal, Goal::Revert(_)) && history.is_finalize_in_doubt();
         if !is_complete {
-            history.begin(manifest, goal);
+            history.begin(manifest, goal, None);
         }
         Ok(Sequencer {
             manifest: manifest.clone(),
@@ -326,8 +327,10 @@ impl Sequencer {
 
     /// Records the beginning of this run, which continues at the first check since the last change.
     fn begin(&mut self) {
-        let (goal, plan) = (self.history.goal(), outline(&self.manifest));
-        self.record(Event::Began { goal, plan });
+        self.record(Event::Began(Header::new(
+            &self.manifest,
+            self.history.procedure(),
+        )));
         self.has_begun = true;
         self.note_progress();
     }
@@ -516,9 +519,9 @@ impl Sequencer {
         self.history.apply(&self.manifest, &entry);
         match entry.event {
             _ if self.is_dry_run => {}
-            Event::Began {
+            Event::Began(Header {
                 goal: Goal::RollBack, ..
-            } if self.history.step().is_some() => self.deferred = Some(entry),
+            }) if self.history.step().is_some() => self.deferred = Some(entry),
             _ => self.effects.extend(
                 self.deferred
                     .take()

@@ -15,6 +15,7 @@ mod attempt;
 mod comparisons;
 mod effect;
 mod gates;
+mod header;
 mod history;
 mod journal;
 mod later_gates;

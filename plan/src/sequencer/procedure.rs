@@ -1,4 +1,7 @@
 //! The steps of one goal, and the progress through them.
+//!
+//! A journal can span several builds, whose steps differ. Each run is replayed with the steps that it recorded.
+//! The progress carries over to another list by the changes alone, because checks can be repeated.
 
 use super::Goal;
 use super::step::Step;
@@ -6,20 +9,27 @@ use super::step::Step;
 #[derive(Clone, Debug)]
 pub(super) struct Procedure {
     pub(super) goal: Goal,
+    /// The steps of the last run.
     pub(super) steps: Vec<Step>,
+    /// The steps that this build has for the goal.
+    own_steps: Vec<Step>,
     /// The index of the first unfinished step.
     pub(super) next: usize,
     /// The index at which a resumed run continues: only checks lie between it and `next`.
     resume_at: usize,
+    /// True if the step at `resume_at` is a change that has begun.
+    is_changing: bool,
 }
 
 impl Procedure {
     pub(super) fn new(goal: Goal, steps: Vec<Step>) -> Procedure {
         Procedure {
             goal,
+            own_steps: steps.clone(),
             steps,
             next: 0,
             resume_at: 0,
+            is_changing: false,
         }
     }
 
@@ -35,9 +45,45 @@ impl Procedure {
         checks.any(|step| *step == Step::Confirm)
     }
 
-    /// Returns to the first check since the last change.
-    pub(super) fn resume(&mut self) {
+    /// Returns to the first check since the last change, in the `recorded` steps of a run, or else in this
+    /// build's. The previous steps remain if the new ones do not begin with the changes that were made.
+    pub(super) fn resume(&mut self, recorded: Option<&[Step]>) {
+        let steps = recorded.unwrap_or(&self.own_steps);
+        if steps != self.steps
+            && let Some(index) = self.resume_point_in(steps)
+        {
+            (self.steps, self.resume_at) = (steps.to_vec(), index);
+        }
         self.next = self.resume_at;
+    }
+
+    fn resume_point_in(&self, steps: &[Step]) -> Option<usize> {
+        let begun = &self.steps[..self.resume_at + usize::from(self.is_changing)];
+        let mut changes = (1..).zip(steps).filter(|(_, step)| !step.is_check());
+        let mut end: usize = 0;
+        for change in begun.iter().filter(|step| !step.is_check()) {
+            (end, _) = changes.next().filter(|(_, step)| *step == change)?;
+        }
+        if self.is_changing {
+            return Some(end - 1);
+        }
+        if begun.last().is_some_and(|step| step.is_check()) {
+            // `move_to` has passed checks that must not run again, such as a revert's final export.
+            let first = self.steps.get(self.resume_at)?;
+            let mut checks = steps[end..].iter().take_while(|step| step.is_check());
+            end += checks.position(|step| step == first)?;
+        }
+        Some(end)
+    }
+
+    /// Skips checks until `target` or a change is next.
+    pub(super) fn skip_checks(&mut self, target: Option<Step>) {
+        while self
+            .step()
+            .is_some_and(|step| step.is_check() && Some(step) != target)
+        {
+            self.next += 1;
+        }
     }
 
     /// Continues at the first step that matches, in this run and in later ones.
@@ -50,13 +96,14 @@ impl Procedure {
 
     /// Notes that the current step has begun, so that the checks before it no longer apply.
     pub(super) fn enter(&mut self) {
+        self.is_changing = self.step().is_some_and(|step| !step.is_check());
         self.resume_at = self.next;
     }
 
     pub(super) fn finish(&mut self, step: Step) {
         self.next += 1;
         if !step.is_check() {
-            self.resume_at = self.next;
+            (self.resume_at, self.is_changing) = (self.next, false);
         }
     }
 }

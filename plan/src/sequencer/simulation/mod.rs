@@ -8,6 +8,7 @@ mod cluster;
 mod driver;
 mod dry_runs;
 mod faults;
+mod journals;
 mod mismatches;
 mod mutants;
 mod procedures;
