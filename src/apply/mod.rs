@@ -33,7 +33,7 @@ use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation,
     Sequencer, Task,
 };
-use kraft_bridge_plan::{Method, Node, Plan, Stage};
+use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_raft::storage::atomic_file::FileError;
@@ -72,10 +72,6 @@ struct Driver<'a> {
     revert: Option<Revert<'a>>,
     /// The result so far; `None` unless this is a dry run, which prints no progress.
     dry_run: Option<DryRun>,
-    /// True if the cluster can have been unobserved for a while: between two runs, or during the question.
-    has_paused: bool,
-    /// True once this run has checked that all brokers are prepared.
-    has_checked_brokers: bool,
     /// The nodes whose settings this run has read.
     read_nodes: BTreeSet<NodeId>,
 }
@@ -125,7 +121,10 @@ impl<'a> Driver<'a> {
             &plan.manifest,
             journal.entries(),
             goal,
-            sequencer::Options { timeout },
+            sequencer::Options {
+                timeout,
+                is_confirmed: options.is_confirmed,
+            },
         )?;
         let release = match goal {
             Goal::Revert(release) => Some(release),
@@ -140,8 +139,6 @@ impl<'a> Driver<'a> {
             .transpose()?;
         let driver = Driver {
             plan,
-            has_paused: !journal.entries().is_empty(),
-            has_checked_brokers: false,
             read_nodes: BTreeSet::new(),
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
@@ -170,9 +167,6 @@ impl<'a> Driver<'a> {
 
     fn drive(&mut self, goal: Goal, mut sequencer: Sequencer) -> anyhow::Result<Ending> {
         self.wait_for_orphans()?;
-        if goal == Goal::Migrate && !sequencer.remaining().is_empty() {
-            edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
-        }
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
         let mut input = Some(Input::Begin);
@@ -198,18 +192,9 @@ impl<'a> Driver<'a> {
                         let result = self.execute(action);
                         input = Some(self.conclude(result)?);
                     }
-                    Effect::Check(check) => {
-                        let result = self.check(goal, &check);
-                        input = Some(self.conclude(result)?);
-                    }
+                    Effect::Check(check) => input = Some(self.check(goal, check)?),
                     Effect::Confirm(question) => {
-                        let is_confirmed = self.console.confirm(question)?;
-                        // The question can stay open for minutes. A revert repeats its checks after it.
-                        if is_confirmed && !self.console.is_confirmed && self.revert.is_none() {
-                            self.has_paused = true;
-                            edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
-                        }
-                        input = Some(Input::Answered(is_confirmed));
+                        input = Some(Input::Answered(self.console.confirm(question)?))
                     }
                     Effect::Sleep(duration) => {
                         pause(duration);
@@ -233,21 +218,28 @@ impl<'a> Driver<'a> {
         Ok(Input::Executed(problem.map_or(Ok(()), Err)))
     }
 
-    fn check(&mut self, goal: Goal, check: &Check) -> anyhow::Result<()> {
-        match check {
-            Check::Programs(programs) => self.check_programs(programs),
-            Check::Settings(restarts) => self.compare_settings(goal, restarts),
-            Check::Started(launches) => self.check_started(launches),
-            Check::Transactions(point) => self.note_transactions(*point).map(drop),
-            Check::FirstChange(action) => self.check_action(action),
-        }
+    fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Input> {
+        let result = match check {
+            Check::Programs(programs) => self.check_programs(&programs),
+            Check::Settings(restarts) => self.compare_settings(goal, &restarts),
+            Check::Started(launches) => self.check_started(&launches),
+            Check::Transactions(point) => self.note_transactions(point).map(drop),
+            Check::Capture => operations::check_capture(self.plan),
+            Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
+            Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),
+            Check::Edits => {
+                // An invalid plan is an error of the command, not of a step.
+                edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
+                Ok(())
+            }
+        };
+        self.conclude(result)
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<()> {
         if !action.is_check() {
             open_for_append(&self.plan.started())?;
         }
-        self.check_action(&action)?;
         match action {
             Action::Stop(nodes) => {
                 let running = sequencer::position(&self.plan.manifest, self.journal.entries())?.running;
@@ -258,11 +250,7 @@ impl<'a> Driver<'a> {
                 edits::record(self.plan, &launches)?;
                 self.control(Verb::Start, &launches)
             }
-            Action::Run(task, nodes) => {
-                self.run_task(task, nodes)?;
-                self.has_checked_brokers |= task == Task::CheckPrepared;
-                Ok(())
-            }
+            Action::Run(task, nodes) => self.run_task(task, nodes),
             Action::Cluster(Operation::Revert(operation)) => {
                 let revert = in_revert(&mut self.revert)?;
                 revert.operate(operation, &mut self.console)?;
@@ -279,42 +267,6 @@ impl<'a> Driver<'a> {
                 }
             }
         }
-    }
-
-    /// Checks the preconditions of an action that no observation shows.
-    fn check_action(&mut self, action: &Action) -> anyhow::Result<()> {
-        match action {
-            Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _)
-                if self.has_paused =>
-            {
-                operations::check_capture(self.plan)
-            }
-            Action::Start(launches) => {
-                self.check_restart(launches)?;
-                match &self.revert {
-                    Some(revert) if launches.iter().any(|launch| launch.stage == revert.stage()) => {
-                        revert.check_configs()
-                    }
-                    _ => Ok(()),
-                }
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Checks the brokers' directories again if the run that checked them ended before it had started the brokers.
-    fn check_restart(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
-        let manifest = &self.plan.manifest;
-        let is_broker = |id: &NodeId| manifest.brokers().any(|node| node.id == *id);
-        let in_kraft_mode = launches.iter().filter(|launch| launch.stage == Stage::Final);
-        let brokers: Vec<NodeId> = in_kraft_mode
-            .map(|launch| launch.node)
-            .filter(is_broker)
-            .collect();
-        if manifest.method == Method::Online || self.has_checked_brokers || brokers.is_empty() {
-            return Ok(());
-        }
-        self.run_task(Task::CheckRestart, brokers)
     }
 
     fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {

@@ -11,7 +11,7 @@ use kraft_bridge_migration::finding::{Blocker, Finding};
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_plan::sequencer::{Operation, position};
+use kraft_bridge_plan::sequencer::Operation;
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
@@ -22,7 +22,7 @@ use crate::admin::upgrade_features;
 use crate::report::{ReportDocument, write_page};
 use crate::workflows::plan_check::check_plan;
 use crate::workflows::quorum::Quorum;
-use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, journal, workflows};
+use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, workflows};
 
 /// Runs an operation. Returns a warning for the operator, if there is one.
 ///
@@ -100,17 +100,12 @@ pub(super) fn captured(plan: &Plan) -> Source {
     }
 }
 
-/// Checks that ZooKeeper still has the metadata of the capture, while an offline migration can be rolled back.
+/// Checks that ZooKeeper still has the metadata of the capture of an offline migration.
 ///
 /// # Errors
 ///
 /// Fails if it has not, or if either cannot be read.
 pub(crate) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
-    if plan.manifest.method == Method::Online
-        || position(&plan.manifest, &journal::read(plan)?)?.is_past_rollback
-    {
-        return Ok(());
-    }
     ensure!(
         Source::for_plan(plan).read()?.cluster == captured(plan).read()?.cluster,
         "ZooKeeper has changed since the capture, because a broker or a tool has written to it, and the \

@@ -28,6 +28,8 @@ pub enum Goal {
 pub struct Options {
     /// The timeout of each gate; `None` waits without a limit, for an operator who executes the actions.
     pub timeout: Option<Duration>,
+    /// True if the question was answered in advance, so that the run does not pause there.
+    pub is_confirmed: bool,
 }
 
 /// The result of the last effect.
@@ -84,8 +86,14 @@ pub enum Check {
     Started(Vec<Launch>),
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
-    /// The preconditions of this action hold. A dry run ends here, without executing it.
-    FirstChange(Action),
+    /// The plan's files were not edited during a pause, or still pass `preflight`.
+    Edits,
+    /// Offline: ZooKeeper still has the metadata of the capture.
+    Capture,
+    /// Offline: these stopped brokers are still prepared, or have already run in KRaft mode.
+    Prepared(Vec<NodeId>),
+    /// The brokers' files still fit the data that the revert has written.
+    RevertConfigs,
 }
 
 /// The progress of a run.

@@ -14,11 +14,12 @@ use super::header::Header;
 use super::history::History;
 use super::journal::Event;
 use super::mismatch::{Mismatch, stale_capture};
+use super::preconditions::Preconditions;
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::Step;
 use super::{
     Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
-    Scope,
+    Scope, Task,
 };
 use crate::{Manifest, Method};
 
@@ -47,7 +48,6 @@ enum Pending {
     FindProcesses(Vec<NodeId>),
     Execute(Action),
     Check,
-    LastCheck,
     Confirm,
     Sleep(Scope),
     Exit,
@@ -76,6 +76,7 @@ pub struct Sequencer {
     /// True if producers may have started since the transactions were checked.
     are_transactions_stale: bool,
     compared: Compared,
+    preconditions: Preconditions,
     pending: Pending,
     done: Done,
     now: Timestamp,
@@ -124,6 +125,10 @@ impl Sequencer {
             // A resumed revert repeats its check, unless it has already stopped brokers.
             are_transactions_stale: goal == Goal::Migrate,
             compared: Compared::default(),
+            preconditions: Preconditions {
+                has_paused: !journal.is_empty(),
+                ..Preconditions::default()
+            },
             pending: Pending::Begin,
             done: Done::default(),
             now: Timestamp(0),
@@ -154,14 +159,17 @@ impl Sequencer {
         self.now = now;
         match self.pending {
             Pending::Confirm => self.compared = Compared::default(),
-            Pending::Execute(_) | Pending::Sleep(_) => self.compared.recent.clear(),
+            Pending::Execute(_) | Pending::Sleep(_) => {
+                self.compared.recent.clear();
+                self.preconditions.recent = None;
+            }
             _ => {}
         }
         match (mem::replace(&mut self.pending, Pending::Exit), input) {
             (Pending::Begin, Input::Begin) if self.is_complete => self.exit(),
             (Pending::Begin, Input::Begin) => {
                 self.progress_at = now;
-                self.observe(Scope::Nodes);
+                self.proceed(self.preconditions.has_paused);
             }
             (Pending::Observe(scope), Input::Observed(observation)) => {
                 if let Err(wait) = self.advance(&observation) {
@@ -176,12 +184,11 @@ impl Sequencer {
                 self.handle_success(action);
             }
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
-            (Pending::LastCheck, Input::Executed(Ok(()))) => self.exit(),
             (Pending::Check, Input::Executed(Ok(()))) => {
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
-            (Pending::LastCheck | Pending::Check, Input::Executed(Err(problem))) => self.fail(problem),
+            (Pending::Check, Input::Executed(Err(problem))) => self.fail(problem),
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false)) => self.effects.push(Effect::Exit(Ending::Paused)),
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
@@ -239,19 +246,21 @@ impl Sequencer {
     /// Returns the next check that must pass before a decision is carried out.
     fn due_check(&mut self, observation: &Observation, decision: &Decision) -> Gate<Option<Check>> {
         match decision {
-            Decision::Execute(action, warnings) if !action.is_check() => {
+            Decision::Execute(action, _) if action.is_check() => {
+                Ok(self.due_precondition(observation, action))
+            }
+            Decision::Execute(action, _) => {
                 if let Some(point) = self.history.exposes_transactions(action)
                     && mem::take(&mut self.are_transactions_stale)
                 {
                     return Ok(Some(Check::Transactions(point)));
                 }
                 let comparison = self.due_comparison(observation, Some(action));
-                if comparison.is_some() || !self.is_dry_run {
-                    return Ok(comparison);
+                let check = comparison.or_else(|| self.due_precondition(observation, action));
+                if check.is_none() && self.is_dry_run {
+                    self.warn(self.situation(observation).later_gates()?);
                 }
-                self.warn(self.situation(observation).later_gates()?);
-                self.warn(warnings.clone());
-                Ok(Some(Check::FirstChange(action.clone())))
+                Ok(check)
             }
             Decision::Confirm(_) => {
                 let warnings = self.situation(observation).later_gates()?;
@@ -270,6 +279,14 @@ impl Sequencer {
             }
             _ => Ok(None),
         }
+    }
+
+    fn due_precondition(&mut self, observation: &Observation, action: &Action) -> Option<Check> {
+        let check = self
+            .situation(observation)
+            .precondition(action, &self.preconditions)?;
+        let previous = self.preconditions.recent.replace(check.clone());
+        (previous.as_ref() != Some(&check)).then_some(check)
     }
 
     /// Returns the comparison of settings that must precede `action`, or the confirmation if that is `None`.
@@ -370,6 +387,9 @@ impl Sequencer {
 
     fn execute(&mut self, action: Action, warnings: Vec<String>) {
         self.warn(warnings);
+        if self.is_dry_run && !action.is_check() {
+            return self.exit();
+        }
         self.record(Event::Executing {
             action: action.clone(),
         });
@@ -378,10 +398,7 @@ impl Sequencer {
     }
 
     fn check(&mut self, check: Check) {
-        self.pending = match check {
-            Check::FirstChange(_) => Pending::LastCheck,
-            _ => Pending::Check,
-        };
+        self.pending = Pending::Check;
         self.effects.push(Effect::Check(check));
     }
 
@@ -389,15 +406,27 @@ impl Sequencer {
         let waited = elapsed(self.pending_since, self.now);
         self.are_transactions_stale = waited >= ANSWER_DELAY_MIN;
         if waited < CONFIRMATION_TIMEOUT {
-            return self.finish_and_observe();
+            self.finish_step();
+        } else {
+            let age = span(self.now.0.saturating_sub(self.pending_since.0));
+            self.report(Progress::Warning(format!(
+                "the checks are {age} old; repeating them and the question"
+            )));
+            (self.step_since, self.programs_checked_at) = (None, None);
+            self.begin();
         }
-        let age = span(self.now.0.saturating_sub(self.pending_since.0));
-        self.report(Progress::Warning(format!(
-            "the checks are {age} old; repeating them and the question"
-        )));
-        (self.step_since, self.programs_checked_at) = (None, None);
-        self.begin();
-        self.observe(Scope::Nodes);
+        self.proceed(!self.options.is_confirmed);
+    }
+
+    /// Continues at the beginning of a run or after the question.
+    fn proceed(&mut self, has_paused: bool) {
+        self.preconditions.has_paused |= has_paused;
+        // A revert repeats its checks anyway, and `preflight` must not block a rollback.
+        if has_paused && self.history.goal() == Goal::Migrate {
+            self.check(Check::Edits);
+        } else {
+            self.observe(Scope::Nodes);
+        }
     }
 
     fn handle_success(&mut self, action: Action) {
@@ -409,13 +438,17 @@ impl Sequencer {
                 .started
                 .extend(launches.iter().map(|launch| launch.node)),
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
+            Action::Run(Task::CheckPrepared, _) => self.preconditions.has_checked_brokers = true,
             Action::Run(..) | Action::Cluster(_) => {}
         }
         if matches!(self.history.step(), Some(Step::Run(..) | Step::Cluster(_))) {
-            return self.finish_and_observe();
+            self.finish_step();
         }
         self.note_progress();
-        self.observe(Scope::Nodes);
+        match self.history.step() {
+            Some(_) => self.observe(Scope::Nodes),
+            None => self.exit(),
+        }
     }
 
     fn handle_lookup(&mut self, nodes: Vec<NodeId>, running: &[NodeId]) {
@@ -438,13 +471,9 @@ impl Sequencer {
         }
     }
 
-    fn finish_and_observe(&mut self) {
+    fn finish_step(&mut self) {
         if let Some(step) = self.history.step() {
             self.finish(Event::Finished { step });
-        }
-        match self.history.step() {
-            Some(_) => self.observe(Scope::Nodes),
-            None => self.exit(),
         }
     }
 

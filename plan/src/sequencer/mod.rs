@@ -24,6 +24,7 @@ mod mismatch;
 mod observation;
 mod outage;
 mod policy;
+mod preconditions;
 mod procedure;
 mod processes;
 mod programs;

@@ -162,7 +162,9 @@ fn plan_inputs(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOption
         has_controllers && (position.goal == Goal::Migrate || position.next.is_some()),
         "the plan's controllers are not running, so there is nothing to compare; run `kraft-bridge apply` first"
     );
-    check_capture(plan)?;
+    if plan.manifest.method == Method::Offline && !position.is_past_rollback {
+        check_capture(plan)?;
+    }
     let with_data = plan.manifest.method == Method::Offline && position.is_past_rollback && !watch;
     Ok(verify_inputs(plan, with_data))
 }

@@ -79,6 +79,9 @@ pub(super) struct Driver {
     /// The time that the operator takes for the next answer.
     pub(super) answer_delay_ms: i64,
     pub(super) missing_program: Option<Program>,
+    pub(super) failing_check: Option<Check>,
+    /// The options of each run, except for the timeout.
+    pub(super) options: Options,
     /// Actions that take effect later, in order.
     delayed: VecDeque<(i64, Action, Context)>,
     context: Context,
@@ -102,6 +105,8 @@ impl Driver {
             is_dry_run: false,
             answer_delay_ms: 0,
             missing_program: None,
+            failing_check: None,
+            options: Options::default(),
             delayed: VecDeque::new(),
             context: Context::default(),
             has_injected_fault: false,
@@ -136,7 +141,11 @@ impl Driver {
     /// Performs one run. Returns `None` if the driver was killed.
     pub(super) fn run(&mut self, goal: Goal) -> Result<Option<Ending>, Rejection> {
         let timeout = (!self.is_manual).then_some(TIMEOUT);
-        let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, Options { timeout })?;
+        let options = Options {
+            timeout,
+            ..self.options
+        };
+        let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, options)?;
         if self.is_dry_run {
             sequencer = sequencer.dry_run();
         }
@@ -205,15 +214,16 @@ impl Driver {
             Effect::Check(Check::Settings(restarts)) => {
                 return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
             }
-            Effect::Check(Check::FirstChange(_) | Check::Started(_) | Check::Transactions(_)) => {
-                return Some(Input::Executed(Ok(())));
-            }
             Effect::Check(Check::Programs(programs)) => {
                 let is_missing = programs
                     .required
                     .iter()
                     .any(|launch| Some(launch.program) == self.missing_program);
                 let problem = is_missing.then(|| "a program is missing".to_owned());
+                return Some(Input::Executed(problem.map_or(Ok(()), Err)));
+            }
+            Effect::Check(check) => {
+                let problem = (self.failing_check.as_ref() == Some(&check)).then(|| format!("{check:?}"));
                 return Some(Input::Executed(problem.map_or(Ok(()), Err)));
             }
             Effect::Confirm(question) => {
