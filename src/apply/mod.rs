@@ -124,6 +124,7 @@ impl<'a> Driver<'a> {
             sequencer::Options {
                 timeout,
                 is_confirmed: options.is_confirmed,
+                ..sequencer::Options::default()
             },
         )?;
         let release = match goal {

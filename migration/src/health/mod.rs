@@ -12,7 +12,7 @@ use std::fmt;
 
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationPhase;
-pub use restart::{ReplicaCounts, Unhealthy};
+pub use restart::{ReplicaCounts, RestartRisk, Unhealthy};
 use serde::{Deserialize, Serialize};
 pub use sources::StaticConfig;
 
@@ -35,7 +35,7 @@ pub enum Phase {
 }
 
 /// The source of a broker's metadata, in the order of a migration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BrokerMode {
     /// ZooKeeper only.
@@ -87,18 +87,6 @@ pub struct PartitionHealth {
     pub allows_unclean_election: bool,
 }
 
-/// The effect of stopping one broker, as partition names.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct RestartRisk {
-    /// Partitions that would fall below `min.insync.replicas` because another replica is out of sync. Waiting
-    /// resolves this.
-    pub lagging: Vec<String>,
-    /// Partitions that fall below `min.insync.replicas` in every restart of this broker, because they have too
-    /// few replicas.
-    pub unavoidable: Vec<String>,
-}
-
 impl Phase {
     /// All phases.
     pub const ALL: [Phase; 6] = [
@@ -131,25 +119,6 @@ impl ClusterHealth {
             .iter()
             .filter(|id| self.brokers.contains_key(id))
             .count()
-    }
-
-    /// Returns what stopping `broker` would do; `None` if the partitions were not read.
-    pub fn restart_risk(&self, broker: NodeId) -> Option<RestartRisk> {
-        let mut risk = RestartRisk::default();
-        let is_live = self.brokers.contains_key(&broker);
-        for partition in self.partitions.as_ref()? {
-            let live = self.live_isr(partition);
-            if !is_live || !partition.isr.contains(&broker) || live > partition.min_isr.max(1) {
-                continue;
-            }
-            let list = if live < partition.replicas.len() {
-                &mut risk.lagging
-            } else {
-                &mut risk.unavoidable
-            };
-            list.push(partition.name.clone());
-        }
-        Some(risk)
     }
 }
 

@@ -1,11 +1,12 @@
-//! Replica counts, and the gate of a rolling restart.
+//! Replica counts, and the rule for rolling restarts that `apply`, `status` and the status page share.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
-use super::{BrokerMode, ClusterHealth, PartitionHealth, Phase};
+use super::{ClusterHealth, PartitionHealth, Phase};
 
 /// The replicas of one broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -15,6 +16,19 @@ pub struct ReplicaCounts {
     pub in_sync: usize,
     /// Number of replicas that are assigned to the broker.
     pub assigned: usize,
+}
+
+/// The effect of stopping a set of brokers together, as partition names.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RestartRisk {
+    /// Partitions that would fall below `min.insync.replicas` because another replica is out of sync. Waiting
+    /// resolves this.
+    pub lagging: Vec<String>,
+    /// Partitions that fall below `min.insync.replicas` in every restart of these brokers, because they have too
+    /// few replicas.
+    pub unavoidable: Vec<String>,
+    /// Partitions that have replicas on several of the brokers.
+    pub shared: Vec<String>,
 }
 
 /// The reason why a broker is not known to be live and in sync, so that no other broker may be restarted.
@@ -80,8 +94,65 @@ impl ClusterHealth {
         lagging.map_or(Ok(()), |(id, count)| Err(Unhealthy::Lagging(id, count)))
     }
 
-    /// Returns the broker to restart next: one in the earliest mode, or in the latest during a rollback. Among
-    /// these the ZooKeeper-mode controller is last, so that it moves only once.
+    /// Returns the effect of stopping `brokers` together; `None` if the partitions were not read.
+    pub fn restart_risk(&self, brokers: &BTreeSet<NodeId>) -> Option<RestartRisk> {
+        let mut risk = RestartRisk::default();
+        let is_stopped = |id: &&NodeId| brokers.contains(id) && self.brokers.contains_key(id);
+        for partition in self.partitions.as_ref()? {
+            if partition.replicas.iter().filter(is_stopped).count() > 1 {
+                risk.shared.push(partition.name.clone());
+            }
+            let (live, stopped) = (
+                self.live_isr(partition),
+                partition.isr.iter().filter(is_stopped).count(),
+            );
+            if stopped == 0 || live - stopped >= partition.min_isr.max(1) {
+                continue;
+            }
+            let list = if live < partition.replicas.len() {
+                &mut risk.lagging
+            } else {
+                &mut risk.unavoidable
+            };
+            list.push(partition.name.clone());
+        }
+        Some(risk)
+    }
+
+    /// Returns at most `size` of the `pending` brokers that can stop together now; none if all have to wait.
+    ///
+    /// They share no partition, and take none below `min.insync.replicas` that waiting could save. The
+    /// ZooKeeper-mode controller is in the last set, so that it moves only once.
+    pub fn restart_set(
+        &self,
+        pending: &[NodeId],
+        zookeeper_controller: Option<NodeId>,
+        size: NonZeroUsize,
+    ) -> BTreeSet<NodeId> {
+        let counts = self.replica_counts().unwrap_or_default();
+        let mut ordered = pending.to_vec();
+        ordered.sort_by_key(|&id| Some(id) == zookeeper_controller);
+        let mut set = BTreeSet::new();
+        for (index, id) in ordered.into_iter().enumerate() {
+            if set.len() == size.get() || (Some(id) == zookeeper_controller && set.len() < index) {
+                break;
+            }
+            // The brokers before it may be waiting for this one to catch up.
+            if index > 0 && counts.get(&id).is_none_or(|count| count.in_sync < count.assigned) {
+                continue;
+            }
+            set.insert(id);
+            let risk = self.restart_risk(&set);
+            if !risk.is_some_and(|risk| risk.lagging.is_empty() && risk.shared.is_empty()) {
+                set.remove(&id);
+            }
+        }
+        set
+    }
+
+    /// Returns the [`ClusterHealth::restart_set`] of size one for a caller without a journal. The brokers in the
+    /// earliest mode are pending, or those in the latest during a rollback. Any broker may have been the previous
+    /// one, so all must have caught up.
     ///
     /// [`ClusterHealth::restart_risk`] lists the partitions that even this restart affects.
     ///
@@ -94,14 +165,18 @@ impl ClusterHealth {
         zookeeper_controller: Option<NodeId>,
     ) -> Result<NodeId, Unhealthy> {
         self.check_in_sync(|_| true)?;
-        let direction = match phase {
-            Phase::RollingBack | Phase::RolledBack => -1,
-            Phase::Zookeeper | Phase::Shadow | Phase::DualWrite | Phase::Finalized => 1,
+        let modes = self.brokers.values().map(|broker| broker.mode);
+        let mode = match phase {
+            Phase::RollingBack | Phase::RolledBack => modes.max(),
+            Phase::Zookeeper | Phase::Shadow | Phase::DualWrite | Phase::Finalized => modes.min(),
         };
-        let rank = |mode: BrokerMode| direction * mode as i8;
-        let brokers = self.brokers.iter();
-        let next = brokers.min_by_key(|(id, broker)| (rank(broker.mode), Some(**id) == zookeeper_controller));
-        next.map(|(id, _)| *id).ok_or(Unhealthy::NoBrokers)
+        let pending = self
+            .brokers
+            .iter()
+            .filter(|(_, broker)| Some(broker.mode) == mode);
+        let pending: Vec<NodeId> = pending.map(|(id, _)| *id).collect();
+        let mut next = self.restart_set(&pending, zookeeper_controller, NonZeroUsize::MIN);
+        next.pop_first().ok_or(Unhealthy::NoBrokers)
     }
 
     fn is_in_sync(&self, partition: &PartitionHealth, replica: NodeId) -> bool {

@@ -59,11 +59,14 @@ fn restart_risk_separates_lagging_from_too_few_replicas() {
             (&[1, 2], &[2], 1),
         ],
     );
-    let risk = health.restart_risk(NodeId(1)).unwrap();
+    let risk = health.restart_risk(&[NodeId(1)].into()).unwrap();
     assert_eq!(risk.lagging, ["t-1", "t-2"]);
     assert_eq!(risk.unavoidable, ["t-3", "t-4"]);
-    assert_eq!(health.restart_risk(NodeId(4)), Some(RestartRisk::default()));
-    assert_eq!(ClusterHealth::default().restart_risk(NodeId(1)), None);
+    assert_eq!(
+        health.restart_risk(&[NodeId(4)].into()),
+        Some(RestartRisk::default())
+    );
+    assert_eq!(ClusterHealth::default().restart_risk(&[NodeId(1)].into()), None);
 }
 
 #[test]

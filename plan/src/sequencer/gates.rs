@@ -43,6 +43,10 @@ pub(super) fn require(is_open: bool, reason: impl FnOnce() -> String) -> Gate {
     if is_open { Ok(()) } else { Err(Wait::new(reason())) }
 }
 
+pub(super) fn select(nodes: &[NodeId], predicate: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
+    nodes.iter().copied().filter(|&node| predicate(node)).collect()
+}
+
 /// Formats `broker 1` or `brokers 1, 2`.
 pub(super) fn named(noun: &str, nodes: &[NodeId]) -> String {
     let plural = if nodes.len() == 1 { "" } else { "s" };

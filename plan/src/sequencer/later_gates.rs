@@ -70,7 +70,7 @@ impl Situation<'_> {
             .into_iter()
             .filter(|&broker| !self.is_restarted(broker, setup));
         pending
-            .filter_map(|broker| self.can_stop_broker(broker).transpose())
+            .filter_map(|broker| self.can_stop_brokers(&[broker]).transpose())
             .collect()
     }
 }

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_migration::health::PartitionHealth;
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, Wait, named, partition_list, require};
+use super::gates::{Gate, Wait, named, partition_list, require, select};
 use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
@@ -211,10 +211,6 @@ impl Situation<'_> {
             Decision::Record(Event::Ready { nodes })
         }
     }
-}
-
-fn select(nodes: &[NodeId], predicate: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
-    nodes.iter().copied().filter(|&node| predicate(node)).collect()
 }
 
 /// Returns the batches in which the brokers start, or why no order is safe.

@@ -3,7 +3,7 @@
 use kraft_bridge_migration::health::Phase;
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, Wait, none_are, partition_list, require};
+use super::gates::{Gate, Wait, named, none_are, partition_list, require, select};
 use super::history::Process;
 use super::journal::Event;
 use super::situation::{Decision, Situation};
@@ -35,24 +35,50 @@ impl Situation<'_> {
         };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();
         let pending = brokers.filter(|id| !self.is_restarted(*id, setup) || is_lost(id));
-        // Restarting the controller last moves the controller role only once.
+        let pending: Vec<NodeId> = pending.collect();
         let is_controller = |id| self.observation.zookeeper_controller == Some(id);
-        let Some(broker) = self.next_node(pending, |id| live.contains_key(&id), is_controller) else {
+        let Some(first) = self.next_node(
+            pending.iter().copied(),
+            |id| live.contains_key(&id),
+            is_controller,
+        ) else {
             return Ok(Decision::Finish);
         };
-        let is_serving = self.are_serving(&[broker], setup.stage);
-        match self.next_part(broker, setup, is_serving.is_err()) {
+        let brokers = self.restart_set(first, pending)?;
+        let are_serving = self.are_serving(&brokers, setup.stage);
+        // The brokers of a set stop and start in the same actions, so they are all at the same part.
+        match self.next_part(first, setup, are_serving.is_err()) {
             Part::Stop => {
-                self.can_interrupt(broker, setup, self.are_live(vec![broker]).is_ok())?;
-                Ok(self.stop(broker, self.can_stop_broker(broker)?))
+                self.can_interrupt(first, setup, self.are_live(vec![first]).is_ok())?;
+                Ok(self.stop(&brokers, self.can_stop_brokers(&brokers)?))
             }
-            Part::Start => self.start_broker(broker, setup),
+            Part::Start => self.start_stopped_brokers(&brokers, setup),
             Part::Await => {
-                is_serving?;
-                self.are_in_sync(&[broker])?;
-                Ok(Decision::Record(Event::Ready { nodes: vec![broker] }))
+                are_serving?;
+                self.are_in_sync(&brokers)?;
+                Ok(Decision::Record(Event::Ready { nodes: brokers }))
             }
         }
+    }
+
+    /// Returns the brokers to restart together, given the most urgent one. A broker that is down, or whose restart
+    /// was interrupted, restarts alone.
+    fn restart_set(&self, first: NodeId, mut pending: Vec<NodeId>) -> Gate<Vec<NodeId>> {
+        if self.done.includes(first) {
+            pending.retain(|&broker| self.done.includes(broker));
+            return Ok(pending);
+        }
+        if self.history.process(first) != Process::Ready || self.are_live(vec![first]).is_err() {
+            return Ok(vec![first]);
+        }
+        let (controller, size) = (self.observation.zookeeper_controller, self.options.restart_size);
+        let set = self.health()?.restart_set(&pending, controller, size);
+        // If no broker can stop, the gate of the first one reports the reason.
+        Ok(if set.is_empty() {
+            vec![first]
+        } else {
+            Vec::from_iter(set)
+        })
     }
 
     /// Opens if the services that a broker needs in `stage` are available.
@@ -74,17 +100,18 @@ impl Situation<'_> {
         self.is_in_phase(phases)
     }
 
-    /// Opens if stopping a broker takes no partition below `min.insync.replicas` that waiting could save.
+    /// Opens if stopping `brokers` takes no partition below `min.insync.replicas` that waiting could save.
     /// Returns a warning for the other partitions.
-    pub(super) fn can_stop_broker(&self, broker: NodeId) -> Gate<Option<String>> {
+    pub(super) fn can_stop_brokers(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
         let health = self.health()?;
-        if !health.brokers.contains_key(&broker)
+        if let [broker] = *brokers
+            && !health.brokers.contains_key(&broker)
             && (self.policy.repairs_brokers || !self.is_listening(broker))
         {
             return self.degraded_warning(broker);
         }
         let mut others = Group::Brokers.ids(self.manifest);
-        others.retain(|&other| other != broker);
+        others.retain(|other| !brokers.contains(other));
         self.are_live(others)?;
         match self.phase()? {
             Phase::DualWrite if self.policy.requires_parity => self.has_parity()?,
@@ -95,11 +122,14 @@ impl Situation<'_> {
             _ => {}
         }
         self.partitions()?;
-        let risk = health.restart_risk(broker).unwrap_or_default();
+        let risk = health
+            .restart_risk(&brokers.iter().copied().collect())
+            .unwrap_or_default();
+        let stopped = named("broker", brokers);
         require(risk.lagging.is_empty(), || {
             let partitions = partition_list(&risk.lagging);
             format!(
-                "stopping broker {broker} would take {partitions} below min.insync.replicas, because other \
+                "stopping {stopped} would take {partitions} below min.insync.replicas, because other \
                  replicas are out of sync"
             )
         })
@@ -107,7 +137,7 @@ impl Situation<'_> {
         Ok((!risk.unavoidable.is_empty()).then(|| {
             let partitions = partition_list(&risk.unavoidable);
             format!(
-                "stopping broker {broker} takes {partitions} below min.insync.replicas until it is back, \
+                "stopping {stopped} takes {partitions} below min.insync.replicas during the restart, \
                  because there are too few replicas"
             )
         }))
@@ -129,20 +159,24 @@ impl Situation<'_> {
         }))
     }
 
-    fn start_broker(&self, broker: NodeId, setup: Setup) -> Gate<Decision> {
-        self.are_closed("broker", &[broker])?;
+    fn start_stopped_brokers(&self, brokers: &[NodeId], setup: Setup) -> Gate<Decision> {
+        self.are_closed("broker", brokers)?;
         // Until its session has expired, the ISRs still list a broker that died.
-        let is_live = self.health()?.brokers.contains_key(&broker);
-        none_are("broker", is_live.then_some(broker), "still registered")?;
+        let live = &self.health()?.brokers;
+        none_are(
+            "broker",
+            select(brokers, |id| live.contains_key(&id)),
+            "still registered",
+        )?;
         if !matches!(setup.stage, Stage::Kraft | Stage::Final) {
             // A broker exits if the znode of its previous session still exists.
-            self.have_left_zookeeper(&[broker])?;
+            self.have_left_zookeeper(brokers)?;
         }
-        let is_reverting = matches!(setup.stage, Stage::Original | Stage::Rollback);
-        let action = if is_reverting && self.history.attempt.written.contains(&broker) {
-            Action::Run(Task::Undo, vec![broker])
+        let written = select(brokers, |id| self.history.attempt.written.contains(&id));
+        let action = if matches!(setup.stage, Stage::Original | Stage::Rollback) && !written.is_empty() {
+            Action::Run(Task::Undo, written)
         } else {
-            Action::Start(vec![setup.launch(broker)])
+            Action::Start(brokers.iter().map(|&id| setup.launch(id)).collect())
         };
         Ok(Decision::Execute(action, Vec::new()))
     }
@@ -161,7 +195,7 @@ impl Situation<'_> {
         ) {
             Part::Stop => {
                 self.can_interrupt(node, setup, self.is_listening(node))?;
-                Ok(self.stop(node, self.can_stop_controller(node)?))
+                Ok(self.stop(&[node], self.can_stop_controller(node)?))
             }
             Part::Start => {
                 self.are_closed("controller", &[node])?;
@@ -212,7 +246,7 @@ impl Situation<'_> {
         is_last: impl Fn(NodeId) -> bool,
     ) -> Option<NodeId> {
         pending.min_by_key(|&node| {
-            let is_current = self.done.stopped.contains(&node) || self.done.started.contains(&node);
+            let is_current = self.done.includes(node);
             let is_untouched = self.history.process(node) == Process::Ready;
             let is_up = is_live(node) && self.is_listening(node);
             (!is_current, is_up, is_untouched, is_last(node))
@@ -234,11 +268,13 @@ impl Situation<'_> {
         }
     }
 
-    fn stop(&self, node: NodeId, warning: Option<String>) -> Decision {
-        let is_starting = matches!(self.history.process(node), Process::Starting { .. });
-        let repeat =
-            is_starting.then(|| format!("node {node} has not been ready since its last start; stopping it"));
-        let warnings = repeat.into_iter().chain(warning).collect();
-        Decision::Execute(Action::Stop(vec![node]), warnings)
+    fn stop(&self, nodes: &[NodeId], warning: Option<String>) -> Decision {
+        let starting = select(nodes, |node| {
+            matches!(self.history.process(node), Process::Starting { .. })
+        });
+        let repeats = starting
+            .iter()
+            .map(|node| format!("node {node} has not been ready since its last start; stopping it"));
+        Decision::Execute(Action::Stop(nodes.to_vec()), repeats.chain(warning).collect())
     }
 }

@@ -45,6 +45,13 @@ pub(super) struct Done {
     pub(super) has_ordered: bool,
 }
 
+impl Done {
+    /// Returns true if `node` was stopped or started.
+    pub(super) fn includes(&self, node: NodeId) -> bool {
+        self.stopped.contains(&node) || self.started.contains(&node)
+    }
+}
+
 /// Everything that a decision depends on.
 pub(super) struct Situation<'a> {
     pub(super) manifest: &'a Manifest,

@@ -117,7 +117,7 @@ impl BrokersStatus {
 
 /// Describes the partitions that a broker's restart takes below `min.insync.replicas`, if there are any.
 pub(super) fn restart_warning(health: &ClusterHealth, broker: NodeId) -> Option<String> {
-    let risk = health.restart_risk(broker)?;
+    let risk = health.restart_risk(&[broker].into())?;
     let partitions = [risk.lagging, risk.unavoidable].concat();
     (!partitions.is_empty()).then(|| {
         format!(

@@ -1,5 +1,7 @@
 //! Kills and faults at every point, followed by a resumed migration or by a rollback.
 
+use std::num::NonZeroUsize;
+
 use super::driver::{Driver, Fault};
 use super::{CONTROLLERS, Scenario};
 use crate::Method;
@@ -79,6 +81,20 @@ fn online_rollback_survives_every_interruption() {
     interrupt_rollback(&Scenario::standard(Method::Online));
 }
 
+#[test]
+fn restarts_of_several_brokers_survive_every_interruption() {
+    let mut driver = Driver::paused(&Scenario::two_pairs());
+    driver.options.restart_size = NonZeroUsize::MAX;
+    interrupt_everywhere(&driver, &driver, &[Goal::Migrate]);
+
+    driver.finish(Goal::Migrate);
+    let transcript = driver.transcript();
+    assert!(
+        transcript.contains("Finalize, stop 1 3, start 1 3, stop 2 4, start 2 4"),
+        "{transcript}"
+    );
+}
+
 /// Set `SEQUENCER_SEEDS` for a longer run.
 #[test]
 fn random_clusters_survive_several_faults_and_another_attempt() {
@@ -88,6 +104,11 @@ fn random_clusters_survive_several_faults_and_another_attempt() {
         let scenario = Scenario::random(&mut rng);
         let mut driver = Driver::new(&scenario, seed);
         driver.cluster.hides_closed_ports = seed % 4 == 0;
+        driver.options.restart_size = if seed % 3 == 0 {
+            NonZeroUsize::MAX
+        } else {
+            NonZeroUsize::MIN
+        };
         let scale = if scenario.manifest.method == Method::Online {
             3
         } else {

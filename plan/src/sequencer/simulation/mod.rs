@@ -57,6 +57,14 @@ impl Scenario {
         scenario
     }
 
+    /// Returns an online migration in which brokers 1 and 2 share a partition, and brokers 3 and 4 another.
+    fn two_pairs() -> Scenario {
+        Scenario {
+            manifest: manifest(Method::Online, 4, &CONTROLLERS[..1]),
+            topics: vec![Topic::new(&[1, 2], 1), Topic::new(&[3, 4], 2)],
+        }
+    }
+
     /// Returns a random cluster that has a safe order.
     fn random(rng: &mut fastrand::Rng) -> Scenario {
         let method = if rng.bool() {

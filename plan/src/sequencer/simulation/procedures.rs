@@ -279,6 +279,22 @@ fn closed_gate_prevents_the_stop_and_is_reported() {
 }
 
 #[test]
+fn broker_that_cannot_stop_yet_is_skipped() {
+    let mut driver = Driver::paused(&Scenario::two_pairs());
+    driver
+        .cluster
+        .processes
+        .get_mut(&NodeId(2))
+        .unwrap()
+        .catches_up_at = i64::MAX;
+    driver.cluster.partitions[0].isr = vec![NodeId(1)];
+
+    driver.fail(Goal::RollBack);
+
+    assert_eq!(driver.transcript(), "stop 3, start 3, stop 4, start 4");
+}
+
+#[test]
 fn manual_executor_completes_both_goals() {
     for (method, answer) in [Method::Offline, Method::Online]
         .into_iter()

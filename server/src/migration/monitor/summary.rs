@@ -89,7 +89,7 @@ fn advice(health: &ClusterHealth, phase: Phase, broker: NodeId) -> Option<Restar
     if health.brokers.values().all(|broker| broker.mode == target) {
         return Some(RestartAdvice::Complete);
     }
-    let affected = health.restart_risk(broker)?.unavoidable;
+    let affected = health.restart_risk(&[broker].into())?.unavoidable;
     if affected.is_empty() {
         return Some(RestartAdvice::Safe { broker });
     }
