@@ -4,6 +4,7 @@
 //! and it gets its own process group, so that Ctrl-C on `apply` does not stop a broker. As a result, a hook can
 //! outlive `apply`. `state/processes` lists the running ones, and the next `apply` waits for them.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -47,6 +48,7 @@ pub(super) struct Supervisor {
 struct RunningJob {
     title: String,
     child: Child,
+    clock: Clock,
     log: PathBuf,
     /// Length of the log when the job started, in bytes.
     log_start: u64,
@@ -85,18 +87,29 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Runs the jobs concurrently, and waits for all of them.
+    /// Runs at most `concurrency` jobs at a time, and waits for all. A job's timeout counts from its own start.
     ///
     /// # Errors
     ///
     /// Fails with the last output of each job that did not start, did not exit with 0 or timed out.
-    pub(super) fn run(&self, jobs: Vec<Job>) -> anyhow::Result<()> {
-        let clock = Clock::start();
-        let started = jobs.into_iter().map(|job| self.spawn(job)).collect_vec();
-        let results = started
-            .into_iter()
-            .map(|job| self.finish(job?, self.timeout.saturating_sub(clock.elapsed())));
+    pub(super) fn run(
+        &self,
+        jobs: impl IntoIterator<Item = anyhow::Result<Job>>,
+        concurrency: usize,
+    ) -> anyhow::Result<()> {
+        let mut waiting = jobs.into_iter().map(|job| self.spawn(job?)).enumerate();
+        let mut running = waiting.by_ref().take(concurrency).collect_vec();
+        let mut results = BTreeMap::new();
+        while !running.is_empty() {
+            pause(POLL_INTERVAL);
+            let ended =
+                running.extract_if(.., |(_, job)| !job.as_mut().is_ok_and(|job| self.is_pending(job)));
+            results.extend(ended.map(|(index, job)| (index, job.and_then(|job| self.finish(job)))));
+            let free = concurrency - running.len();
+            running.extend(waiting.by_ref().take(free));
+        }
         let failures = results
+            .into_values()
             .filter_map(Result::err)
             .map(|error| format!("{error:#}"))
             .join("\n");
@@ -121,13 +134,18 @@ impl Supervisor {
         Ok(RunningJob {
             title: job.title,
             child,
+            clock: Clock::start(),
             log: job.log,
             log_start,
         })
     }
 
-    fn finish(&self, mut job: RunningJob, remaining: Duration) -> anyhow::Result<()> {
-        let problem = match wait(&mut job.child, remaining)? {
+    fn is_pending(&self, job: &mut RunningJob) -> bool {
+        matches!(job.child.try_wait(), Ok(None)) && job.clock.elapsed() < self.timeout
+    }
+
+    fn finish(&self, mut job: RunningJob) -> anyhow::Result<()> {
+        let problem = match job.child.try_wait()? {
             Some(status) if status.success() => return Ok(()),
             Some(status) => format!("failed ({status})"),
             None => {
@@ -203,11 +221,8 @@ mod tests {
 
     fn run(timeout: Duration, scripts: &[&str]) -> Result<(), String> {
         let directory = tempfile::tempdir().unwrap();
-        let jobs = scripts
-            .iter()
-            .map(|script| job(directory.path(), script))
-            .collect();
-        let result = Supervisor::new(directory.path(), timeout).run(jobs);
+        let jobs = scripts.iter().map(|script| Ok(job(directory.path(), script)));
+        let result = Supervisor::new(directory.path(), timeout).run(jobs, 2);
         result.map_err(|error| error.to_string())
     }
 
@@ -215,6 +230,16 @@ mod tests {
     fn jobs_run_concurrently() {
         let waits = "until [ -e ready ]; do sleep 0.01; done";
         assert_eq!(run(Duration::from_mins(1), &[waits, "touch ready"]), Ok(()));
+    }
+
+    #[test]
+    fn job_beyond_the_limit_starts_when_another_ends() {
+        let scripts = [
+            "until [ -e third ]; do sleep 0.01; done",
+            "sleep 0.2; touch second",
+            "ls second; found=$?; touch third; exit $found",
+        ];
+        assert_eq!(run(Duration::from_mins(1), &scripts), Ok(()));
     }
 
     #[test]

@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 
 use anyhow::ensure;
 use itertools::Itertools;
-use kraft_bridge_plan::Plan;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde_json::{Value, json};
 
-use super::{Exchange, Service, Verb};
+use super::{CONCURRENCY_MAX, Exchange, Executor, Service, Services, Transport, Verb};
+use crate::apply::console::Console;
 use crate::apply::files::logs;
 use crate::apply::process::Job;
 
@@ -33,29 +33,44 @@ const FILES: &[(&str, &str)] = &embed![
     "roles/kraft_bridge/tasks/stop.yml",
 ];
 
-/// Returns the job that stops or starts the nodes.
-pub(super) fn control(
-    plan: &Plan,
-    inventory: &Path,
-    verb: Verb,
-    services: &[Service<'_>],
-) -> anyhow::Result<Job> {
-    job(
-        plan,
-        inventory,
-        verb.name(),
-        services.iter().map(variables).collect(),
-    )
+/// The path of an inventory.
+pub(super) struct Ansible<'a>(pub(super) &'a Path);
+
+impl Services for Ansible<'_> {
+    fn control(
+        &self,
+        executor: &Executor<'_>,
+        verb: Verb,
+        services: &[Service<'_>],
+        _: &mut Console,
+    ) -> anyhow::Result<()> {
+        let nodes = services.iter().map(variables).collect();
+        play(executor, self.0, verb.name(), nodes, services.len())
+    }
+
+    fn check(&self, executor: &Executor<'_>, services: &[Service<'_>]) -> anyhow::Result<()> {
+        let nodes = services.iter().map(|service| {
+            let mut variables = variables(service);
+            variables["response"] = json!(service.check_output(executor.plan));
+            variables
+        });
+        play(executor, self.0, "check", nodes.collect(), CONCURRENCY_MAX)
+    }
 }
 
-/// Returns the job that checks that the services can start.
-pub(super) fn check(plan: &Plan, inventory: &Path, services: &[Service<'_>]) -> anyhow::Result<Job> {
-    let nodes = services.iter().map(|service| {
-        let mut variables = variables(service);
-        variables["response"] = json!(service.check_output(plan));
-        variables
-    });
-    job(plan, inventory, "check", nodes.collect())
+impl Transport for Ansible<'_> {
+    fn deliver(
+        &self,
+        executor: &Executor<'_>,
+        exchanges: &[Exchange<'_>],
+        _: &mut Console,
+    ) -> anyhow::Result<()> {
+        let nodes = exchanges.iter().map(|exchange| {
+            let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
+            json!({"id": node.id, "host": node.host, "request": request, "response": response})
+        });
+        play(executor, self.0, "run", nodes.collect(), CONCURRENCY_MAX)
+    }
 }
 
 fn variables(service: &Service<'_>) -> Value {
@@ -66,16 +81,14 @@ fn variables(service: &Service<'_>) -> Value {
     })
 }
 
-/// Returns the job that runs the task on each node.
-pub(super) fn deliver(plan: &Plan, inventory: &Path, exchanges: &[Exchange<'_>]) -> anyhow::Result<Job> {
-    let nodes = exchanges.iter().map(|exchange| {
-        let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
-        json!({"id": node.id, "host": node.host, "request": request, "response": response})
-    });
-    job(plan, inventory, "run", nodes.collect())
-}
-
-fn job(plan: &Plan, inventory: &Path, action: &str, nodes: Vec<Value>) -> anyhow::Result<Job> {
+fn play(
+    executor: &Executor<'_>,
+    inventory: &Path,
+    action: &str,
+    nodes: Vec<Value>,
+    concurrency: usize,
+) -> anyhow::Result<()> {
+    let plan = executor.plan;
     let search_path = std::env::var_os("PATH").unwrap_or_default();
     ensure!(
         std::env::split_paths(&search_path).any(|directory| directory.join(PROGRAM).is_file()),
@@ -85,7 +98,7 @@ fn job(plan: &Plan, inventory: &Path, action: &str, nodes: Vec<Value>) -> anyhow
         "{PROGRAM}: {action} {}",
         nodes.iter().map(|node| &node["id"]).join(" ")
     );
-    let forks = nodes.len().to_string();
+    let forks = nodes.len().min(concurrency).to_string();
     let variables = json!({
         "kraft_bridge_action": action,
         "kraft_bridge_local_binary": std::env::current_exe()?,
@@ -109,10 +122,11 @@ fn job(plan: &Plan, inventory: &Path, action: &str, nodes: Vec<Value>) -> anyhow
         .arg("-e")
         .arg(format!("@{}", directory.join("vars.json").display()))
         .stdin(Stdio::null());
-    Ok(Job {
+    let job = Job {
         title,
         command,
         log: logs(plan).join("ansible.log"),
         output: None,
-    })
+    };
+    executor.supervisor.run([Ok(job)], 1)
 }

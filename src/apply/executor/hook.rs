@@ -8,16 +8,71 @@ use std::process::{Command, Stdio};
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
-use super::{Exchange, Service};
+use super::{CONCURRENCY_MAX, Exchange, Executor, Service, Services, Transport, Verb};
+use crate::apply::console::Console;
 use crate::apply::files::node_log;
-use crate::apply::process::{Job, Supervisor};
+use crate::apply::process::Job;
 
 /// The text with which a hook declares the verb `check`. Calling a hook cannot show that: it may ignore an unknown
 /// verb, reject it, or take it for `stop` or `start`.
 const CHECK_DECLARATION: &str = "kraft-bridge-verbs: check";
 
+/// A script that is run as `SCRIPT VERB NODE_ID`.
+pub(super) struct Hook<'a>(pub(super) &'a Path);
+
+/// A script that is run as `SCRIPT NODE_ID kraft-bridge run-task`.
+pub(super) struct NodeHook<'a>(pub(super) &'a Path);
+
+impl Services for Hook<'_> {
+    fn control(
+        &self,
+        executor: &Executor<'_>,
+        verb: Verb,
+        services: &[Service<'_>],
+        _: &mut Console,
+    ) -> anyhow::Result<()> {
+        let job = |service| Ok(service_job(executor.plan, self.0, verb.name(), service));
+        executor.supervisor.run(services.iter().map(job), usize::MAX)
+    }
+
+    /// Checks one program at a time, because the jobs of a node share its log.
+    fn check(&self, executor: &Executor<'_>, services: &[Service<'_>]) -> anyhow::Result<()> {
+        if !has_check(self.0)? {
+            return Ok(());
+        }
+        let job = |service: &&Service<'_>| {
+            let job = service_job(executor.plan, self.0, "check", service);
+            let title = format!("KRAFT_BRIDGE_PROGRAM={} {}", service.program, job.title);
+            let output = Some(service.check_output(executor.plan));
+            Ok(Job { title, output, ..job })
+        };
+        let mut services = Vec::from_iter(services);
+        services.sort_by_key(|service| service.program);
+        let mut groups = services.chunk_by(|one, other| one.program == other.program);
+        groups.try_for_each(|group| executor.supervisor.run(group.iter().map(job), CONCURRENCY_MAX))
+    }
+}
+
+impl Transport for NodeHook<'_> {
+    fn deliver(
+        &self,
+        executor: &Executor<'_>,
+        exchanges: &[Exchange<'_>],
+        _: &mut Console,
+    ) -> anyhow::Result<()> {
+        let jobs = exchanges.iter().map(|exchange| {
+            let id = exchange.node.id.to_string();
+            let mut command = command(self.0, exchange.node);
+            command.args([&id, "kraft-bridge", "run-task"]);
+            let title = format!("{} {id} kraft-bridge run-task", self.0.display());
+            task_job(executor.plan, title, command, exchange)
+        });
+        executor.supervisor.run(jobs, CONCURRENCY_MAX)
+    }
+}
+
 /// Returns true if the script declares the verb `check`.
-pub(super) fn has_check(script: &Path) -> Result<bool, FileError> {
+fn has_check(script: &Path) -> Result<bool, FileError> {
     match fs::read(script) {
         Ok(content) => Ok(String::from_utf8_lossy(&content).contains(CHECK_DECLARATION)),
         // A binary can be executable without being readable.
@@ -26,27 +81,8 @@ pub(super) fn has_check(script: &Path) -> Result<bool, FileError> {
     }
 }
 
-/// Runs `SCRIPT check NODE_ID` for one program at a time, because the jobs of a node share its log.
-pub(super) fn check(
-    plan: &Plan,
-    script: &Path,
-    supervisor: &Supervisor,
-    services: &[Service<'_>],
-) -> anyhow::Result<()> {
-    let job = |service: &&Service<'_>| {
-        let job = control(plan, script, "check", service);
-        let title = format!("KRAFT_BRIDGE_PROGRAM={} {}", service.program, job.title);
-        let output = Some(service.check_output(plan));
-        Job { title, output, ..job }
-    };
-    let mut services = Vec::from_iter(services);
-    services.sort_by_key(|service| service.program);
-    let mut groups = services.chunk_by(|one, other| one.program == other.program);
-    groups.try_for_each(|group| supervisor.run(group.iter().map(job).collect()))
-}
-
 /// Returns the job `SCRIPT VERB NODE_ID`.
-pub(super) fn control(plan: &Plan, script: &Path, verb: &str, service: &Service<'_>) -> Job {
+fn service_job(plan: &Plan, script: &Path, verb: &str, service: &Service<'_>) -> Job {
     let mut command = command(script, service.node);
     command
         .args([verb, &service.node.id.to_string()])
@@ -69,15 +105,6 @@ pub(super) fn control(plan: &Plan, script: &Path, verb: &str, service: &Service<
         log: node_log(plan, service.node),
         output: None,
     }
-}
-
-/// Returns the job `SCRIPT NODE_ID kraft-bridge run-task`.
-pub(super) fn deliver(plan: &Plan, script: &Path, exchange: &Exchange<'_>) -> anyhow::Result<Job> {
-    let id = exchange.node.id.to_string();
-    let mut command = command(script, exchange.node);
-    command.args([&id, "kraft-bridge", "run-task"]);
-    let title = format!("{} {id} kraft-bridge run-task", script.display());
-    task_job(plan, title, command, exchange)
 }
 
 /// Returns a job that reads the request from stdin and prints the response.

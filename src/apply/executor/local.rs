@@ -3,15 +3,40 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
+use anyhow::ensure;
 use itertools::Itertools;
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 
-use super::Exchange;
 use super::hook::task_job;
-use crate::apply::process::Job;
+use super::{CONCURRENCY_MAX, Exchange, Executor, Transport};
+use crate::apply::console::Console;
 use crate::workflows::plan_check::local_hosts;
+
+/// The transport that reaches no other host.
+pub(super) struct Local;
+
+impl Transport for Local {
+    fn deliver(
+        &self,
+        executor: &Executor<'_>,
+        exchanges: &[Exchange<'_>],
+        _: &mut Console,
+    ) -> anyhow::Result<()> {
+        let local = nodes(executor.plan)?;
+        for Exchange { node, .. } in exchanges {
+            ensure!(
+                local.contains(&node.id),
+                "node {} is on {}, which is not this host; pass --node-hook with a script that runs commands \
+                 there, or use --ansible",
+                node.id,
+                node.host
+            );
+        }
+        run(executor, exchanges)
+    }
+}
 
 /// Returns the nodes whose directories are on this host.
 ///
@@ -33,10 +58,16 @@ pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
     Ok(local.map(|node| node.id).collect())
 }
 
-/// Returns the job `kraft-bridge run-task`.
-pub(super) fn deliver(plan: &Plan, exchange: &Exchange<'_>) -> anyhow::Result<Job> {
-    let mut command = Command::new(std::env::current_exe()?);
-    command.arg("run-task");
-    let title = format!("kraft-bridge run-task for node {}", exchange.node.id);
-    task_job(plan, title, command, exchange)
+/// Runs `kraft-bridge run-task` for each request.
+pub(super) fn run<'a>(
+    executor: &Executor<'_>,
+    exchanges: impl IntoIterator<Item = &'a Exchange<'a>>,
+) -> anyhow::Result<()> {
+    let jobs = exchanges.into_iter().map(|exchange| {
+        let mut command = Command::new(std::env::current_exe()?);
+        command.arg("run-task");
+        let title = format!("kraft-bridge run-task for node {}", exchange.node.id);
+        task_job(executor.plan, title, command, exchange)
+    });
+    executor.supervisor.run(jobs, CONCURRENCY_MAX)
 }

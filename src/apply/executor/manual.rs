@@ -5,36 +5,60 @@ use std::time::Duration;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::{Plan, Program};
 
-use super::{Exchange, Service, Verb, quoted};
+use super::{Exchange, Executor, Service, Services, Transport, Verb, local, quoted};
 use crate::apply::console::{Console, Event};
 use crate::apply::tasks::read_response;
 
-/// Prints one instruction for each node.
-pub(super) fn control(
-    plan: &Plan,
-    verb: Verb,
-    services: &[Service<'_>],
-    console: &mut Console,
-) -> anyhow::Result<()> {
-    for service in services {
-        let (id, host) = (service.node.id, &service.node.host);
-        let text = match verb {
-            Verb::Stop => format!("stop node {id} on {host} with SIGTERM"),
-            Verb::Start => format!(
-                "start node {id} on {host} with {} and {}",
-                software(plan, service.program),
-                service.config.display()
-            ),
-        };
-        console.print(&Event::Instruction {
-            action: verb.name(),
-            node: id,
-            program: Some(service.program.to_string()),
-            config: Some(service.config.clone()),
-            text,
-        })?;
+/// The operator.
+pub(super) struct Manual;
+
+impl Services for Manual {
+    fn control(
+        &self,
+        executor: &Executor<'_>,
+        verb: Verb,
+        services: &[Service<'_>],
+        console: &mut Console,
+    ) -> anyhow::Result<()> {
+        for service in services {
+            let (id, host) = (service.node.id, &service.node.host);
+            let text = match verb {
+                Verb::Stop => format!("stop node {id} on {host} with SIGTERM"),
+                Verb::Start => format!(
+                    "start node {id} on {host} with {} and {}",
+                    software(executor.plan, service.program),
+                    service.config.display()
+                ),
+            };
+            console.print(&Event::Instruction {
+                action: verb.name(),
+                node: id,
+                program: Some(service.program.to_string()),
+                config: Some(service.config.clone()),
+                text,
+            })?;
+        }
+        Ok(())
     }
-    Ok(())
+
+    fn check(&self, _: &Executor<'_>, _: &[Service<'_>]) -> anyhow::Result<()> {
+        Ok(())
+    }
+}
+
+impl Transport for Manual {
+    fn deliver(
+        &self,
+        executor: &Executor<'_>,
+        exchanges: &[Exchange<'_>],
+        console: &mut Console,
+    ) -> anyhow::Result<()> {
+        let local_nodes = local::nodes(executor.plan)?;
+        let is_local = |exchange: &&Exchange<'_>| local_nodes.contains(&exchange.node.id);
+        let (here, elsewhere): (Vec<_>, Vec<_>) = exchanges.iter().partition(is_local);
+        local::run(executor, here)?;
+        delegate(&elsewhere, console)
+    }
 }
 
 fn software(plan: &Plan, program: Program) -> String {
@@ -54,7 +78,7 @@ fn software(plan: &Plan, program: Program) -> String {
 }
 
 /// Prints the command for each node, and waits until all responses are complete.
-pub(super) fn deliver(exchanges: &[&Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
+fn delegate(exchanges: &[&Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
     for exchange in exchanges {
         let (request, response) = (quoted(&exchange.request), quoted(&exchange.response));
         let (id, host) = (exchange.node.id, &exchange.node.host);

@@ -1,4 +1,4 @@
-//! Executors: the three ways to stop and start nodes and to run tasks on their hosts.
+//! Executors: the ways to stop and start nodes and to run tasks on their hosts.
 
 mod ansible;
 mod hook;
@@ -19,6 +19,9 @@ use serde::{Deserialize, Serialize};
 use super::console::Console;
 use super::files;
 use super::process::Supervisor;
+
+/// The largest number of nodes on which tasks or checks run at once.
+const CONCURRENCY_MAX: usize = 32;
 
 /// The executor options of the command line. With none of them, the operator performs the node actions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,8 +60,33 @@ pub(super) struct Exchange<'a> {
     pub(super) response: PathBuf,
 }
 
+/// Stops and starts the processes of nodes.
+trait Services {
+    /// Stops or starts all `services` at once: one may not become ready without the others.
+    fn control(
+        &self,
+        executor: &Executor<'_>,
+        verb: Verb,
+        services: &[Service<'_>],
+        console: &mut Console,
+    ) -> anyhow::Result<()>;
+
+    /// Fails if a service cannot start. Writes [`Service::check_output`] for each service that it can check.
+    fn check(&self, executor: &Executor<'_>, services: &[Service<'_>]) -> anyhow::Result<()>;
+}
+
+/// Runs tasks on the hosts of nodes.
+trait Transport {
+    /// Passes each request to `kraft-bridge run-task`, and returns when all responses have been written.
+    fn deliver(
+        &self,
+        executor: &Executor<'_>,
+        exchanges: &[Exchange<'_>],
+        console: &mut Console,
+    ) -> anyhow::Result<()>;
+}
+
 /// Performs the node actions of a plan.
-#[derive(Debug)]
 pub(super) struct Executor<'a> {
     plan: &'a Plan,
     options: &'a ExecutorOptions,
@@ -82,6 +110,34 @@ impl Verb {
 }
 
 impl ExecutorOptions {
+    fn services(&self) -> Box<dyn Services + '_> {
+        match self {
+            Self {
+                ansible: Some(inventory),
+                ..
+            } => Box::new(ansible::Ansible(inventory)),
+            Self {
+                hook: Some(script), ..
+            } => Box::new(hook::Hook(script)),
+            _ => Box::new(manual::Manual),
+        }
+    }
+
+    fn transport(&self) -> Box<dyn Transport + '_> {
+        match self {
+            Self {
+                ansible: Some(inventory),
+                ..
+            } => Box::new(ansible::Ansible(inventory)),
+            Self {
+                node_hook: Some(script),
+                ..
+            } => Box::new(hook::NodeHook(script)),
+            _ if self.is_manual() => Box::new(manual::Manual),
+            _ => Box::new(local::Local),
+        }
+    }
+
     /// Returns true if the operator stops and starts the nodes.
     pub(crate) fn is_manual(&self) -> bool {
         self.hook.is_none() && self.ansible.is_none()
@@ -170,30 +226,15 @@ impl<'a> Executor<'a> {
         services: &[Service<'_>],
         console: &mut Console,
     ) -> anyhow::Result<()> {
-        let jobs = match (&self.options.ansible, &self.options.hook) {
-            (Some(inventory), _) => vec![ansible::control(self.plan, inventory, verb, services)?],
-            (None, Some(script)) => {
-                let job = |service| hook::control(self.plan, script, verb.name(), service);
-                services.iter().map(job).collect()
-            }
-            (None, None) => return manual::control(self.plan, verb, services, console),
-        };
-        self.supervisor.run(jobs)
+        self.options.services().control(self, verb, services, console)
     }
 
     /// Fails if a service cannot start. Returns the output of each check, which can contain the start command, or
     /// `None` if the executor cannot check the service. Starts nothing.
     pub(super) fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
         files::recreate(&files::tasks(self.plan))?;
-        match (&self.options.ansible, &self.options.hook) {
-            (Some(inventory), _) if !services.is_empty() => {
-                self.supervisor
-                    .run(vec![ansible::check(self.plan, inventory, services)?])?;
-            }
-            (None, Some(script)) if hook::has_check(script)? => {
-                hook::check(self.plan, script, &self.supervisor, services)?;
-            }
-            _ => {}
+        if !services.is_empty() {
+            self.options.services().check(self, services)?;
         }
         let read = |service: &Service<'_>| {
             let path = service.check_output(self.plan);
@@ -205,34 +246,7 @@ impl<'a> Executor<'a> {
 
     /// Delivers each request to its node, and returns when all responses have been written.
     pub(super) fn deliver(&self, exchanges: &[Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
-        if let Some(inventory) = &self.options.ansible {
-            return self
-                .supervisor
-                .run(vec![ansible::deliver(self.plan, inventory, exchanges)?]);
-        }
-        if let Some(script) = &self.options.node_hook {
-            let jobs = exchanges
-                .iter()
-                .map(|exchange| hook::deliver(self.plan, script, exchange));
-            return self.supervisor.run(jobs.collect::<anyhow::Result<_>>()?);
-        }
-        let local_nodes = local::nodes(self.plan)?;
-        let is_local = |exchange: &&Exchange<'_>| local_nodes.contains(&exchange.node.id);
-        let (here, elsewhere): (Vec<_>, Vec<_>) = exchanges.iter().partition(is_local);
-        if let Some(Exchange { node, .. }) = elsewhere.first() {
-            ensure!(
-                self.options.is_manual(),
-                "node {} is on {}, which is not this host; pass --node-hook with a script that runs commands \
-                 there, or use --ansible",
-                node.id,
-                node.host
-            );
-        }
-        let jobs = here
-            .into_iter()
-            .map(|exchange| local::deliver(self.plan, exchange));
-        self.supervisor.run(jobs.collect::<anyhow::Result<_>>()?)?;
-        manual::deliver(&elsewhere, console)
+        self.options.transport().deliver(self, exchanges, console)
     }
 }
 
