@@ -43,7 +43,7 @@ use crate::signal::interruption;
 pub(crate) struct Request {
     /// A random value that the response repeats, so that an old response cannot pass for a new one.
     pub(crate) id: String,
-    /// The version of kraft-bridge that wrote the request.
+    /// The build of kraft-bridge that wrote the request.
     version: String,
     task: Task,
     /// `None` unless the task is part of a revert.
@@ -117,7 +117,7 @@ impl Request {
         }
         Ok(Request {
             id: format!("{:016x}", getrandom::u64()?),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
+            version: env!("KRAFT_BRIDGE_BUILD_ID").to_owned(),
             task,
             revert: None,
             last_command_line: None,
@@ -149,10 +149,10 @@ impl Request {
     /// Fails if the request cannot be unpacked, or at a signal: the process must then exit, which ends the task.
     /// A task that fails is reported in the response.
     pub(crate) fn run(self) -> anyhow::Result<Response> {
-        let version = env!("CARGO_PKG_VERSION");
+        let version = env!("KRAFT_BRIDGE_BUILD_ID");
         ensure!(
             self.version == version,
-            "the request is from kraft-bridge {}, but this host has {version}; install the same version",
+            "the request is from kraft-bridge {}, but this host has {version}; install the same build",
             self.version
         );
         let node = self.manifest.node(self.node).cloned();

@@ -42,7 +42,7 @@ pub(crate) fn request(plan: &Path, task: &str) -> Value {
         .iter()
         .map(|(name, bytes)| (name.display().to_string(), json!(STANDARD.encode(bytes))));
     json!({
-        "id": "1", "version": env!("CARGO_PKG_VERSION"), "task": task, "node": 3000, "plan": "/the/plan",
+        "id": "1", "version": env!("KRAFT_BRIDGE_BUILD_ID"), "task": task, "node": 3000, "plan": "/the/plan",
         "manifest": manifest, "files": files.collect::<serde_json::Map<_, _>>(),
     })
 }
