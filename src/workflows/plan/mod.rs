@@ -1,5 +1,7 @@
 //! Generates the configuration of every node, and writes a plan directory. Changes nothing in the cluster.
 
+mod changes;
+mod summary;
 mod versions;
 mod write;
 
@@ -9,10 +11,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
 use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions, Version};
 
+use self::summary::Summary;
 use super::Source;
+use super::plan_check::check_plan_with;
 use crate::admin::running_configs;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
@@ -27,13 +32,33 @@ pub(crate) struct PlanRequest {
     pub(crate) options: Options,
 }
 
-/// Reads the cluster and writes the plan to `directory`, completely or not at all.
+/// Reads the cluster, writes the plan to `directory` completely or not at all, and checks it.
 ///
 /// # Errors
 ///
 /// Fails if the directory is not empty, an input is unreadable, or no files can be generated. Blockers are part of
 /// the result, not an error.
-pub(crate) fn create_plan(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated)> {
+pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow::Result<Summary> {
+    let accepted = request.options.accepted.clone();
+    request.options.accepted.retain(Acceptance::is_lasting);
+    let (mut plan, generated) = generate(&request, directory)?;
+    plan.manifest.accepted = accepted;
+    let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
+    let report = check_plan_with(&plan, &source, &[]).with_context(|| {
+        format!(
+            "cannot check the plan that was written to {}; run `kraft-bridge preflight` on it",
+            plan.path.display()
+        )
+    })?;
+    Ok(Summary {
+        changes: changes::distinct(&generated),
+        report: report.with_check("the brokers' files", generated.findings, &plan.manifest.accepted),
+        path: plan.path,
+        manifest: plan.manifest,
+    })
+}
+
+fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated)> {
     write::check_unused(directory)?;
     let mut files = Vec::new();
     for path in &request.broker_configs {

@@ -15,13 +15,13 @@ use crate::workflows::plan_check::PlanReport;
 /// A plan that was written. Serializes as `kraft-bridge plan --json`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Summary {
+pub(crate) struct Summary {
     /// Absolute path of the plan directory.
     pub(super) path: PathBuf,
     pub(super) manifest: Manifest,
     pub(super) changes: Vec<Change>,
     #[serde(flatten)]
-    pub(super) report: PlanReport,
+    pub(crate) report: PlanReport,
 }
 
 impl Summary {

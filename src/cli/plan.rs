@@ -1,12 +1,9 @@
 //! `kraft-bridge plan`
 
-mod changes;
-mod summary;
-
 use std::collections::BTreeMap;
 use std::path::{self, PathBuf};
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_bridge_metadata::release::Release;
@@ -16,12 +13,9 @@ use kraft_bridge_plan::generate::{Options, Version};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use self::summary::Summary;
 use super::Outcome;
-use crate::Source;
 use crate::output::Output;
 use crate::workflows::plan::{PlanRequest, create_plan};
-use crate::workflows::plan_check::check_plan_with;
 
 /// Generate the configuration and the steps to migrate a cluster.
 ///
@@ -92,7 +86,7 @@ impl Plan {
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
                 has_command_config: self.command_config.is_some(),
-                accepted: self.accept.iter().filter(|it| it.is_lasting()).cloned().collect(),
+                accepted: self.accept,
             },
             broker_configs: self.broker_config,
             from: self.from,
@@ -100,21 +94,7 @@ impl Plan {
             command_config: self.command_config,
             source_release: self.source_release,
         };
-        let (mut plan, generated) = create_plan(&request, &self.output)?;
-        plan.manifest.accepted = self.accept;
-        let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
-        let report = check_plan_with(&plan, &source, &[]).with_context(|| {
-            format!(
-                "cannot check the plan that was written to {}; run `kraft-bridge preflight` on it",
-                plan.path.display()
-            )
-        })?;
-        let summary = Summary {
-            changes: changes::distinct(&generated),
-            report: report.with_check("the brokers' files", generated.findings, &plan.manifest.accepted),
-            path: plan.path,
-            manifest: plan.manifest,
-        };
+        let summary = create_plan(request, &self.output)?;
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.report.is_clear()))
     }
