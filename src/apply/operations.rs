@@ -105,7 +105,7 @@ pub(super) fn captured(plan: &Plan) -> Source {
 /// # Errors
 ///
 /// Fails if it has not, or if either cannot be read.
-pub(crate) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
+pub(super) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
     ensure!(
         Source::for_plan(plan).read()?.cluster == captured(plan).read()?.cluster,
         "ZooKeeper has changed since the capture, because a broker or a tool has written to it, and the \
@@ -134,7 +134,7 @@ fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
 }
 
 /// Returns the inputs of `verify` for a plan. `with_data` adds the data check of an offline migration.
-pub(crate) fn verify_inputs(plan: &Plan, with_data: bool) -> (Source, VerifyOptions) {
+pub(super) fn verify_inputs(plan: &Plan, with_data: bool) -> (Source, VerifyOptions) {
     let source = match plan.manifest.method {
         Method::Online => Source::for_plan(plan),
         Method::Offline => captured(plan),

@@ -2,8 +2,7 @@
 
 use anyhow::{bail, ensure};
 use clap::Args;
-use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Goal, position, require_no_revert};
+use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_protocol::rpc::MigrationAction;
 
 use super::Outcome;
@@ -12,8 +11,7 @@ use super::migration_args::{ActionOutput, MigrationArgs};
 use super::plan_args::AcceptArgs;
 use super::preview::Preview;
 use super::target::Target;
-use crate::apply::quoted;
-use crate::journal;
+use crate::apply::readiness::unfinished_steps;
 use crate::output::Output;
 
 /// Finalize a migration, which rules out a rollback.
@@ -83,19 +81,4 @@ impl Finalize {
             },
         }
     }
-}
-
-/// Returns a problem unless `apply` has reached the confirmation.
-fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
-    let entries = journal::read(plan)?;
-    let position = position(&plan.manifest, &entries)?;
-    if let Err(rejection) = require_no_revert(&plan.manifest, &entries) {
-        return Ok(Some(rejection.to_string()));
-    }
-    let is_ready =
-        position.goal == Goal::Migrate && (position.is_at_confirmation || position.is_past_rollback);
-    Ok((!is_ready).then(|| {
-        let plan = quoted(&plan.path);
-        format!("the migration has not reached the last point of rollback; `kraft-bridge status {plan}` shows the next command")
-    }))
 }

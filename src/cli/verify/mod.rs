@@ -5,22 +5,21 @@ mod watch;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use clap::Args;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
-use kraft_bridge_plan::sequencer::{Goal, position, require_no_revert};
-use kraft_bridge_plan::{Method, Plan, Stage};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
 use watch::Watch;
 
 use super::Outcome;
 use super::source::SourceArgs;
-use crate::apply::operations::{check_capture, verify_inputs};
+use crate::apply::readiness::inputs_of_verify;
 use crate::output::Output;
 use crate::report::ReportWriter;
-use crate::{DataCheckOptions, Source, VerifyOptions, journal};
+use crate::{DataCheckOptions, Source, VerifyOptions};
 
 /// Compare the metadata in ZooKeeper and KRaft.
 ///
@@ -127,7 +126,7 @@ impl Verify {
                 .plan
                 .as_ref()
                 .context("pass a plan, or --from and --target")?;
-            return plan_inputs(&Plan::load(plan)?, self.watch);
+            return inputs_of_verify(&Plan::load(plan)?, self.watch);
         };
         let data_check = (!self.data.offsets.is_empty()).then(|| DataCheckOptions {
             offsets: self.data.offsets.clone(),
@@ -145,28 +144,6 @@ impl Verify {
         };
         Ok((source.into(), options))
     }
-}
-
-/// Returns the inputs of a plan, with the data check once the brokers of an offline migration have started.
-fn plan_inputs(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOptions)> {
-    let entries = journal::read(plan)?;
-    require_no_revert(&plan.manifest, &entries)?;
-    let position = position(&plan.manifest, &entries)?;
-    let has_controllers = plan.manifest.controllers().any(|node| {
-        position
-            .running
-            .get(&node.id)
-            .is_some_and(|launch| launch.stage != Stage::Original)
-    });
-    ensure!(
-        has_controllers && (position.goal == Goal::Migrate || position.next.is_some()),
-        "the plan's controllers are not running, so there is nothing to compare; run `kraft-bridge apply` first"
-    );
-    if plan.manifest.method == Method::Offline && !position.is_past_rollback {
-        check_capture(plan)?;
-    }
-    let with_data = plan.manifest.method == Method::Offline && position.is_past_rollback && !watch;
-    Ok(verify_inputs(plan, with_data))
 }
 
 /// Converts a verdict to the command's outcome.

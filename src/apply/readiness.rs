@@ -1,0 +1,54 @@
+//! Decides from a plan's journal whether `finalize` and `verify` can run.
+
+use anyhow::ensure;
+use kraft_bridge_plan::sequencer::{Goal, position, require_no_revert};
+use kraft_bridge_plan::{Method, Plan, Stage};
+
+use super::operations::{check_capture, verify_inputs};
+use super::quoted;
+use crate::{Source, VerifyOptions, journal};
+
+/// Returns a problem unless `apply` has reached the confirmation.
+///
+/// # Errors
+///
+/// Fails if the journal is unreadable or does not match the plan.
+pub(crate) fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
+    let entries = journal::read(plan)?;
+    let position = position(&plan.manifest, &entries)?;
+    if let Err(rejection) = require_no_revert(&plan.manifest, &entries) {
+        return Ok(Some(rejection.to_string()));
+    }
+    let is_ready =
+        position.goal == Goal::Migrate && (position.is_at_confirmation || position.is_past_rollback);
+    Ok((!is_ready).then(|| {
+        let plan = quoted(&plan.path);
+        format!("the migration has not reached the last point of rollback; `kraft-bridge status {plan}` shows the next command")
+    }))
+}
+
+/// Returns the inputs of a plan, with the data check once the brokers of an offline migration have started.
+///
+/// # Errors
+///
+/// Fails if the controllers are not running, a revert has begun, or the capture is out of date.
+pub(crate) fn inputs_of_verify(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOptions)> {
+    let entries = journal::read(plan)?;
+    require_no_revert(&plan.manifest, &entries)?;
+    let position = position(&plan.manifest, &entries)?;
+    let has_controllers = plan.manifest.controllers().any(|node| {
+        position
+            .running
+            .get(&node.id)
+            .is_some_and(|launch| launch.stage != Stage::Original)
+    });
+    ensure!(
+        has_controllers && (position.goal == Goal::Migrate || position.next.is_some()),
+        "the plan's controllers are not running, so there is nothing to compare; run `kraft-bridge apply` first"
+    );
+    if plan.manifest.method == Method::Offline && !position.is_past_rollback {
+        check_capture(plan)?;
+    }
+    let with_data = plan.manifest.method == Method::Offline && position.is_past_rollback && !watch;
+    Ok(verify_inputs(plan, with_data))
+}
