@@ -31,4 +31,5 @@ pub mod image;
 pub mod partition_map;
 pub mod records;
 pub mod release;
+pub mod version;
 pub mod zookeeper;

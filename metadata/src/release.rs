@@ -11,6 +11,7 @@ use kraft_bridge_protocol::messages::EncodeError;
 
 use crate::image::METADATA_VERSION;
 use crate::records::{BrokerRegistrationChangeRecord, ControlledShutdownChange, MetadataRecord};
+use crate::version::{KafkaVersion, ReleaseLine};
 
 /// A level of the feature `metadata.version`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize)]
@@ -250,6 +251,11 @@ impl Release {
             MetadataVersion::INITIAL
         };
         (lowest, self.metadata_version())
+    }
+
+    /// Returns the major and the minor version.
+    pub fn line(self) -> ReleaseLine {
+        KafkaVersion::from(self).line()
     }
 
     /// Returns true for 4.0 and later.

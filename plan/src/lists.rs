@@ -4,7 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::rpc::ConfigType;
 
-use crate::check::definitions::{Key, definition, line, list};
+use crate::check::definitions::{Key, definition, list};
 use crate::document::Document;
 
 /// The lists that must have an element if they are set.
@@ -23,7 +23,7 @@ const NOT_EMPTY: [&str; 10] = [
 
 /// Returns what `release` expects instead of `value`; `None` if it is a valid list, or the key is not a list.
 pub(crate) fn expected(key: &str, value: &str, release: Release) -> Option<&'static str> {
-    let config = definition(Key::parse(key).name, line(release))?;
+    let config = definition(Key::parse(key).name, release.line())?;
     if release < Release::V4_2 || config.config_type != ConfigType::List {
         None
     } else if value.trim().is_empty() {

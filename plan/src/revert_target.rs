@@ -2,7 +2,6 @@
 
 use kraft_bridge_migration::revert::ZkRelease;
 
-use crate::generate::Version;
 use crate::{Manifest, Program, Stage};
 
 /// The reason why a plan cannot be reverted to a release. Each variant has the plan's source release.
@@ -61,14 +60,6 @@ impl Manifest {
     fn source_of_line(&self, release: ZkRelease) -> Option<ZkRelease> {
         let source: ZkRelease = self.source_release.parse().ok()?;
         (self.is_source_release_exact && source.line() == release.line()).then_some(source)
-    }
-}
-
-impl From<ZkRelease> for Version {
-    /// Returns the first version of the release line.
-    fn from(release: ZkRelease) -> Version {
-        let (major, minor) = release.line();
-        Version(major.into(), minor.into(), 0)
     }
 }
 

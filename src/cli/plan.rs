@@ -7,9 +7,10 @@ use anyhow::{anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::generate::{Options, Version};
+use kraft_bridge_plan::generate::Options;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
@@ -69,7 +70,7 @@ pub(crate) struct Plan {
     from: Option<String>,
     /// Kafka release that the brokers run, such as 3.6.2, if they cannot report it.
     #[arg(long, value_name = "VERSION")]
-    source_release: Option<Version>,
+    source_release: Option<KafkaVersion>,
 }
 
 impl Plan {

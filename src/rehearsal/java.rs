@@ -7,6 +7,7 @@ use std::{env, fs};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::release_line;
 
 use super::inspector;
 use super::process::Process;
@@ -72,7 +73,7 @@ impl Installation {
         let version =
             version.with_context(|| format!("{} has no kafka_2.13-VERSION.jar; {fix}", libs.display()))?;
         ensure!(
-            release_line(&version) >= release_line(release.name()),
+            release_line(&version) >= Some(release.line()),
             "{} contains Kafka {version}, but the plan is for Kafka {release}; {fix}",
             libs.display()
         );
@@ -175,12 +176,6 @@ fn jar_version(file_name: &str) -> Option<String> {
         .strip_suffix(".jar")?
         .split_once('-')?;
     Some(version.to_owned())
-}
-
-/// Returns the first two numbers of a version.
-fn release_line(version: &str) -> Option<(u32, u32)> {
-    let mut numbers = version.split('.').map(|number| number.parse().ok());
-    Some((numbers.next()??, numbers.next()??))
 }
 
 /// Returns the feature release in the output of `java -version`.

@@ -8,16 +8,8 @@ use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_protocol::rpc::ConfigType;
-
-/// The first two numbers of a Kafka version, such as `(2, 8)` or `(0, 10)`.
-pub type ReleaseLine = (u16, u16);
-
-/// Returns the release line of a version such as `2.8`, `0.10.2.2` or `3.9-IV0`.
-pub fn release_line(version: &str) -> Option<ReleaseLine> {
-    let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
-    Some((numbers.next()??, numbers.next()??))
-}
 
 /// Definition of a broker config in a range of releases.
 #[derive(Clone, Debug)]

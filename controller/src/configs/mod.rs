@@ -15,9 +15,7 @@ mod topic;
 mod value;
 mod zk_compat;
 
-pub use broker::{
-    BrokerConfig, ReleaseLine, broker_config_history, is_sensitive_broker_config, release_line,
-};
+pub use broker::{BrokerConfig, broker_config_history, is_sensitive_broker_config};
 pub(crate) use client_metrics::check_client_metrics;
 pub use definitions::{ConfigDefinition, config_definitions};
 pub use describe::ConfigDescriber;

@@ -1,6 +1,7 @@
 //! The dynamic configs that an old release rejects or ignores.
 
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
+use kraft_bridge_metadata::version::ReleaseLine;
 
 use super::Revert;
 use super::old_configs::is_before_record_batches;
@@ -10,7 +11,7 @@ use crate::legacy::paths::{broker_config_path, topic_config_path};
 
 /// The topic configs that are newer than Kafka 1.1, with the release line in which they took effect. A broker's
 /// default has the same name, with or without `log.` before it.
-const NEWER_CONFIGS: [(&str, (u8, u8)); 16] = [
+const NEWER_CONFIGS: [(&str, ReleaseLine); 16] = [
     ("message.downconversion.enable", (2, 0)),
     ("max.compaction.lag.ms", (2, 3)),
     ("local.retention.bytes", (3, 6)),
@@ -28,7 +29,7 @@ const NEWER_CONFIGS: [(&str, (u8, u8)); 16] = [
     ("remote.copy.lag.bytes", KAFKA_4),
     ("remote.copy.lag.ms", KAFKA_4),
 ];
-const KAFKA_4: (u8, u8) = (4, 0);
+const KAFKA_4: ReleaseLine = (4, 0);
 
 /// Prefixes of the dynamic broker configs of components that only KRaft mode has.
 const KRAFT_PREFIXES: [&str; 4] = [

@@ -4,6 +4,7 @@ use kraft_bridge_metadata::image::{Replay, ReplayError};
 use kraft_bridge_metadata::records::{
     ClientQuotaRecord, DelegationTokenRecord, MetadataRecord, UserScramCredentialRecord,
 };
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::Offset;
 
@@ -14,7 +15,7 @@ use crate::legacy::paths::{token_path, user_path};
 use crate::znode::sanitizer;
 
 /// Quota keys that are newer than Kafka 1.1, with the release line that introduced them (KIP-599, KIP-612).
-const NEWER_QUOTAS: [(&str, (u8, u8)); 2] = [
+const NEWER_QUOTAS: [(&str, ReleaseLine); 2] = [
     ("controller_mutation_rate", (2, 7)),
     ("connection_creation_rate", (2, 8)),
 ];

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
+use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
 
@@ -78,7 +79,7 @@ impl Revert<'_> {
             if is_before_record_batches(version) {
                 let problem = format!("{version} is older than the messages that KRaft mode has written");
                 add(key, problem, "remove the key");
-            } else if line(version).is_some_and(|line| line > self.release.line()) {
+            } else if release_line(version).is_some_and(|line| line > self.release.line()) {
                 add(
                     key,
                     format!("Kafka {} rejects version {version}", self.release),
@@ -193,13 +194,7 @@ impl Revert<'_> {
     }
 }
 
-/// Returns the first two numbers of a version such as `0.10.2-IV0` or `2.8`.
-fn line(version: &str) -> Option<(u8, u8)> {
-    let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
-    numbers.next()?.zip(numbers.next()?)
-}
-
 /// Returns true for a version before Kafka 0.11. Its brokers assume that their logs have no record batches.
 pub(super) fn is_before_record_batches(version: &str) -> bool {
-    line(version).is_some_and(|line| line < (0, 11))
+    release_line(version).is_some_and(|line| line < (0, 11))
 }

@@ -3,19 +3,13 @@
 use std::fmt;
 use std::str::FromStr;
 
+use kraft_bridge_metadata::version::{KafkaVersion, ReleaseLine};
 use serde::{Deserialize, Serialize};
-
-/// The number of release lines of each major version, from Kafka 1 to Kafka 3.
-const LINES: [(u8, u8); 3] = [(1, 2), (2, 9), (3, 10)];
 
 /// A Kafka release with a ZooKeeper mode, from 1.1 to 3.9, such as `2.8` or `3.4.1`. A missing patch number is 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct ZkRelease {
-    major: u8,
-    minor: u8,
-    patch: u8,
-}
+pub struct ZkRelease(KafkaVersion);
 
 /// A text that is not a [`ZkRelease`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -24,21 +18,17 @@ pub struct ZkReleaseError(String);
 
 impl ZkRelease {
     /// The oldest supported release.
-    pub const OLDEST: ZkRelease = ZkRelease::new(1, 1, 0);
+    pub const OLDEST: ZkRelease = ZkRelease(KafkaVersion(1, 1, 0));
     /// The last release with a ZooKeeper mode.
-    pub const NEWEST: ZkRelease = ZkRelease::new(3, 9, 0);
-
-    const fn new(major: u8, minor: u8, patch: u8) -> ZkRelease {
-        ZkRelease { major, minor, patch }
-    }
+    pub const NEWEST: ZkRelease = ZkRelease(KafkaVersion(3, 9, 0));
 
     /// Returns the major and the minor version.
-    pub fn line(self) -> (u8, u8) {
-        (self.major, self.minor)
+    pub fn line(self) -> ReleaseLine {
+        self.0.line()
     }
 
     /// Returns true if the release is older than `major.minor`.
-    pub fn is_before(self, major: u8, minor: u8) -> bool {
+    pub fn is_before(self, major: u16, minor: u16) -> bool {
         self.line() < (major, minor)
     }
 
@@ -54,7 +44,7 @@ impl ZkRelease {
 
     /// Returns true if the release's coordinators fail to load the records of newer releases (KIP-915).
     pub fn needs_record_conversion(self) -> bool {
-        self < ZkRelease::new(3, 4, 1)
+        self.0 < KafkaVersion(3, 4, 1)
     }
 }
 
@@ -62,29 +52,30 @@ impl FromStr for ZkRelease {
     type Err = ZkReleaseError;
 
     fn from_str(text: &str) -> Result<ZkRelease, ZkReleaseError> {
-        let numbers: Option<Vec<u8>> = text.split('.').map(|part| part.parse().ok()).collect();
-        let release = match numbers.as_deref() {
-            Some(&[major, minor]) => Some(ZkRelease::new(major, minor, 0)),
-            Some(&[major, minor, patch]) => Some(ZkRelease::new(major, minor, patch)),
-            _ => None,
-        };
-        let exists = |release: &ZkRelease| {
-            let has_line = |&(major, lines)| release.major == major && release.minor < lines;
-            *release >= ZkRelease::OLDEST && LINES.iter().any(has_line)
-        };
-        release
-            .filter(exists)
-            .ok_or_else(|| ZkReleaseError(text.to_owned()))
+        match text.parse() {
+            Ok(version @ (KafkaVersion(1, 1, _) | KafkaVersion(2, ..=8, _) | KafkaVersion(3, ..=9, _)))
+                if !text.contains('-') && text.split('.').count() <= 3 =>
+            {
+                Ok(ZkRelease(version))
+            }
+            _ => Err(ZkReleaseError(text.to_owned())),
+        }
     }
 }
 
 impl fmt::Display for ZkRelease {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.major, self.minor)?;
-        match self.patch {
-            0 => Ok(()),
-            patch => write!(f, ".{patch}"),
+        match self.0 {
+            KafkaVersion(major, minor, 0) => write!(f, "{major}.{minor}"),
+            KafkaVersion(major, minor, patch) => write!(f, "{major}.{minor}.{patch}"),
         }
+    }
+}
+
+impl From<ZkRelease> for KafkaVersion {
+    /// Returns the first version of the release line.
+    fn from(release: ZkRelease) -> KafkaVersion {
+        release.0.first_of_line()
     }
 }
 

@@ -1,7 +1,7 @@
 //! Plugin classes that the release does not have. `fixtures/configs/make` generates the table from Kafka's jars.
 
 use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, login_module_class};
-use kraft_bridge_controller::{ReleaseLine, release_line};
+use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_protocol::text::short_list;

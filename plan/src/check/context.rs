@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_controller::ReleaseLine;
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 

@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 
 use crate::controller_keys::SUPER_USERS;
 use itertools::Itertools;
-use kraft_bridge_controller::{BrokerConfig, ReleaseLine, broker_config_history, release_line};
-use kraft_bridge_metadata::release::Release;
+use kraft_bridge_controller::{BrokerConfig, broker_config_history};
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_protocol::rpc::ConfigType;
 
@@ -43,11 +43,6 @@ const RENAMED: [(&str, &str); 2] = [
     ),
     (".oauthbearer.secured.", ".oauthbearer."),
 ];
-
-/// Returns the release line of a target release.
-pub(crate) fn line(release: Release) -> ReleaseLine {
-    release_line(release.name()).expect("a release is named after its line")
-}
 
 /// Returns the lines from `source` to 3.9 at which definitions start or end. Lines in between were not read.
 pub(super) fn source_lines(source: ReleaseLine) -> Vec<ReleaseLine> {
@@ -234,7 +229,7 @@ mod tests {
     fn every_default_is_a_valid_value() {
         assert!(broker_config_history().is_sorted_by_key(|config| config.name));
         for config in broker_config_history() {
-            let is_target = *config.releases.end() >= line(Release::V3_6);
+            let is_target = *config.releases.end() >= (3, 6);
             let problem = config
                 .default
                 .and_then(|default| expected(config, default, false));

@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
-use kraft_bridge_controller::ReleaseLine;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 
-use super::definitions;
 use crate::{Node, Plan, Stage};
 
 /// The file of one node at one stage.
@@ -69,7 +68,7 @@ impl<'a> File<'a> {
             is_controller: config.roles.controller,
             stage: Stage::Final,
             release,
-            line: definitions::line(release),
+            line: release.line(),
             is_kraft_bridge: false,
             is_local: false,
             original: None,
@@ -94,7 +93,7 @@ impl<'a> File<'a> {
             is_controller: node.controller.is_some(),
             stage,
             release,
-            line: definitions::line(release),
+            line: release.line(),
             is_kraft_bridge: node.broker.is_none() && (!is_final || plan.manifest.keeps_controllers),
             is_local: false,
             original: None,

@@ -51,7 +51,7 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster, release: Re
 
 /// Returns the thread count at startup; `None` if the value in the file is not a number.
 fn initial_count(properties: &Properties, key: &str, release: Release) -> Option<i32> {
-    let default = || definitions::definition(key, definitions::line(release))?.default;
+    let default = || definitions::definition(key, release.line())?.default;
     properties.get(key).or_else(default)?.parse().ok()
 }
 

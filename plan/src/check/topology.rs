@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use itertools::Itertools;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_controller::{ReleaseLine, release_line};
+use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::endpoint::Endpoint;

@@ -37,7 +37,7 @@ pub use self::broker::BrokerFile;
 use self::quorum::Quorum;
 pub(crate) use self::releases::PROTOCOL_VERSION;
 use self::releases::Releases;
-pub use self::releases::{ReportedVersions, Version};
+pub use self::releases::ReportedVersions;
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;

@@ -1,12 +1,11 @@
 //! The releases that the brokers run, and whether an online migration must upgrade them first.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::str::FromStr;
 
 use itertools::Itertools;
 use kraft_bridge_config::log_dirs;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
@@ -16,33 +15,28 @@ use crate::Method;
 
 pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 /// The first release whose migration mode is usable (KAFKA-16121).
-const MIGRATION_MIN: Version = Version(3, 6, 2);
+const MIGRATION_MIN: KafkaVersion = KafkaVersion(3, 6, 2);
 /// The last release with a ZooKeeper mode.
 const BRIDGE: Release = Release::V3_9;
-
-/// A Kafka version or `inter.broker.protocol.version`, such as `2.8`, `3.6.2` or `3.9-IV0`. A missing patch
-/// number is 0.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Version(pub u32, pub u32, pub u32);
 
 /// The versions that a running broker reported. `None` if it did not.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ReportedVersions {
     /// The broker's release.
-    pub release: Option<Version>,
+    pub release: Option<KafkaVersion>,
     /// The broker's `inter.broker.protocol.version`.
-    pub protocol: Option<Version>,
+    pub protocol: Option<KafkaVersion>,
 }
 
 /// The detected release of one broker.
 #[derive(Clone, Copy)]
 pub(super) struct BrokerRelease {
     /// The oldest release that the broker can be running.
-    pub(super) earliest: Version,
+    pub(super) earliest: KafkaVersion,
     /// True if the broker runs that release line.
     pub(super) is_known: bool,
     /// The broker's `inter.broker.protocol.version`.
-    pub(super) protocol: Version,
+    pub(super) protocol: KafkaVersion,
 }
 
 /// The releases of all brokers.
@@ -79,7 +73,10 @@ impl Releases {
                  that this host can connect to it, or pass --source-release"
             )));
         }
-        let newest = releases.brokers.values().map(|release| release.earliest.line());
+        let newest = releases
+            .brokers
+            .values()
+            .map(|release| release.earliest.first_of_line());
         let newest = newest.chain(is_online.then(|| releases.migration.into())).max();
         match newest.filter(|newest| *newest > options.release.into()) {
             Some(newest) => Err(invalid(format!(
@@ -91,14 +88,17 @@ impl Releases {
     }
 
     /// Returns the oldest release that a broker can be running.
-    pub(super) fn oldest(&self) -> Version {
+    pub(super) fn oldest(&self) -> KafkaVersion {
         let releases = self.brokers.values().map(|release| release.earliest);
         releases.min().unwrap_or(BRIDGE.into())
     }
 
     /// Returns true if all brokers are known to run one release line.
     pub(super) fn is_exact(&self) -> bool {
-        let mut lines = self.brokers.values().map(|release| release.earliest.line());
+        let mut lines = self
+            .brokers
+            .values()
+            .map(|release| release.earliest.first_of_line());
         self.unknown().next().is_none() && lines.all_equal()
     }
 
@@ -119,19 +119,20 @@ impl BrokerRelease {
             .get(&broker.id)
             .map(|broker| broker.payload_version);
         let registered = match payload {
-            Some(5..) => Version(2, 7, 0),
-            Some(3 | 4) => Version(0, 10, 0),
-            Some(2) => Version(0, 9, 0),
-            _ => Version(0, 8, 2),
+            Some(5..) => KafkaVersion(2, 7, 0),
+            Some(3 | 4) => KafkaVersion(0, 10, 0),
+            Some(2) => KafkaVersion(0, 9, 0),
+            _ => KafkaVersion(0, 8, 2),
         };
         let has_topic_ids = cluster.topics.values().any(|topic| topic.id.is_some());
         let bounds = [
             protocol,
-            has_topic_ids.then_some(Version(2, 8, 0)),
-            cluster.cluster_id.as_ref().map(|_| Version(0, 10, 1)),
+            has_topic_ids.then_some(KafkaVersion(2, 8, 0)),
+            cluster.cluster_id.as_ref().map(|_| KafkaVersion(0, 10, 1)),
         ];
         let known = reported.release.or((payload == Some(1)).then_some(registered));
-        let earliest = known.unwrap_or_else(|| bounds.into_iter().flatten().fold(registered, Version::max));
+        let earliest =
+            known.unwrap_or_else(|| bounds.into_iter().flatten().fold(registered, KafkaVersion::max));
         BrokerRelease {
             earliest,
             is_known: known.is_some(),
@@ -150,56 +151,4 @@ fn usable_protocol(brokers: &[Broker], releases: &BTreeMap<NodeId, BrokerRelease
     let supports_dirs = protocol.metadata_version() >= MetadataVersion::DIRECTORIES;
     let is_recent = releases.values().all(|release| release.earliest >= MIGRATION_MIN);
     (is_recent && (supports_dirs || !brokers.iter().any(has_several_dirs))).then_some(protocol)
-}
-
-impl Version {
-    /// Returns the first version of the release line. Before 0.11, a line has three numbers.
-    fn line(self) -> Version {
-        match self {
-            Version(0, ..11, _) => self,
-            Version(major, minor, _) => Version(major, minor, 0),
-        }
-    }
-
-    /// Returns the value of `inter.broker.protocol.version` for this version.
-    pub(super) fn protocol_name(self) -> String {
-        match self {
-            Version(0, 8, _) => "0.8.2".to_owned(),
-            Version(0, minor @ (9 | 11), _) => format!("0.{minor}.0"),
-            _ => self.to_string(),
-        }
-    }
-}
-
-impl From<Release> for Version {
-    fn from(release: Release) -> Version {
-        release
-            .name()
-            .parse()
-            .expect("the name of a release is a version")
-    }
-}
-
-impl FromStr for Version {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Version, &'static str> {
-        let numbers = text.split_once('-').map_or(text, |(numbers, _)| numbers);
-        let numbers: Result<Vec<u32>, _> = numbers.split('.').map(str::parse).collect();
-        match numbers.as_deref() {
-            Ok(&[major, minor]) => Ok(Version(major, minor, 0)),
-            Ok(&[major, minor, patch, ..]) => Ok(Version(major, minor, patch)),
-            _ => Err("expected a Kafka version such as 2.8 or 3.6.2"),
-        }
-    }
-}
-
-/// Writes the release line, such as `0.10.2` or `2.8`.
-impl fmt::Display for Version {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Version(0, 10, patch) => write!(f, "0.10.{patch}"),
-            Version(major, minor, _) => write!(f, "{major}.{minor}"),
-        }
-    }
 }

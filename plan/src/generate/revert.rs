@@ -1,9 +1,10 @@
 //! A broker's file for a revert to a newer release than the one that it ran.
 
 use kraft_bridge_config::legacy::listener_protocols;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
 
-use super::releases::{PROTOCOL_VERSION, Version};
+use super::releases::PROTOCOL_VERSION;
 use super::translate::{self, MESSAGE_FORMAT};
 use super::{BrokerFile, GenerateError};
 use crate::Manifest;
@@ -19,7 +20,7 @@ pub fn revert_config(
     manifest: &Manifest,
     release: ZkRelease,
 ) -> Result<Document, GenerateError> {
-    let source: Version = manifest.source_release.parse().map_err(|expected| {
+    let source: KafkaVersion = manifest.source_release.parse().map_err(|expected| {
         GenerateError::Options(format!("sourceRelease in plan.json is invalid: {expected}"))
     })?;
     let mut document = original.document.clone();

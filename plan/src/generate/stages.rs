@@ -3,10 +3,11 @@
 use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_config::listener_prefix;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
 
 use super::broker::Broker;
 use super::controllers::MIGRATION_ENABLE;
-use super::releases::{PROTOCOL_VERSION, Version};
+use super::releases::PROTOCOL_VERSION;
 use super::translate::{self, ADVERTISED, LISTENERS, MESSAGE_FORMAT, PRINCIPAL_BUILDER, SECURITY_MAP};
 use super::{Context, controllers};
 use crate::check::addresses::bound_address;
@@ -26,7 +27,7 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
             document.heading("Kafka 3.9 with the protocol of the brokers that are not upgraded yet");
             document.set(PROTOCOL_VERSION, &release.protocol.protocol_name());
             // The message format must not be newer than the protocol.
-            if release.protocol < Version(0, 11, 0) && broker.written.get(MESSAGE_FORMAT).is_none() {
+            if release.protocol < KafkaVersion(0, 11, 0) && broker.written.get(MESSAGE_FORMAT).is_none() {
                 document.set(MESSAGE_FORMAT, &release.protocol.protocol_name());
             }
         }

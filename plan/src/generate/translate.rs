@@ -7,13 +7,14 @@ use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols};
 use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
 use super::broker::{Broker, BrokerFile, INTER_BROKER, inter_broker_listener};
-use super::releases::{BrokerRelease, PROTOCOL_VERSION, Version};
+use super::releases::{BrokerRelease, PROTOCOL_VERSION};
 use crate::document::Document;
 
 pub(super) const LISTENERS: &str = "listeners";
@@ -63,10 +64,10 @@ const RENAMED: [(&str, &str); 3] = [
 ///
 /// `unclean.leader.election.enable` is left at its new default, because the old one loses data when the brokers
 /// start one after the other.
-const CHANGED_DEFAULTS: [(&str, Version, &str); 3] = [
-    ("log.cleaner.enable", Version(0, 9, 0), "false"),
-    ("delete.topic.enable", Version(1, 0, 0), "false"),
-    ("ssl.endpoint.identification.algorithm", Version(2, 0, 0), ""),
+const CHANGED_DEFAULTS: [(&str, KafkaVersion, &str); 3] = [
+    ("log.cleaner.enable", KafkaVersion(0, 9, 0), "false"),
+    ("delete.topic.enable", KafkaVersion(1, 0, 0), "false"),
+    ("ssl.endpoint.identification.algorithm", KafkaVersion(2, 0, 0), ""),
 ];
 /// Dynamic configs, besides those of a listener, that a KRaft broker needs before it has read the metadata log.
 const NEEDED_AT_STARTUP: [&str; 9] = [
@@ -97,7 +98,7 @@ pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
 }
 
 /// Replaces the keys and classes of `original` that Kafka 3.x has removed or renamed since `source`.
-pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFile, source: Version) {
+pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFile, source: KafkaVersion) {
     let file = original.document.values();
     replace_old_addresses(document, file, source);
     let is_removed_class =
@@ -116,8 +117,8 @@ pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFil
 }
 
 /// Sets the addresses that a broker has with `host.name`, `port` and their `advertised.` variants in `file`.
-fn replace_old_addresses(document: &mut Document, file: &Properties, source: Version) {
-    let is_read = source < Version(3, 0, 0) && may_use_old_addresses(file);
+fn replace_old_addresses(document: &mut Document, file: &Properties, source: KafkaVersion) {
+    let is_read = source < KafkaVersion(3, 0, 0) && may_use_old_addresses(file);
     let listeners = file.non_empty(LISTENERS).unwrap_or(DEFAULT_LISTENER);
     let replacements = listeners_for_old_keys(file);
     document.heading("Kafka 3.0 removed the keys that set these addresses");
@@ -161,8 +162,8 @@ fn rename_protocols(document: &mut Document) {
 pub(super) fn keep_defaults(
     document: &mut Document,
     protocols: &BTreeMap<String, &str>,
-    source: Version,
-    target: Version,
+    source: KafkaVersion,
+    target: KafkaVersion,
 ) {
     let uses_tls = protocols.values().any(|protocol| protocol.ends_with("SSL"));
     for (key, changed, value) in CHANGED_DEFAULTS {
@@ -172,8 +173,10 @@ pub(super) fn keep_defaults(
             document.set(key, value);
         }
     }
-    let (key, added) = ("producer.id.expiration.ms", Version(3, 4, 0));
-    if (Version(0, 11, 0)..added).contains(&source) && added <= target && document.values().get(key).is_none()
+    let (key, added) = ("producer.id.expiration.ms", KafkaVersion(3, 4, 0));
+    if (KafkaVersion(0, 11, 0)..added).contains(&source)
+        && added <= target
+        && document.values().get(key).is_none()
     {
         let millis = document
             .values()

@@ -8,6 +8,7 @@
 //!
 //! After an undo, the migration continues where it was. Neither a revert nor an undo waits for a healthy cluster.
 
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
@@ -20,7 +21,6 @@ use super::step::{Group, Setup, Step, check_transactions, included};
 use super::table::Condition;
 use super::{Goal, Operation, Rejection, RevertOperation, RevertState, RevertTask, Task};
 use crate::Manifest;
-use crate::generate::Version;
 use crate::restart::RestartPoint;
 
 const CHECK_STOPPED: Step = run(RevertTask::CheckStopped, Group::All);
@@ -232,7 +232,7 @@ impl Situation<'_> {
     }
 
     fn other_release(&self, release: ZkRelease) -> Option<String> {
-        let line = Version::from(release).to_string();
+        let line = KafkaVersion::from(release).to_string();
         let brokers = self.observation.health.iter().flat_map(|health| &health.brokers);
         let mut versions = brokers.filter_map(|(id, broker)| Some((*id, broker.version.as_ref()?)));
         let (id, version) = versions.find(|(id, version)| **version != line && self.is_listening(*id))?;

@@ -10,10 +10,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions, Version};
+use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions};
 
 use self::summary::Summary;
 use super::Source;
@@ -28,7 +29,7 @@ pub(crate) struct PlanRequest {
     pub(crate) from: Option<String>,
     pub(crate) zookeeper_jaas: Option<PathBuf>,
     pub(crate) command_config: Option<PathBuf>,
-    pub(crate) source_release: Option<Version>,
+    pub(crate) source_release: Option<KafkaVersion>,
     pub(crate) options: Options,
 }
 
@@ -94,7 +95,7 @@ fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Ge
             )
         }
     };
-    let protocols: BTreeMap<_, Version> = running
+    let protocols: BTreeMap<_, KafkaVersion> = running
         .iter()
         .filter_map(|(id, config)| Some((*id, config.as_ref().ok()?.protocol.as_ref()?.parse().ok()?)))
         .collect();

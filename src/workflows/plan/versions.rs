@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_network::client::ConnectionSettings;
-use kraft_bridge_plan::generate::{Generator, Version};
+use kraft_bridge_plan::generate::Generator;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::task::JoinSet;
@@ -15,7 +16,7 @@ use crate::observe::probe_release;
 
 const PROTOCOL: &str = "security.protocol";
 
-type Versions = BTreeMap<NodeId, Version>;
+type Versions = BTreeMap<NodeId, KafkaVersion>;
 
 /// Returns the releases that the registered brokers report to a client with these properties.
 ///

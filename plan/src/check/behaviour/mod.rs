@@ -5,7 +5,7 @@ mod tests;
 
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
-use kraft_bridge_controller::ReleaseLine;
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::text::short_list;
 

@@ -8,8 +8,8 @@ mod tests;
 use std::path::Path;
 
 use kraft_bridge_config::Properties;
-use kraft_bridge_controller::{ReleaseLine, release_line};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -48,8 +48,8 @@ impl Program {
             Program::KafkaOld if manifest.is_source_release_exact => [source; 2],
             Program::KafkaOld => [source, LAST_SOURCE],
             Program::KafkaBridge => [LAST_SOURCE; 2],
-            Program::KafkaNew | Program::KraftBridge => [definitions::line(manifest.release); 2],
-            Program::KafkaRevert(release) => [line(release); 2],
+            Program::KafkaNew | Program::KraftBridge => [manifest.release.line(); 2],
+            Program::KafkaRevert(release) => [release.line(); 2],
         }
     }
 }
@@ -224,21 +224,16 @@ pub fn reverted_broker(
     let node = RunningNode {
         id,
         config,
-        release: definitions::line(Release::NEWEST),
+        release: Release::NEWEST.line(),
         node_principals: &[],
     };
-    let mut findings = node.compare(next, line(release), None);
+    let mut findings = node.compare(next, release.line(), None);
     for finding in &mut findings {
         if matches!(finding.key(), Some("broker.id" | "log.dirs")) {
             *finding = Code::RevertConfigDiffers.at(&finding.path, &finding.problem);
         }
     }
     findings
-}
-
-fn line(release: ZkRelease) -> ReleaseLine {
-    let (major, minor) = release.line();
-    (major.into(), minor.into())
 }
 
 /// Without an id, or with -1, a broker takes it from `meta.properties`.

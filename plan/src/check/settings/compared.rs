@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, listener_prefix};
-use kraft_bridge_controller::release_line;
+use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 
 use crate::check::addresses;

@@ -14,7 +14,7 @@ mod value;
 use std::collections::BTreeSet;
 
 use kraft_bridge_config::Properties;
-use kraft_bridge_controller::ReleaseLine;
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 

@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-use kraft_bridge_controller::{ReleaseLine, broker_synonyms};
+use kraft_bridge_controller::broker_synonyms;
+use kraft_bridge_metadata::version::ReleaseLine;
 
 use crate::check::definitions::{self, Key, normalized};
 use crate::check::keys::entry;

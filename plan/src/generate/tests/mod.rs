@@ -7,6 +7,7 @@ use std::fs;
 use std::path::Path;
 
 use kraft_bridge_config::{ClientConfig, KafkaConfig};
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::finding::Code;
 
 use super::*;
@@ -61,7 +62,7 @@ impl Setup {
                 accepted: Vec::new(),
             },
             reported: ReportedVersions {
-                release: Some(Version(3, 9, 0)),
+                release: Some(KafkaVersion(3, 9, 0)),
                 protocol: None,
             },
         }

@@ -10,10 +10,11 @@ use fastrand::Rng;
 use itertools::Itertools;
 use kraft_bridge_config::environment::Image;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::{LegacyCluster, ScramCredential, ScramMechanism};
 use kraft_bridge_plan::generate::{
-    BrokerFile, GenerateError, Generated, Generator, Options, ReportedVersions, Version,
+    BrokerFile, GenerateError, Generated, Generator, Options, ReportedVersions,
 };
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::{NodeId, Secret};
@@ -83,13 +84,15 @@ fn cluster() -> LegacyCluster {
     }
 }
 
-fn options(rng: &mut Rng, source: Version, targets: &[Release], brokers: i32) -> Options {
+fn options(rng: &mut Rng, source: KafkaVersion, targets: &[Release], brokers: i32) -> Options {
     let method = rng.choice([Method::Offline, Method::Online]).unwrap();
     let oldest = match method {
-        Method::Offline => Version(source.0, source.1, 0),
+        Method::Offline => KafkaVersion(source.0, source.1, 0),
         Method::Online => Release::V3_9.into(),
     };
-    let targets = targets.iter().filter(|target| Version::from(**target) >= oldest);
+    let targets = targets
+        .iter()
+        .filter(|target| KafkaVersion::from(**target) >= oldest);
     let release = *rng.choice(targets.collect_vec()).unwrap();
     let keeps_controllers = rng.u8(..5) == 0;
     let is_combined = method == Method::Offline && !keeps_controllers && rng.bool();

@@ -6,8 +6,9 @@ use fastrand::Rng;
 use itertools::Itertools;
 use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::{SaslMechanism, listener_prefix};
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::generate::{Options, Version};
+use kraft_bridge_plan::generate::Options;
 
 const HOST: &str = "broker-{id}";
 
@@ -15,12 +16,17 @@ const HOST: &str = "broker-{id}";
 pub(super) struct Settings {
     pub(super) values: BTreeMap<String, String>,
     rng: Rng,
-    source: Version,
+    source: KafkaVersion,
     image: Option<Image>,
 }
 
 impl Settings {
-    pub(super) fn random(rng: Rng, source: Version, image: Option<Image>, options: &Options) -> Settings {
+    pub(super) fn random(
+        rng: Rng,
+        source: KafkaVersion,
+        image: Option<Image>,
+        options: &Options,
+    ) -> Settings {
         let mut settings = Settings {
             values: BTreeMap::new(),
             rng,
@@ -30,7 +36,7 @@ impl Settings {
         settings.set("broker.id", "{id}");
         settings.set("zookeeper.connect", "zk-1:2181,zk-2:2181/kafka");
         settings.set_any("log.dirs", &["/data", "/data/", "/data,", "/disk-1, /disk-2"]);
-        if source < Version(3, 0, 0) && settings.rng.u8(..6) == 0 {
+        if source < KafkaVersion(3, 0, 0) && settings.rng.u8(..6) == 0 {
             let key = settings.pick(&["host.name", "advertised.host.name"]);
             settings.set(key, HOST);
             let key = settings.pick(&["port", "advertised.port"]);
@@ -48,7 +54,7 @@ impl Settings {
     fn add_listeners(&mut self) {
         let mut protocols = vec!["PLAINTEXT", "SSL"];
         // Older brokers need a JAAS file.
-        if self.source >= Version(1, 1, 0) {
+        if self.source >= KafkaVersion(1, 1, 0) {
             protocols.extend(["SASL_PLAINTEXT", "SASL_SSL"]);
         }
         self.rng.shuffle(&mut protocols);
@@ -69,12 +75,12 @@ impl Settings {
                 .map(|(name, protocol)| format!("{name}:{protocol}"));
             self.set_list("listener.security.protocol.map", entries);
             self.set("inter.broker.listener.name", names[0]);
-        } else if self.source < Version(3, 0, 0) && self.rng.bool() {
+        } else if self.source < KafkaVersion(3, 0, 0) && self.rng.bool() {
             self.set("security.inter.broker.protocol", &names[0].to_lowercase());
         } else {
             self.set("security.inter.broker.protocol", names[0]);
         }
-        if names.len() == 3 && self.source >= Version(2, 2, 0) && !is_bitnami && self.rng.bool() {
+        if names.len() == 3 && self.source >= KafkaVersion(2, 2, 0) && !is_bitnami && self.rng.bool() {
             self.set("control.plane.listener.name", names[2]);
         }
         self.add_addresses(&names);
@@ -146,11 +152,11 @@ impl Settings {
     fn add_authorizer(&mut self, supports_plugins: bool) {
         let classes = [
             (
-                self.source < Version(3, 0, 0),
+                self.source < KafkaVersion(3, 0, 0),
                 "kafka.security.auth.SimpleAclAuthorizer",
             ),
             (
-                self.source >= Version(2, 4, 0),
+                self.source >= KafkaVersion(2, 4, 0),
                 "kafka.security.authorizer.AclAuthorizer",
             ),
             // The `KafkaConfig` of Kafka 2.8 loads the class.
@@ -175,8 +181,8 @@ impl Settings {
             .filter(|row| !row.starts_with('#'))
         {
             let (first, last, entries) = row.splitn(3, ' ').collect_tuple().unwrap();
-            let releases = first.parse::<Version>().unwrap()..=last.parse().unwrap();
-            if self.rng.u8(..6) == 0 && releases.contains(&Version(self.source.0, self.source.1, 0)) {
+            let releases = first.parse::<KafkaVersion>().unwrap()..=last.parse().unwrap();
+            if self.rng.u8(..6) == 0 && releases.contains(&KafkaVersion(self.source.0, self.source.1, 0)) {
                 for (key, values) in entries
                     .split_whitespace()
                     .map(|entry| entry.split_once('=').unwrap())
