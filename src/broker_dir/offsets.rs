@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
+use kraft_bridge_protocol::batch::{HEADER_LENGTH, Header};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
@@ -25,7 +26,7 @@ use super::plan::topic_id;
 use super::records::{self, RecordError};
 use super::replica_name::ReplicaKind;
 use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, file_names, leader_epochs, read};
-use super::segments::{Header, PREFIX_BYTES, SegmentFile};
+use super::segments::SegmentFile;
 use crate::data_check::{GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
@@ -153,7 +154,7 @@ fn checkpoint(path: &Path) -> Result<Checkpoint, OffsetsError> {
 fn oldest_timestamp(segment: &Path) -> io::Result<Option<Timestamp>> {
     let file = File::open(segment)?;
     let mut prefix = Vec::new();
-    (&file).take(PREFIX_BYTES as u64).read_to_end(&mut prefix)?;
+    (&file).take(HEADER_LENGTH as u64).read_to_end(&mut prefix)?;
     let Some(header) = Header::decode(&prefix) else {
         return Ok(None);
     };

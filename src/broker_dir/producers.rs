@@ -11,11 +11,12 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
+use kraft_bridge_protocol::batch::{Format, Header};
 use kraft_bridge_protocol::{Offset, ProducerId};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::scan::{file_names, read};
-use super::segments::{Format, Header, SegmentFile, Segments, walk};
+use super::segments::{SegmentFile, Segments, walk};
 
 const SNAPSHOT_VERSION: [u8; 2] = [0, 1];
 const ENTRY_BYTES: usize = 46;

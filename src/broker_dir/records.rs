@@ -4,13 +4,11 @@
 
 use std::io::{self, Read};
 
-use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
+use kraft_bridge_protocol::batch::{Format, HEADER_LENGTH, Header, LENGTH_OVERHEAD, codec};
 use kraft_bridge_protocol::messages::EncodeError;
 use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, ProducerId};
 use lz4_flex::frame::FrameDecoder;
-
-use super::segments::{CONTROL, Format, Header, TRANSACTIONAL, codec};
 
 /// Largest accepted size of a batch's records after decompression.
 const DECOMPRESSED_BYTES_MAX: u64 = 256 * 1024 * 1024;
@@ -90,7 +88,7 @@ pub(super) fn read_batch(file: &mut impl Read, batch: &mut Vec<u8>) -> io::Resul
 pub(super) fn for_each(batch: &[u8], visit: &mut Visitor<'_>) -> Result<(), RecordError> {
     let header = Header::decode(batch).ok_or(RecordError::Incomplete)?;
     if header.format == Format::V2 {
-        return for_each_v2(batch, header.codec, &mut |record, _| visit(record));
+        return for_each_v2(batch, header, &mut |record, _| visit(record));
     }
     let wrapper = old_message(&mut Reader::new(batch))?;
     if header.codec == codec::NONE {
@@ -111,26 +109,19 @@ pub(super) fn for_each(batch: &[u8], visit: &mut Visitor<'_>) -> Result<(), Reco
 /// Like [`for_each`] for a batch in format v2, and also passes the bytes around each value.
 pub(super) fn for_each_v2(
     batch: &[u8],
-    codec: u8,
+    header: Header,
     visit: &mut dyn FnMut(Record<'_>, ValueContext<'_>) -> Result<(), RecordError>,
 ) -> Result<(), RecordError> {
-    let (header, body) = batch
-        .split_first_chunk::<HEADER_LENGTH>()
-        .ok_or(RecordError::Incomplete)?;
-    let field = |at: usize| Reader::new(&header[at..]);
-    let attributes = header[22];
-    let batch_offset = Offset::read(&mut field(0), "base offset")?;
-    let producer = ProducerId::read(&mut field(43), "producer id")?;
-    let count = i32::read(&mut field(57), "record count")?;
+    let body = batch.get(HEADER_LENGTH..).ok_or(RecordError::Incomplete)?;
     let decompressed;
-    let records = &mut Reader::new(match codec {
+    let records = &mut Reader::new(match header.codec {
         codec::NONE => body,
         codec => {
             decompressed = decompress(codec, body)?;
             &decompressed
         }
     });
-    for _ in 0..count {
+    for _ in 0..header.count {
         let bytes = varint_bytes(records)?.unwrap_or_default();
         let record = &mut Reader::new(bytes);
         let _attributes = record.take(1)?;
@@ -141,9 +132,9 @@ pub(super) fn for_each_v2(
         let value = varint_bytes(record)?;
         let after = &bytes[record.position()..];
         let record = Record {
-            batch_offset,
-            transaction: (attributes & TRANSACTIONAL != 0).then_some(producer),
-            is_control: attributes & CONTROL != 0,
+            batch_offset: header.offset,
+            transaction: header.transaction,
+            is_control: header.is_control,
             key,
             value,
         };

@@ -1,53 +1,25 @@
 //! Message formats and the log end offset of a replica, read from a sample of its batch headers.
 //!
-//! ```text
-//!  at  bytes  v0 and v1                     v2
-//!   0      8  offset of the last record     offset of the first record
-//!   8      4  length of what follows        length of what follows
-//!  16      1  magic                         magic
-//!  17      1  attributes
-//!  18      8  timestamp (v1 only)
-//!  22      1                                attributes, lower byte
-//!  23      4                                last offset delta
-//!  35      8                                largest timestamp
-//!  43      8                                producer id
-//! ```
-//!
 //! The cost depends on the number of segments, not on their size: the sample is the start of each segment and
 //! the last batch of the log, which the offset index locates. A running broker may append to or delete a
 //! segment at any time.
-//!
-//! Source: Kafka documentation, "Message Format".
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::batch::{HEADER_LENGTH, LENGTH_OVERHEAD};
-use kraft_bridge_protocol::{Offset, ProducerId, Timestamp};
+use kraft_bridge_protocol::Offset;
+use kraft_bridge_protocol::batch::{Format, HEADER_LENGTH, Header};
 use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use kraft_bridge_raft::storage::file_names::parse_segment;
 
 /// Batches that start within this many bytes of the start of a segment are sampled.
 const SAMPLE_BYTES: u64 = 64 * 1024;
-/// Bytes of a batch that contain every field in the table above.
-pub(super) const PREFIX_BYTES: usize = 51;
 /// Size of an offset index entry: a relative offset and a position.
 const INDEX_ENTRY_BYTES: u64 = 8;
 /// Size of a time index entry: a timestamp and a relative offset.
 const TIME_INDEX_ENTRY_BYTES: u64 = 12;
-
-/// Message format of a batch.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Format {
-    /// Before Kafka 0.10: no timestamp and no leader epoch.
-    V0,
-    /// Kafka 0.10: no leader epoch.
-    V1,
-    /// Kafka 0.11 and later.
-    V2,
-}
 
 /// Summary of a replica's segments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -76,41 +48,6 @@ pub(super) struct SegmentFile {
     /// True if it has an offset index but no time index. Kafka then creates an empty one instead of
     /// rebuilding it.
     lacks_time_index: bool,
-}
-
-/// Bits of a batch's attributes that contain its compression codec.
-pub(super) const COMPRESSION: u8 = 0x07;
-/// Attribute of a batch that is part of a transaction.
-pub(super) const TRANSACTIONAL: u8 = 0x10;
-/// Attribute of a batch that contains a transaction marker.
-pub(super) const CONTROL: u8 = 0x20;
-
-/// Compression codecs, as stored in a batch's attributes.
-pub(super) mod codec {
-    pub(in crate::broker_dir) const NONE: u8 = 0;
-    pub(in crate::broker_dir) const GZIP: u8 = 1;
-    pub(in crate::broker_dir) const SNAPPY: u8 = 2;
-    pub(in crate::broker_dir) const LZ4: u8 = 3;
-    pub(in crate::broker_dir) const ZSTD: u8 = 4;
-}
-
-/// The fields of a batch header.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Header {
-    pub(super) format: Format,
-    /// Size of the whole batch in bytes.
-    pub(super) size: u64,
-    /// Producer of the batch if it is part of a transaction.
-    pub(super) transaction: Option<ProducerId>,
-    /// True for a transaction marker.
-    pub(super) is_control: bool,
-    /// Offset of the first record in v2, and of the last record before.
-    pub(super) offset: Offset,
-    pub(super) last_offset: i64,
-    /// One of the constants in [`codec`], unless the batch is corrupt.
-    pub(super) codec: u8,
-    /// Largest timestamp in the batch; `None` if it has none.
-    pub(super) timestamp: Option<Timestamp>,
 }
 
 impl Segments {
@@ -231,34 +168,6 @@ impl SegmentFile {
     }
 }
 
-impl Header {
-    /// Decodes the header at the start of `bytes`; `None` if no batch starts there.
-    pub(super) fn decode(bytes: &[u8]) -> Option<Header> {
-        let int = |at: usize| Some(i32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
-        let long = |at: usize| Some(i64::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
-        let (format, size_min, timestamp, last_offset_delta) = match bytes.get(16)? {
-            0 => (Format::V0, 26, -1, 0),
-            1 => (Format::V1, 34, long(18)?, 0),
-            2 => (Format::V2, HEADER_LENGTH as u64, long(35)?, int(23)?),
-            _ => return None,
-        };
-        let size = u64::try_from(int(8)?).ok()? + LENGTH_OVERHEAD as u64;
-        let last_offset = long(0)?.checked_add(i64::from(last_offset_delta))?;
-        let attributes = *bytes.get(if format == Format::V2 { 22 } else { 17 })?;
-        let has = |flag: u8| format == Format::V2 && attributes & flag != 0;
-        (size >= size_min).then_some(Header {
-            format,
-            size,
-            transaction: long(43).filter(|_| has(TRANSACTIONAL)).map(ProducerId),
-            is_control: has(CONTROL),
-            offset: Offset(long(0)?),
-            last_offset,
-            codec: attributes & COMPRESSION,
-            timestamp: (timestamp >= 0).then_some(Timestamp(timestamp)),
-        })
-    }
-}
-
 /// Visits the complete batches that start in `position..end`. Stops at a torn or preallocated tail.
 pub(super) fn walk(
     file: &File,
@@ -269,12 +178,12 @@ pub(super) fn walk(
     let length = file.metadata()?.len();
     let mut reader = BufReader::new(file);
     reader.seek(SeekFrom::Start(position))?;
-    let mut prefix = Vec::with_capacity(PREFIX_BYTES);
+    let mut prefix = Vec::with_capacity(HEADER_LENGTH);
     while position < end.min(length) {
         prefix.clear();
         reader
             .by_ref()
-            .take(PREFIX_BYTES as u64)
+            .take(HEADER_LENGTH as u64)
             .read_to_end(&mut prefix)?;
         let Some(header) = Header::decode(&prefix).filter(|header| position + header.size <= length) else {
             break;

@@ -4,12 +4,13 @@ use std::path::Path;
 
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_protocol::batch::codec;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::CoordinatorTopic;
 use crate::broker_dir::replica_name::ReplicaName;
 use crate::broker_dir::scan::file_names;
-use crate::broker_dir::segments::{SegmentFile, codec, open, walk};
+use crate::broker_dir::segments::{SegmentFile, open, walk};
 
 /// Returns true if the release reads batches with this codec. KIP-110 added zstd.
 pub(super) fn is_supported(codec: u8, release: ZkRelease) -> bool {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_protocol::batch::Header;
 use kraft_bridge_protocol::text::counted;
 
 use super::group_state::GroupState;
@@ -13,7 +14,7 @@ use super::transaction_state::TransactionState;
 use super::{Conversion, CoordinatorTopic, batches, segment};
 use crate::broker_dir::records;
 use crate::broker_dir::scan::file_names;
-use crate::broker_dir::segments::{Header, SegmentFile};
+use crate::broker_dir::segments::SegmentFile;
 
 /// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
 const LIVE_ATTEMPTS: usize = 5;

@@ -6,12 +6,12 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Take, Write};
 use std::path::Path;
 
+use kraft_bridge_protocol::batch::{Format, Header, validate_checksum};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
-use super::batches::has_valid_checksum;
 use crate::broker_dir::records::{RecordError, read_batch};
 use crate::broker_dir::scan::file_names;
-use crate::broker_dir::segments::{Format, Header, SegmentFile};
+use crate::broker_dir::segments::SegmentFile;
 
 /// The file whose presence in a log directory makes the broker skip log recovery.
 const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -51,7 +51,9 @@ impl<'a> SegmentReader<'a> {
         let problem = match Header::decode(&self.batch).filter(|_| is_complete) {
             None => RecordError::Incomplete,
             // Older formats are never rewritten, so a conversion cannot hide their corruption.
-            Some(header) if header.format < Format::V2 || has_valid_checksum(&self.batch) => return Ok(true),
+            Some(header) if header.format < Format::V2 || validate_checksum(&self.batch).is_ok() => {
+                return Ok(true);
+            }
             Some(_) => RecordError::Checksum,
         };
         let is_last = is_zeros(&mut self.file).map_err(FileError::at(self.path, "read"))?;

@@ -1,6 +1,7 @@
 //! Tests of [`convert_segment`].
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_protocol::batch::{Header, codec};
 use kraft_bridge_protocol::messages::UnknownTag;
 use kraft_bridge_protocol::wire::Blob;
 use proptest::prelude::*;
@@ -8,7 +9,6 @@ use proptest::prelude::*;
 use super::*;
 use crate::broker_dir::groups::GroupReplay;
 use crate::broker_dir::records::{for_each, for_each_v2, read_batch};
-use crate::broker_dir::segments::{Header, codec};
 use crate::broker_dir::testing::batch_with;
 
 const OLD_RELEASES: [&str; 6] = ["1.1", "2.0", "2.1", "2.2", "2.3", "3.4.0"];
@@ -105,7 +105,7 @@ fn only_values_change_and_a_second_conversion_changes_nothing() {
             &batch[23..57],
         ]
         .concat();
-        for_each_v2(batch, batch[22] & 7, &mut |record, context| {
+        for_each_v2(batch, Header::decode(batch).unwrap(), &mut |record, context| {
             if record.key.unwrap()[1] <= 2 {
                 bytes.extend([context.before, context.after, &[record.value.is_some().into()]].concat());
             }

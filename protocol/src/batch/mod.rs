@@ -1,26 +1,12 @@
 //! Record batches (magic 2): the unit Kafka appends, checksums and fetches.
 //!
-//! ```text
-//!  at  bytes  field
-//!   0      8  base offset              offset of the first record
-//!   8      4  batch length             bytes that follow this field
-//!  12      4  partition leader epoch   outside the checksum
-//!  16      1  magic                    2
-//!  17      4  crc                      CRC-32C of everything after it
-//!  21      2  attributes               bits 0-2 compression, 5 control
-//!  23      4  last offset delta        records − 1
-//!  27      8  base timestamp
-//!  35      8  max timestamp
-//!  43      8  producer id              −1
-//!  51      2  producer epoch           −1
-//!  53      4  base sequence            −1
-//!  57      4  record count
-//!  61         records
-//! ```
-//!
 //! Source: Kafka documentation, "Record Batch". The metadata log does not use compression, record headers or
 //! per-record timestamps.
 
+mod header;
+
+use self::header::{CONTROL, MAGIC_POSITION, field};
+pub use self::header::{Format, Header, codec, update_header, validate_checksum};
 use crate::wire::{Reader, Wire, WireError, varint_length, write_varint};
 use crate::{Epoch, Offset, Timestamp};
 
@@ -32,10 +18,6 @@ pub const LENGTH_OVERHEAD: usize = 12;
 pub const BATCH_BYTES_MAX: usize = 8 * 1024 * 1024;
 
 const MAGIC: i8 = 2;
-const CRC_POSITION: usize = 17;
-const CHECKSUM_START: usize = 21;
-const CONTROL: i16 = 1 << 5;
-const COMPRESSION: i16 = 0b111;
 
 /// An error decoding a metadata log batch.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -85,7 +67,7 @@ pub struct BatchBuilder {
     count: i32,
 }
 
-/// The variable fields of a batch header.
+/// The fields of a [`Header`] that the writer of a metadata log chooses.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BatchHeader {
     /// Offset of the first record.
@@ -166,24 +148,21 @@ impl BatchBuilder {
         assert!(self.count > 0, "a batch has at least one record");
         let mut bytes = std::mem::replace(&mut self.bytes, vec![0; HEADER_LENGTH]);
         let count = std::mem::take(&mut self.count);
-        let length = i32::try_from(bytes.len() - LENGTH_OVERHEAD).expect("batches stay below 2 GiB");
         let mut fields = Vec::with_capacity(HEADER_LENGTH);
         header.base_offset.write(&mut fields);
-        length.write(&mut fields);
+        0i32.write(&mut fields); // length, filled in below
         header.epoch.write(&mut fields);
         MAGIC.write(&mut fields);
         0i32.write(&mut fields); // CRC, filled in below
-        (if header.control { CONTROL } else { 0 }).write(&mut fields);
+        i16::from(if header.control { CONTROL } else { 0 }).write(&mut fields);
         (count - 1).write(&mut fields);
         header.timestamp.write(&mut fields);
         header.timestamp.write(&mut fields);
         (-1i64).write(&mut fields); // producer id
         (-1i16).write(&mut fields); // producer epoch
         (-1i32).write(&mut fields); // base sequence
-        count.write(&mut fields);
-        bytes[..HEADER_LENGTH].copy_from_slice(&fields);
-        let crc = crc32c::crc32c(&bytes[CHECKSUM_START..]);
-        bytes[CRC_POSITION..CHECKSUM_START].copy_from_slice(&crc.to_be_bytes());
+        bytes[..fields.len()].copy_from_slice(&fields);
+        update_header(&mut bytes, codec::NONE, count);
         bytes
     }
 }
@@ -257,58 +236,36 @@ impl<'a> Batch<'a> {
     }
 
     fn decode_exact(bytes: &'a [u8]) -> Result<Batch<'a>, BatchError> {
-        let header_error = |error| BatchError::Record { index: -1, error };
-        let mut fields = Reader::new(bytes);
-        let mut read = || -> Result<_, WireError> {
-            let fields = &mut fields;
-            let base_offset = Offset::read(fields, "base offset")?;
-            let _length = i32::read(fields, "batch length")?;
-            let epoch = Epoch::read(fields, "partition leader epoch")?;
-            let magic = i8::read(fields, "magic")?;
-            let crc = i32::read(fields, "crc")?.cast_unsigned();
-            let attributes = i16::read(fields, "attributes")?;
-            let last_offset_delta = i32::read(fields, "last offset delta")?;
-            let timestamp = Timestamp::read(fields, "base timestamp")?;
-            fields.take(8 + 8 + 2 + 4)?; // max timestamp, producer id and epoch, base sequence
-            let count = i32::read(fields, "record count")?;
-            let control = attributes & CONTROL != 0;
-            let header = BatchHeader {
-                base_offset,
-                epoch,
-                timestamp,
-                control,
-            };
-            Ok((header, magic, crc, attributes, last_offset_delta, count))
-        };
-        let (header, magic, crc, attributes, last_offset_delta, count) = read().map_err(header_error)?;
+        let magic = bytes[MAGIC_POSITION].cast_signed();
         if magic != MAGIC {
             return Err(BatchError::Magic(magic));
         }
-        let found = crc32c::crc32c(&bytes[CHECKSUM_START..]);
-        if found != crc {
-            return Err(BatchError::Checksum { stored: crc, found });
-        }
-        if attributes & COMPRESSION != 0 {
+        let crc = validate_checksum(bytes)?;
+        let invalid_offset = || {
+            let offset: Offset = field(bytes, 0).unwrap_or_default();
+            BatchError::Inconsistent(format!("invalid base offset {offset}"))
+        };
+        // The length and the magic are valid, so only the last offset can overflow.
+        let stored = Header::decode(bytes).ok_or_else(invalid_offset)?;
+        let (count, last_offset_delta) = (stored.count, stored.last_offset - stored.offset.0);
+        if stored.codec != codec::NONE {
             return Err(BatchError::Unsupported("the batch is compressed"));
         }
-        if count < 1 || last_offset_delta != count - 1 {
+        if count < 1 || last_offset_delta != i64::from(count - 1) {
             return Err(BatchError::Inconsistent(format!(
                 "record count is {count}, last offset delta is {last_offset_delta}"
             )));
         }
-        if header
-            .base_offset
-            .0
-            .checked_add(i64::from(count))
-            .is_none_or(|end| end < i64::from(count))
-        {
-            return Err(BatchError::Inconsistent(format!(
-                "invalid base offset {}",
-                header.base_offset
-            )));
+        if stored.offset.0 < 0 || stored.last_offset == i64::MAX {
+            return Err(invalid_offset());
         }
         Ok(Batch {
-            header,
+            header: BatchHeader {
+                base_offset: stored.offset,
+                epoch: stored.epoch,
+                timestamp: stored.base_timestamp,
+                control: stored.is_control,
+            },
             count,
             crc,
             records: &bytes[HEADER_LENGTH..],
@@ -430,6 +387,7 @@ fn read_nullable<'a>(body: &mut Reader<'a>) -> Result<Option<&'a [u8]>, WireErro
 mod tests {
     use proptest::prelude::*;
 
+    use super::header::CHECKSUM;
     use super::*;
     use crate::NodeId;
     use crate::control::{ControlRecord, LeaderChange, LeaderChangeVoter};
@@ -484,7 +442,7 @@ mod tests {
     #[test]
     fn checksum_detects_any_flipped_bit() {
         let valid = hex(LEADER_CHANGE);
-        for position in CRC_POSITION..valid.len() {
+        for position in CHECKSUM.start..valid.len() {
             let mut corrupt = valid.clone();
             corrupt[position] ^= 1;
             assert!(
@@ -535,8 +493,8 @@ mod tests {
                 bytes[21..23].copy_from_slice(&[0, 0]);
                 bytes[23..27].copy_from_slice(&1i32.to_be_bytes());
                 bytes[57..61].copy_from_slice(&2i32.to_be_bytes());
-                let crc = crc32c::crc32c(&bytes[CHECKSUM_START..]);
-                bytes[CRC_POSITION..CHECKSUM_START].copy_from_slice(&crc.to_be_bytes());
+                let crc = crc32c::crc32c(&bytes[CHECKSUM.end..]);
+                bytes[CHECKSUM].copy_from_slice(&crc.to_be_bytes());
             }
             if let Ok((batch, _)) = Batch::decode(&bytes) {
                 prop_assert!(batch.records().count() <= 3);
