@@ -17,7 +17,7 @@
 //! | [`translate`] | from the model to records, and from an image back to the model |
 //! | [`diff`], [`parity`] | differences between ZooKeeper and KRaft, and the parity report |
 //! | [`preflight`], [`finding`] | checks before a migration, and their results |
-//! | [`online`] | the online migration: driver, dual write, control requests, rehearsal and status |
+//! | [`online`] | the online migration: driver, dual write, control requests, rollback preview and status |
 //! | [`config`] | the ZooKeeper keys of broker and controller configuration files |
 //!
 //! This crate depends on neither `raft` nor `network`.

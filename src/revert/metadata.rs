@@ -10,7 +10,7 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::finding::{Acceptance, Code, Finding, accept};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
-use kraft_bridge_migration::online::rehearsal::ZooKeeper;
+use kraft_bridge_migration::online::rollback_preview::ZooKeeper;
 use kraft_bridge_migration::parity::{self, CompareOptions, KraftInput, ParityCheck, Verdict};
 use kraft_bridge_migration::revert::{Revert, ZkRelease, is_being_written, restore_tree};
 use kraft_bridge_migration::zk::{

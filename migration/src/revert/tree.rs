@@ -13,7 +13,7 @@ use super::Revert;
 use crate::diff::Scope;
 use crate::legacy::LegacyCluster;
 use crate::online::dual_write::{PlanOptions, SeenZnodes, ZnodeInventory, plan};
-use crate::online::rehearsal::ZooKeeper;
+use crate::online::rollback_preview::ZooKeeper;
 use crate::translate::project::Projection;
 use crate::zk::{ControllerSession, Ensemble, QuorumLeader, WriteError};
 use crate::znode::layout::{CONTROL, TOP_LEVEL};

@@ -18,4 +18,4 @@ pub use pair::{ClusterPair, KraftOrigin, NOW};
 pub use poll_once::poll_once;
 pub use znodes::Znodes;
 
-pub use crate::online::rehearsal::{MultiError, ZooKeeper};
+pub use crate::online::rollback_preview::{MultiError, ZooKeeper};

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use crate::finding::Finding;
 use crate::legacy::{Decoder, LegacyCluster};
-use crate::online::rehearsal::ZooKeeper;
+use crate::online::rollback_preview::ZooKeeper;
 use crate::znode::{Stat, Znode, ZnodeSink, Zxid};
 
 /// Payload and version of znodes by path.

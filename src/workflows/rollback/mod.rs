@@ -5,7 +5,7 @@ mod output;
 use itertools::Itertools;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::finding::BlockerCode;
-use kraft_bridge_migration::online::rehearsal::{Rehearsal, ZooKeeper};
+use kraft_bridge_migration::online::rollback_preview::{RollbackPreview, ZooKeeper};
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_plan::sequencer::{Launch, position};
@@ -37,7 +37,7 @@ pub(crate) fn rehearse(
     let kraft = KraftMetadata::from_quorum(&quorum.uri, &quorum.config()?, cluster_id.as_deref())?;
     let (wanted, options) = (kraft.wanted(), default_compare_options()?);
     let image = wanted.replay.image();
-    let rehearsal = Rehearsal {
+    let rehearsal = RollbackPreview {
         cluster_id: cluster_id.as_deref().unwrap_or_default(),
         zookeeper: &zookeeper,
         image,

@@ -5,7 +5,7 @@ use std::fmt;
 
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::finding::{Blocker, BlockerCode};
-use kraft_bridge_migration::online::rehearsal::ZnodeChanges;
+use kraft_bridge_migration::online::rollback_preview::ZnodeChanges;
 use kraft_bridge_migration::online::status::{MigrationStatus, format_ids};
 use kraft_bridge_migration::parity::summary::one_line_summary;
 use kraft_bridge_migration::parity::{ParityReport, Verdict};

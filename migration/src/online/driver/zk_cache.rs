@@ -271,7 +271,7 @@ mod tests {
     use std::rc::Rc;
 
     use super::*;
-    use crate::online::rehearsal::{MemoryReader, SharedZooKeeper};
+    use crate::online::rollback_preview::{MemoryReader, SharedZooKeeper};
     use crate::testing::{Znodes, ZooKeeper, poll_once};
 
     #[test]

@@ -116,7 +116,7 @@ impl ZnodeInventory {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::online::rehearsal::ZooKeeper;
+    use crate::online::rollback_preview::ZooKeeper;
     use crate::znode::Zxid;
 
     fn ensemble(paths: &[&str]) -> ZooKeeper {

@@ -21,7 +21,7 @@ use crate::capture::CaptureError;
 use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::online::dual_write::ZnodeInventory;
-use crate::online::rehearsal::MemoryWriter;
+use crate::online::rollback_preview::MemoryWriter;
 use crate::testing::{
     ClusterPair, KraftOrigin, NOW, Znodes, ZooKeeper, any_legacy_cluster, differences, poll_once,
 };

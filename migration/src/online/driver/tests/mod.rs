@@ -33,7 +33,7 @@ use super::{
 use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::Scope;
 use crate::online::control_requests::{ClaimedImage, ProbeError};
-use crate::online::rehearsal::{MemoryReader, MemoryWriter, SharedZooKeeper};
+use crate::online::rollback_preview::{MemoryReader, MemoryWriter, SharedZooKeeper};
 use crate::testing::{ClusterPair, KraftOrigin, Znodes, ZooKeeper, poll_once};
 use crate::zk::{
     Ensemble, FailureCause, MultiOp, MultiOutcome, ReadFailure, VersionedData, WriteError, WriteFailure,

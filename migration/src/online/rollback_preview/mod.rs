@@ -1,8 +1,8 @@
-//! Rehearses a rollback: runs the real migration driver on in-memory copies of ZooKeeper and the log.
+//! Previews a rollback: runs the real migration driver on in-memory copies of ZooKeeper and the log.
 //!
 //! ```text
 //!  ZooKeeper capture ─▶ in-memory copy ─┐                          ┌─▶ ZnodeChanges
-//!                                       ├─ driver ⇄ RehearsalHost ─┴─▶ LegacyCluster ─▶ parity, leaders
+//!                                       ├─ driver ⇄ PreviewHost ───┴─▶ LegacyCluster ─▶ parity, leaders
 //!  metadata log ──────▶ image ──────────┘
 //! ```
 
@@ -18,7 +18,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 pub use changes::ZnodeChanges;
-use host::RehearsalHost;
+use host::PreviewHost;
 use kraft_bridge_metadata::image::{Features, MetadataImage};
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch, Timestamp};
 use leaders::without_leader;
@@ -35,9 +35,9 @@ use crate::parity::ZookeeperInput;
 /// Upper bound on the steps of a rollback, including replanning.
 const STEPS_MAX: usize = 100;
 
-/// The inputs of a rehearsal.
+/// The inputs of a preview.
 #[derive(Clone, Debug)]
-pub struct Rehearsal<'a> {
+pub struct RollbackPreview<'a> {
     /// The cluster id in ZooKeeper.
     pub cluster_id: &'a str,
     /// The copy of ZooKeeper.
@@ -54,9 +54,9 @@ pub struct Rehearsal<'a> {
     pub now: Timestamp,
 }
 
-/// The result of a rehearsed rollback.
+/// The result of a previewed rollback.
 #[derive(Clone, Debug)]
-pub struct RehearsalResult {
+pub struct PreviewResult {
     /// The changes that the rollback makes in ZooKeeper.
     pub znodes: ZnodeChanges,
     /// The cluster after the rollback. It keeps the previous `/migration` contents, so that a parity check
@@ -72,9 +72,9 @@ pub struct RehearsalResult {
     pub blockers: Vec<Blocker>,
 }
 
-impl Rehearsal<'_> {
+impl RollbackPreview<'_> {
     /// Runs the rollback as the active controller, even if there are brokers in KRaft mode.
-    pub async fn run(self) -> RehearsalResult {
+    pub async fn run(self) -> PreviewResult {
         let leader = self.leader();
         let mut image = self.image.clone();
         let replayed = image.replay(Features::rollback_record().into());
@@ -83,7 +83,7 @@ impl Rehearsal<'_> {
             Rc::new(RefCell::new(self.zookeeper.clone())),
             Rc::new(RefCell::new(image)),
         );
-        let mut driver = MigrationDriver::new(RehearsalHost {
+        let mut driver = MigrationDriver::new(PreviewHost {
             config: DriverConfig {
                 node_id: leader.node,
                 cluster_id: self.cluster_id.to_owned(),
@@ -128,7 +128,7 @@ impl Rehearsal<'_> {
             })
     }
 
-    fn read_back(&self, zookeeper: &ZooKeeper, blockers: Vec<Blocker>) -> RehearsalResult {
+    fn read_back(&self, zookeeper: &ZooKeeper, blockers: Vec<Blocker>) -> PreviewResult {
         let mut decoder = Decoder::new().with_password_encoder(self.password_encoder.clone());
         zookeeper.deliver(&mut decoder).expect("the decoder never fails");
         let last_modified = Timestamp(decoder.last_modified());
@@ -138,7 +138,7 @@ impl Rehearsal<'_> {
         let mut znodes = ZnodeChanges::between(self.zookeeper, zookeeper);
         // The real leader has already claimed leadership.
         znodes.rewritten.retain(|path| path != "/controller_epoch");
-        RehearsalResult {
+        PreviewResult {
             znodes,
             without_leader: without_leader(&cluster, self.image),
             cluster: LegacyCluster { migration, ..cluster },
@@ -149,7 +149,7 @@ impl Rehearsal<'_> {
     }
 }
 
-impl RehearsalResult {
+impl PreviewResult {
     /// Returns the ZooKeeper input of a parity check. `summary` is that of the original capture.
     pub fn observed<'a>(&'a self, summary: &'a CaptureSummary) -> ZookeeperInput<'a> {
         ZookeeperInput {

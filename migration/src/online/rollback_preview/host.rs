@@ -1,4 +1,4 @@
-//! The driver's host in a rehearsal: a log without other writers, and an in-memory ZooKeeper.
+//! The driver's host in a preview: a log without other writers, and an in-memory ZooKeeper.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ use crate::online::control_requests::{ClaimedImage, ProbeError};
 use crate::online::driver::{ControllerCommand, DriverConfig, MigrationHost, MigrationStepError};
 
 /// A single-node quorum that is always the leader.
-pub(super) struct RehearsalHost {
+pub(super) struct PreviewHost {
     pub(super) config: DriverConfig,
     pub(super) zookeeper: SharedZooKeeper,
     pub(super) log: Rc<RefCell<MetadataImage>>,
@@ -27,7 +27,7 @@ pub(super) struct RehearsalHost {
     pub(super) entropy: [u8; 32],
 }
 
-impl MigrationHost for RehearsalHost {
+impl MigrationHost for PreviewHost {
     type Watcher = MemoryReader;
     type Ensemble = MemoryWriter;
 

@@ -1,4 +1,4 @@
-//! Tests of rehearsed rollbacks.
+//! Tests of previewed rollbacks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch};
 
-use super::{Rehearsal, RehearsalResult, ZooKeeper};
+use super::{PreviewResult, RollbackPreview, ZooKeeper};
 use crate::testing::{ClusterPair, KraftOrigin, NOW, Znodes, differences, poll_once};
 
 /// The znode version of partition 0 lags its partition epoch.
@@ -30,9 +30,9 @@ fn image(znodes: &str) -> MetadataImage {
         .clone()
 }
 
-/// Rehearses a rollback of [`ZOOKEEPER`] with a log that ends at `end`.
-fn rehearse(image: &MetadataImage, end: i64) -> RehearsalResult {
-    let rehearsal = Rehearsal {
+/// Previews a rollback of [`ZOOKEEPER`] with a log that ends at `end`.
+fn preview(image: &MetadataImage, end: i64) -> PreviewResult {
+    let preview = RollbackPreview {
         cluster_id: "Zm9vYmFyYmF6cXV4cXV1eA",
         zookeeper: &ZooKeeper::from(&Znodes::parse(ZOOKEEPER)),
         image,
@@ -44,13 +44,13 @@ fn rehearse(image: &MetadataImage, end: i64) -> RehearsalResult {
         entropy: [7; 32],
         now: NOW,
     };
-    poll_once(rehearsal.run())
+    poll_once(preview.run())
 }
 
 #[test]
 fn rollback_writes_missing_data_and_removes_marker() {
     let ahead = image(&ZOOKEEPER.replace("@57", "@77").replace("3600000", "5000"));
-    let result = rehearse(&ahead, 720);
+    let result = preview(&ahead, 720);
     assert!(result.blockers.is_empty(), "{:?}", result.blockers);
     assert_eq!(result.znodes.changed, ["/config/topics/orders"]);
     assert_eq!(result.znodes.deleted, ["/controller", "/migration"]);
@@ -67,7 +67,7 @@ fn rollback_writes_missing_data_and_removes_marker() {
 
 #[test]
 fn rollback_blockers_are_reported() {
-    let result = rehearse(&image(ZOOKEEPER), 600);
+    let result = preview(&image(ZOOKEEPER), 600);
     assert!(
         result.blockers[0]
             .message
@@ -82,7 +82,7 @@ fn rollback_blockers_are_reported() {
 fn partition_without_live_isr_member_has_no_leader() {
     let image = image(ZOOKEEPER);
     assert_eq!(
-        rehearse(&image, 720).without_leader,
+        preview(&image, 720).without_leader,
         ["orders-0", "orders-1"],
         "only broker 1 is live"
     );
@@ -98,7 +98,7 @@ fn partition_without_live_isr_member_has_no_leader() {
         ..image
     };
     assert_eq!(
-        rehearse(&with_2, 720).without_leader,
+        preview(&with_2, 720).without_leader,
         ["orders-1"],
         "broker 2 returns from KRaft mode"
     );
