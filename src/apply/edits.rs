@@ -8,6 +8,7 @@ use kraft_bridge_plan::sequencer::{Launch, Scope, position};
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_raft::storage::private::FILE_MODE;
 
 use super::executor::quoted;
 use super::{Findings, files, operations};
@@ -19,7 +20,7 @@ pub(super) fn record(plan: &Plan, launches: &[Launch]) -> anyhow::Result<()> {
     for launch in launches {
         let file = config(plan, launch)?;
         let content = fs::read(&file).map_err(FileError::at(&file, "read"))?;
-        atomic_file::replace(&copy(plan, launch.node), &content)?;
+        atomic_file::replace_with_mode(&copy(plan, launch.node), &content, FILE_MODE)?;
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, chown};
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
 use std::path::{Path, PathBuf};
 
 /// A failed file operation and the path it failed on.
@@ -65,17 +65,28 @@ pub fn write_new(path: &Path, content: &[u8]) -> Result<(), FileError> {
 
 /// Suffix of the temporary file that [`replace`] writes.
 pub const TEMPORARY_SUFFIX: &str = ".kraft-bridge-tmp";
+/// Mode of a new file without secrets, before the umask is applied.
+const DEFAULT_MODE: u32 = 0o666;
 
 /// Atomically creates or replaces a file by writing, syncing and renaming a temporary file.
 ///
 /// The new file gets the owner of the old file, or else of the directory, so that files written by root
-/// remain usable by the service account.
+/// remain usable by the service account. It keeps the mode of the old file.
 ///
 /// # Errors
 ///
 /// [`FileError`]. The old file is left in place.
 pub fn replace(path: &Path, content: &[u8]) -> Result<(), FileError> {
-    let temporary = write_temporary(path, content)?;
+    replace_with_mode(path, content, DEFAULT_MODE)
+}
+
+/// Like [`replace`], but a file that does not exist yet gets `mode`, less the umask.
+///
+/// # Errors
+///
+/// [`FileError`]. The old file is left in place.
+pub fn replace_with_mode(path: &Path, content: &[u8], mode: u32) -> Result<(), FileError> {
+    let temporary = write_temporary(path, content, mode)?;
     let install = || {
         let file = File::open(&temporary).map_err(FileError::at(&temporary, "open"))?;
         file.sync_all().map_err(FileError::at(&temporary, "sync"))?;
@@ -99,7 +110,7 @@ pub fn replace_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
     let mut temporaries = Vec::new();
     let mut install = || {
         for (path, content) in files {
-            temporaries.push(write_temporary(path, content)?);
+            temporaries.push(write_temporary(path, content, DEFAULT_MODE)?);
         }
         sync_file_systems(files.iter().map(|(path, _)| path))?;
         for ((path, _), temporary) in files.iter().zip(&temporaries) {
@@ -162,20 +173,28 @@ pub fn sibling(path: &Path, suffix: &str) -> PathBuf {
     PathBuf::from(name)
 }
 
-/// Writes the temporary file that will replace `path` and sets its owner. Does not sync it.
-fn write_temporary(path: &Path, content: &[u8]) -> Result<PathBuf, FileError> {
+/// Writes the temporary file that will replace `path` and sets its owner and mode. Does not sync it.
+fn write_temporary(path: &Path, content: &[u8], new_mode: u32) -> Result<PathBuf, FileError> {
     let temporary = sibling(path, TEMPORARY_SUFFIX);
     if_exists(fs::remove_file(&temporary)).map_err(FileError::at(&temporary, "remove"))?;
-    let mut file = File::create_new(&temporary).map_err(FileError::at(&temporary, "create"))?;
+    let old = if_exists(fs::metadata(path)).map_err(FileError::at(path, "stat"))?;
+    let old_mode = old.map(|old| old.mode() & 0o777);
+    let mut file = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(old_mode.unwrap_or(new_mode))
+        .open(&temporary)
+        .map_err(FileError::at(&temporary, "create"))?;
     file.write_all(content)
         .map_err(FileError::at(&temporary, "write"))
+        .and_then(|()| old_mode.map_or(Ok(()), |mode| super::private::set_mode(&temporary, mode)))
         .and_then(|()| copy_owner(&temporary, path))
         .inspect_err(|_| discard(&temporary))?;
     Ok(temporary)
 }
 
-/// Changes the owner of `file` to that of `path`, or of its parent if `path` does not exist. Does nothing if
-/// the process is not permitted to change owners.
+/// Changes the owner of `file` to that of `path`, or of its parent if `path` does not exist. Without the
+/// permission for that, it changes only the group, or nothing.
 ///
 /// # Errors
 ///
@@ -189,11 +208,14 @@ pub fn copy_owner(file: &Path, path: &Path) -> Result<(), FileError> {
     if target_owner == current_owner {
         return Ok(());
     }
-    match chown(file, Some(target_owner.0), Some(target_owner.1)) {
-        // Only the superuser can change the owner of a file.
-        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => Ok(()),
-        result => result.map_err(FileError::at(file, "change owner")),
+    // Only the superuser can change the owner of a file, but a member of the group can keep the group's access.
+    for user in [Some(target_owner.0), None] {
+        match chown(file, user, Some(target_owner.1)) {
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
+            result => return result.map_err(FileError::at(file, "change owner")),
+        }
     }
+    Ok(())
 }
 
 /// Applies [`copy_owner`] to a directory and everything below it.
@@ -242,7 +264,7 @@ fn sync_file_system(_: &File) -> io::Result<()> {
 }
 
 /// Returns the parent directory of `path`, or `.` if it has none.
-pub(crate) fn parent(path: &Path) -> &Path {
+pub fn parent(path: &Path) -> &Path {
     match path.parent() {
         Some(parent) if !parent.as_os_str().is_empty() => parent,
         _ => Path::new("."),
@@ -258,6 +280,20 @@ fn discard(path: &Path) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn replace_keeps_the_mode_of_an_existing_file() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("a");
+        let mode = || fs::metadata(&path).unwrap().mode() & 0o777;
+        replace_with_mode(&path, b"secret", 0o600).unwrap();
+        assert_eq!(mode(), 0o600);
+        for old in [0o400, 0o666] {
+            super::super::private::set_mode(&path, old).unwrap();
+            replace(&path, b"new").unwrap();
+            assert_eq!(mode(), old);
+        }
+    }
 
     #[test]
     fn replace_all_overwrites_existing_and_temporary_files() {

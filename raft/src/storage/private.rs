@@ -11,7 +11,8 @@ use rustix::fs::OFlags;
 
 use super::atomic_file::{FileError, copy_owner};
 
-const FILE_MODE: u32 = 0o600;
+/// Mode of a file that only its owner can access.
+pub const FILE_MODE: u32 = 0o600;
 const DIRECTORY_MODE: u32 = 0o700;
 
 /// Creates a file with mode 0600. Fails if the path exists.
@@ -25,7 +26,11 @@ pub fn create_file(path: &Path) -> Result<File, FileError> {
 
 /// Opens a file with `options` that may create it, and sets its mode to 0600. Does not follow a symbolic
 /// link.
-pub(crate) fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, FileError> {
+///
+/// # Errors
+///
+/// [`FileError`].
+pub fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, FileError> {
     let options = options
         .mode(FILE_MODE)
         .custom_flags(OFlags::NOFOLLOW.bits().cast_signed());
@@ -73,7 +78,7 @@ pub fn give_to_parent_owner(path: &Path) -> Result<(), FileError> {
 }
 
 /// Sets the mode, which differs if the umask removed bits or the file existed before.
-fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
+pub(super) fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
     let metadata = fs::metadata(path).map_err(FileError::at(path, "stat"))?;
     if metadata.permissions().mode() & 0o777 == mode {
         return Ok(());

@@ -9,6 +9,7 @@ use kraft_bridge_config::{AUTHORIZER_CLASS, Properties};
 use kraft_bridge_plan::generate::{BrokerFile, revert_config};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_raft::storage::private::FILE_MODE;
 
 use super::Revert;
 use crate::task::revert::exports;
@@ -57,7 +58,7 @@ impl Revert<'_> {
         for node in self.plan.manifest.brokers() {
             let path = self.plan.config(node, self.stage());
             let content = fs::read(&path).map_err(FileError::at(&path, "read"))?;
-            atomic_file::replace(&self.copy(node), &content)?;
+            atomic_file::replace_with_mode(&self.copy(node), &content, FILE_MODE)?;
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError};
+use kraft_bridge_raft::storage::private::FILE_MODE;
 
 use self::read::Reading;
 use super::Driver;
@@ -105,7 +106,7 @@ impl Driver<'_> {
         let path = document.values().path().to_owned();
         let changes = reading.config.update(&mut document, reading.launch.node);
         if !changes.is_empty() && reading.config.properties().non_empty("process.roles").is_some() {
-            atomic_file::replace(&path, &document.to_bytes())?;
+            atomic_file::replace_with_mode(&path, &document.to_bytes(), FILE_MODE)?;
             let impact = "this file now has the running value, for `revert --undo`";
             self.console.note(&Vec::from_iter(
                 changes.into_iter().map(|change| change.with_advice(impact, "")),

@@ -15,6 +15,7 @@ use kraft_bridge_plan::sequencer::{Launch, Restart, Task};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_raft::storage::private::FILE_MODE;
 use serde::{Deserialize, Serialize};
 
 use super::not_checked;
@@ -124,7 +125,7 @@ impl Driver<'_> {
         self.add_edits(restarts, &mut readings)?;
         for reading in &readings {
             let path = files::settings(self.plan, reading.launch.node);
-            atomic_file::replace(&path, &serde_json::to_vec(reading)?)?;
+            atomic_file::replace_with_mode(&path, &serde_json::to_vec(reading)?, FILE_MODE)?;
             self.read_nodes.insert(reading.launch.node);
         }
         Ok(readings)
