@@ -108,6 +108,11 @@ impl SaslCredentials {
     }
 }
 
+/// A principal that a client's configuration does not determine. Contains a description of the name.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the name of the principal is {0}")]
+pub struct UnknownPrincipalError(pub String);
+
 impl ClientConfig {
     /// Loads the `--command-config` file, or returns Kafka's defaults if there is none.
     ///
@@ -122,15 +127,15 @@ impl ClientConfig {
     ///
     /// # Errors
     ///
-    /// A description of where the name comes from, if this configuration alone does not determine it.
-    pub fn principal(&self) -> Result<String, String> {
+    /// [`UnknownPrincipalError`] if this configuration alone does not determine it.
+    pub fn principal(&self) -> Result<String, UnknownPrincipalError> {
         let identity = self.tls.as_ref().and_then(|tls| tls.identity.as_ref());
         match (&self.credentials, identity) {
-            (Some(credentials), _) => credentials.principal(),
-            (None, Some(identity)) => Err(format!(
+            (Some(credentials), _) => credentials.principal().map_err(UnknownPrincipalError),
+            (None, Some(identity)) => Err(UnknownPrincipalError(format!(
                 "the subject of the certificate in {}",
                 identity.path.display()
-            )),
+            ))),
             (None, None) => Ok("User:ANONYMOUS".to_owned()),
         }
     }

@@ -137,19 +137,25 @@ pub(super) fn parse_login_module(text: &str, mechanism: SaslMechanism) -> Result
     Ok(module)
 }
 
+/// The reason why Kafka would reject a value of `sasl.jaas.config`. Contains no option values.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct LoginModuleError(String);
+
 /// Returns the class of the login module in a value of `sasl.jaas.config`.
 ///
 /// # Errors
 ///
-/// Returns why Kafka would reject the value, without any option values.
-pub fn login_module_class(text: &str) -> Result<String, String> {
-    let tokens = tokenize(text)?;
-    match split_modules(&tokens).collect::<Vec<_>>()[..] {
-        [module] if tokens.last() == Some(&Token::Punct(';')) => Ok(login_module(module, JAAS)?.class),
+/// [`LoginModuleError`] unless the value is exactly one login module.
+pub fn login_module_class(text: &str) -> Result<String, LoginModuleError> {
+    let tokens = tokenize(text).map_err(LoginModuleError)?;
+    let module = match split_modules(&tokens).collect::<Vec<_>>()[..] {
+        [module] if tokens.last() == Some(&Token::Punct(';')) => login_module(module, JAAS),
         _ => Err(
             "expected one login module that ends in a semicolon: class required key=\"value\" …;".to_owned(),
         ),
-    }
+    };
+    Ok(module.map_err(LoginModuleError)?.class)
 }
 
 /// Splits tokens into the login modules, which end in semicolons.

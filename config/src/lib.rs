@@ -61,13 +61,15 @@ mod ssl;
 mod zookeeper;
 
 pub use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
-pub use client::{ClientConfig, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS};
+pub use client::{
+    ClientConfig, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS, UnknownPrincipalError,
+};
 pub use controller_listener::{
     ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };
 pub use error::ConfigError;
 pub use inter_broker::{InterBrokerListener, legacy_control_listener};
-pub use jaas::{DigestCredentials, JaasError, login_module_class};
+pub use jaas::{DigestCredentials, JaasError, LoginModuleError, login_module_class};
 pub use jvm::system_property;
 pub use kafka::{KafkaConfig, log_dirs};
 pub use keys::listener_prefix;

@@ -16,6 +16,7 @@ use crate::brokers::{self, Sessions};
 use crate::decision::Decision;
 use crate::draft::{ControllerState, Draft};
 use crate::features::QuorumMembers;
+use crate::migration::MissingHeartbeatsError;
 use crate::mutation_quota::MutationQuotas;
 use crate::partitions::DirectoryTracker;
 use crate::schedule::{Schedule, Task};
@@ -207,17 +208,13 @@ impl Controller {
     ///
     /// # Errors
     ///
-    /// A message that names the other brokers.
-    pub fn check_heartbeats(&self) -> Result<(), String> {
+    /// [`MissingHeartbeatsError`] with the other brokers.
+    pub fn check_heartbeats(&self) -> Result<(), MissingHeartbeatsError> {
         let silent = self.sessions.inherited();
         if silent.is_empty() {
             return Ok(());
         }
-        Err(format!(
-            "some brokers have not sent a heartbeat to the new active controller yet ({}); if this \
-             persists, check their logs and the controller's for connection errors",
-            crate::migration::join_ids(&silent)
-        ))
+        Err(MissingHeartbeatsError(silent))
     }
 
     /// Expires broker sessions and runs periodic tasks that are due.

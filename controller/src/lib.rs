@@ -93,8 +93,8 @@ pub use delta_boundary::is_delta_boundary;
 pub use draft::InvalidRecordError;
 pub use features::QuorumMembers;
 pub use migration::{
-    CopyError, FinalizeError, MigrationConfigError, ReadinessError, RollbackError, check_readiness,
-    is_zk_authoritative,
+    CopyError, FinalizeError, MigrationConfigError, MissingHeartbeatsError, ReadinessError, RollbackError,
+    check_readiness, is_zk_authoritative,
 };
 pub use partitions::list_reassignments;
 pub use request_limits::{RequestTooLargeError, check_length};

@@ -64,7 +64,7 @@ impl AclPrincipal {
         }
         config
             .principal()
-            .map_or_else(AclPrincipal::Unknown, AclPrincipal::Known)
+            .map_or_else(|unknown| AclPrincipal::Unknown(unknown.0), AclPrincipal::Known)
     }
 
     fn from_kerberos(principal: &str) -> AclPrincipal {

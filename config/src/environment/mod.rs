@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::properties;
 
 pub use self::implied::BITNAMI_JAAS_FILE;
-pub use self::syntax::{Assignment, Line, lines};
+pub use self::syntax::{Assignment, Line, SyntaxError, lines};
 
 /// The variables of Kafka's scripts and of the images, without `KAFKA_`. `*` stands for any text.
 const NOT_CONFIGS: [&str; 13] = [
@@ -111,7 +111,8 @@ impl Image {
     /// A description of the problem and its fix, which contains no values.
     pub(crate) fn decode(self, content: &[u8]) -> Result<BTreeMap<String, String>, String> {
         let (mut variables, mut values) = (BTreeMap::new(), BTreeMap::new());
-        let mut assignments = Vec::from_iter(lines(content)?.into_iter().filter_map(|line| line.assignment));
+        let lines = lines(content).map_err(|error| error.to_string())?;
+        let mut assignments = Vec::from_iter(lines.into_iter().filter_map(|line| line.assignment));
         if self == Image::Bitnami {
             assignments.sort_by_key(|assignment| aliases::precedence(&assignment.name));
         }

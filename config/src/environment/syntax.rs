@@ -27,18 +27,29 @@ pub struct Assignment {
     pub(super) is_expanded: bool,
 }
 
+/// A malformed environment file. The message contains no values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum SyntaxError {
+    /// The file has another encoding than UTF-8.
+    #[error("the file is not UTF-8; convert it with iconv")]
+    Encoding,
+    /// The number of a malformed line, from 1, and its problem.
+    #[error("line {0} {1}")]
+    Line(usize, &'static str),
+}
+
 /// Splits a file into lines, whose texts add up to the file.
 ///
 /// # Errors
 ///
-/// A description of the problem with its line number, which contains no values.
-pub fn lines(content: &[u8]) -> Result<Vec<Line<'_>>, String> {
-    let text = str::from_utf8(content).map_err(|_| "the file is not UTF-8; convert it with iconv")?;
+/// [`SyntaxError`] for the first malformed line.
+pub fn lines(content: &[u8]) -> Result<Vec<Line<'_>>, SyntaxError> {
+    let text = str::from_utf8(content).map_err(|_| SyntaxError::Encoding)?;
     let (mut lines, mut rest) = (Vec::new(), text);
     while !rest.is_empty() {
         let (assignment, after) = line(rest).map_err(|problem| {
             let number = text[..text.len() - rest.len()].lines().count() + 1;
-            format!("line {number} {problem}")
+            SyntaxError::Line(number, problem)
         })?;
         let text = &rest[..rest.len() - after.len()];
         lines.push(Line { text, assignment });

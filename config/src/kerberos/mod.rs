@@ -19,7 +19,7 @@ use std::time::Duration;
 
 pub use files::{Keytab, Principal};
 pub use login::{CredentialSource, KerberosLogin};
-pub use rules::PrincipalRules;
+pub use rules::{PrincipalRules, RuleError};
 
 use crate::jaas::{JAAS, LoginModule, parse_login_module, read_section};
 use crate::properties::UNRESOLVED_REFERENCE;
@@ -99,7 +99,7 @@ pub(crate) fn listener(properties: &Properties, name: &str) -> Result<KerberosLi
     let rules = properties.string(RULES)?.unwrap_or("DEFAULT").parse();
     Ok(KerberosListener {
         login,
-        rules: rules.map_err(|problem: String| properties.invalid(RULES, problem))?,
+        rules: rules.map_err(|error: RuleError| properties.invalid(RULES, error.to_string()))?,
     })
 }
 

@@ -44,13 +44,18 @@ struct Substitution {
     is_global: bool,
 }
 
-impl FromStr for PrincipalRules {
-    /// The invalid rule and the problem.
-    type Err = String;
+/// An invalid entry of [`PrincipalRules`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0:?}: {1}")]
+pub struct RuleError(String, String);
 
-    fn from_str(text: &str) -> Result<PrincipalRules, String> {
+impl FromStr for PrincipalRules {
+    type Err = RuleError;
+
+    fn from_str(text: &str) -> Result<PrincipalRules, RuleError> {
         let rules = text.split(',').map(str::trim);
-        let rules = rules.map(|rule| Rule::decode(rule).map_err(|problem| format!("{rule:?}: {problem}")));
+        let rules =
+            rules.map(|rule| Rule::decode(rule).map_err(|problem| RuleError(rule.to_owned(), problem)));
         rules.collect::<Result<_, _>>().map(PrincipalRules)
     }
 }

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 
 use x509_cert::Certificate;
 use x509_cert::attr::AttributeTypeAndValue;
-use x509_cert::der::{Decode, Encode, Tag, Tagged};
+use x509_cert::der::{self, Decode, Encode, Tag, Tagged};
 
 /// The attribute OIDs that have a keyword.
 const NAMES: [(&str, &str); 9] = [
@@ -35,23 +35,23 @@ const WHITESPACE: [char; 2] = [' ', '\r'];
 /// # Errors
 ///
 /// Returns the parse error.
-pub fn subject(certificate: &[u8]) -> Result<String, String> {
-    let certificate = Certificate::from_der(certificate).map_err(|error| error.to_string())?;
+pub fn subject(certificate: &[u8]) -> Result<String, der::Error> {
+    let certificate = Certificate::from_der(certificate)?;
     let mut parts = Vec::new();
     for part in certificate.tbs_certificate.subject.0.iter().rev() {
-        let attributes: Result<Vec<String>, String> = part.0.iter().map(attribute).collect();
+        let attributes: Result<Vec<String>, der::Error> = part.0.iter().map(attribute).collect();
         parts.push(attributes?.join("+"));
     }
     Ok(parts.join(","))
 }
 
-fn attribute(attribute: &AttributeTypeAndValue) -> Result<String, String> {
+fn attribute(attribute: &AttributeTypeAndValue) -> Result<String, der::Error> {
     let id = attribute.oid.to_string();
     let name = NAMES.iter().find(|(known, _)| *known == id).map(|(_, name)| name);
     match (name, text(attribute)) {
         (Some(name), Some(text)) => Ok(format!("{name}={}", escaped(&text))),
         (name, _) => {
-            let bytes = attribute.value.to_der().map_err(|error| error.to_string())?;
+            let bytes = attribute.value.to_der()?;
             Ok(format!(
                 "{}=#{}",
                 name.unwrap_or(&id.as_str()),

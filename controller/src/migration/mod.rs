@@ -100,6 +100,15 @@ pub enum CopyError {
     Record(#[from] InvalidRecordError),
 }
 
+/// The unfenced brokers that have not contacted the active controller since its election.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "some brokers have not sent a heartbeat to the new active controller yet ({}); if this persists, check \
+     their logs and the controller's for connection errors",
+    join_ids(.0)
+)]
+pub struct MissingHeartbeatsError(pub Vec<NodeId>);
+
 /// Error from finalizing a migration. No state was changed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FinalizeError {

@@ -99,7 +99,7 @@ fn new_controller_waits_for_its_own_heartbeats() {
 
     let mut fixture = fixture.fail_over();
     for (broker, silent) in [(1, "(1, 2)"), (2, "(2)")] {
-        let error = fixture.controller.check_heartbeats().unwrap_err();
+        let error = fixture.controller.check_heartbeats().unwrap_err().to_string();
         assert!(error.contains(silent), "{error}");
         fixture.send(AnyRequest::BrokerHeartbeat(BrokerHeartbeatRequest {
             broker_id: NodeId(broker),

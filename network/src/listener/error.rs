@@ -74,7 +74,7 @@ pub(super) enum CloseReason {
     #[error("TLS negotiation failed: {}", explain(.0))]
     Tls(#[source] rustls::Error),
     #[error("failed to parse the subject of the client certificate: {0}")]
-    InvalidSubject(String),
+    InvalidSubject(x509_cert::der::Error),
     #[error("no rule in ssl.principal.mapping.rules matches the certificate subject {0}")]
     UnmappedSubject(String),
     #[error("malformed request: {0}")]

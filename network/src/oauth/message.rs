@@ -14,16 +14,20 @@ pub struct ClientResponse<'a> {
     pub token: &'a str,
 }
 
+/// An invalid [`ClientResponse`]. The error contains nothing from the message.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("malformed OAUTHBEARER message: invalid {0}")]
+pub struct MalformedMessage(&'static str);
+
 impl ClientResponse<'_> {
     /// Parses `n,[a=ID],^Aauth=Bearer TOKEN^A[KEY=VALUE^A…]^A`.
     ///
     /// # Errors
     ///
-    /// A description that contains nothing from the message.
-    pub fn decode(message: &[u8]) -> Result<ClientResponse<'_>, String> {
-        let malformed = |part: &str| format!("malformed OAUTHBEARER message: invalid {part}");
-        let text = std::str::from_utf8(message).map_err(|_| malformed("UTF-8"))?;
-        let text = text.strip_suffix("\u{1}\u{1}").ok_or_else(|| malformed("end"))?;
+    /// [`MalformedMessage`] with the first invalid part.
+    pub fn decode(message: &[u8]) -> Result<ClientResponse<'_>, MalformedMessage> {
+        let text = std::str::from_utf8(message).map_err(|_| MalformedMessage("UTF-8"))?;
+        let text = text.strip_suffix("\u{1}\u{1}").ok_or(MalformedMessage("end"))?;
         let mut fields = text.split(SEPARATOR);
         let header = fields
             .next()
@@ -31,7 +35,7 @@ impl ClientResponse<'_> {
         let authorization_id = match header.map(|id| (id, id.strip_prefix("a="))) {
             Some(("", _)) => None,
             Some((_, Some(id))) => Some(id.replace("=2C", ",").replace("=3D", "=")),
-            _ => return Err(malformed("GS2 header")),
+            _ => return Err(MalformedMessage("GS2 header")),
         };
         let auth = fields.find_map(|field| field.strip_prefix("auth=")?.split_once(' '));
         match auth.map(|(scheme, token)| (scheme, token.trim_start_matches(' '))) {
@@ -41,7 +45,7 @@ impl ClientResponse<'_> {
                     token,
                 })
             }
-            _ => Err(malformed("auth value")),
+            _ => Err(MalformedMessage("auth value")),
         }
     }
 }
@@ -93,7 +97,7 @@ mod tests {
             "n,,\x01token=hush\x01\x01",
         ] {
             let error = ClientResponse::decode(message.as_bytes()).err().expect(message);
-            assert!(!error.contains("hush"), "{error}");
+            assert!(!error.to_string().contains("hush"), "{error}");
         }
     }
 

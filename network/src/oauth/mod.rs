@@ -24,7 +24,7 @@ pub(crate) use cache::Cache;
 pub use claims::{InvalidToken, ValidToken};
 pub use fetch::EndpointError;
 pub use key_set::KeySet;
-pub use message::ClientResponse;
+pub use message::{ClientResponse, MalformedMessage};
 pub(crate) use message::{ERROR_ACKNOWLEDGEMENT, encode_client_response};
 pub(crate) use token::token_cache;
 pub use token::{AccessToken, check_token_endpoint};

@@ -39,7 +39,7 @@ impl Syntax {
             return Ok((syntax, properties_lines(content)?));
         };
         let mut lines = Vec::new();
-        for line in environment::lines(content)? {
+        for line in environment::lines(content).map_err(|error| error.to_string())? {
             let setting = line.assignment.map(|assignment| {
                 syntax.exports |= assignment.is_exported;
                 syntax.quotes |= assignment.is_exported || assignment.is_quoted;

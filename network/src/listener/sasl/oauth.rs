@@ -27,7 +27,7 @@ impl OAuthBearer {
 
 impl<H> Exchange<H> for OAuthBearer {
     fn step(&mut self, message: &[u8], _: &SaslConfig, _: &H) -> Result<SaslStep, String> {
-        let response = ClientResponse::decode(message)?;
+        let response = ClientResponse::decode(message).map_err(|error| error.to_string())?;
         match self.validator.validate(response.token) {
             Ok(token) if response.authorization_id.is_some_and(|id| id != token.subject) => {
                 Err("the authorization ID does not match the token's subject".to_owned())

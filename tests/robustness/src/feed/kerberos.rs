@@ -25,6 +25,7 @@ pub fn ticket_cache(bytes: &[u8]) -> Outcome {
 pub fn principal_rules(bytes: &[u8]) -> Outcome {
     let text = String::from_utf8_lossy(bytes);
     let (rules, principal) = text.split_once('\n').unwrap_or((&text, "kafka/host@R"));
-    let _user = rules.parse::<PrincipalRules>()?.user(principal, "R");
+    let rules = rules.parse::<PrincipalRules>();
+    let _user = rules.map_err(|error| error.to_string())?.user(principal, "R");
     Ok(())
 }

@@ -12,7 +12,7 @@ pub(crate) const TOKEN: &str = include_str!("../../../../fixtures/oauth/token.jw
 
 /// Parses a client's first message and validates its token. Only the one signed token may be valid.
 pub fn oauth_message(bytes: &[u8]) -> Outcome {
-    let response = ClientResponse::decode(bytes)?;
+    let response = ClientResponse::decode(bytes).map_err(|error| error.to_string())?;
     validate(JWKS, response.token)?;
     assert_eq!(response.token, TOKEN);
     Ok(())
