@@ -9,10 +9,8 @@ use kraft_bridge_metadata::authorizer::{
 
 use crate::controller_listener::{ClientAuth, ListenerConfig};
 use crate::kerberos::KerberosLogin;
+use crate::keys::{AUTHORIZER_CLASS_NAME, SUPER_USERS};
 use crate::{ClientConfig, ConfigError, KafkaConfig, SaslCredentials};
-
-/// The key that selects the authorizer.
-pub const CLASS: &str = "authorizer.class.name";
 
 /// The authorizer settings from the configuration file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,14 +57,14 @@ impl KafkaConfig {
     /// [`ConfigError::Invalid`] if the class is not Kafka's `StandardAuthorizer`.
     pub fn authorizer(&self) -> Result<Option<AuthorizerConfig>, ConfigError> {
         let properties = &self.properties;
-        match properties.string(CLASS)? {
+        match properties.string(AUTHORIZER_CLASS_NAME)? {
             None => Ok(None),
             Some(STANDARD) => Ok(Some(AuthorizerConfig {
-                super_users: super_users(properties.string("super.users")?.unwrap_or("")),
+                super_users: super_users(properties.string(SUPER_USERS)?.unwrap_or("")),
                 allow_everyone_if_no_acl_found: properties.flag("allow.everyone.if.no.acl.found")?,
             })),
             Some(_) => Err(properties.invalid(
-                CLASS,
+                AUTHORIZER_CLASS_NAME,
                 format!("custom Java classes are not supported; use {STANDARD} or no authorizer"),
             )),
         }
@@ -172,7 +170,7 @@ mod tests {
 
     #[test]
     fn super_users_are_split_on_semicolons() {
-        let text = format!("{CLASS}={STANDARD}\nsuper.users= User:admin; User:CN=c1,O=x ;\n");
+        let text = format!("{AUTHORIZER_CLASS_NAME}={STANDARD}\nsuper.users= User:admin; User:CN=c1,O=x ;\n");
         let config = decode(&text).unwrap().unwrap();
         let users = ["User:CN=c1,O=x".to_owned(), "User:admin".to_owned()];
         assert_eq!(config.super_users, BTreeSet::from(users));
@@ -182,14 +180,14 @@ mod tests {
 
     #[test]
     fn anonymous_super_user_is_detected() {
-        let text = format!("{CLASS}={STANDARD}\nsuper.users=User:admin;User:ANONYMOUS");
+        let text = format!("{AUTHORIZER_CLASS_NAME}={STANDARD}\nsuper.users=User:admin;User:ANONYMOUS");
         assert!(decode(&text).unwrap().unwrap().anonymous_is_super_user());
     }
 
     #[test]
     fn unprivileged_principal_needs_authorizer_and_peers() {
         let principal = |extra: &str| {
-            let text = format!("{CLASS}={STANDARD}\n{extra}");
+            let text = format!("{AUTHORIZER_CLASS_NAME}={STANDARD}\n{extra}");
             controller(&text).unprivileged_principal().unwrap()
         };
         let several = "controller.quorum.voters=1@c1:9093,2@c2:9093\n";

@@ -12,15 +12,13 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
 
-use crate::jaas::{JAAS, parse_login_module};
+use crate::jaas::parse_login_module;
 use crate::kerberos::{self, KerberosCredentials};
+use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::oauth::{self, OAuthCredentials};
 use crate::properties::{UNRESOLVED_REFERENCE, milliseconds};
 use crate::{ClientTls, ConfigError, Properties, SaslMechanism};
-
-pub(super) const MECHANISM: &str = "sasl.mechanism";
-pub(super) const PROTOCOL: &str = "security.protocol";
 
 /// Unsupported SASL keys, each with its error message.
 pub const UNSUPPORTED_CLIENT_KEYS: [(&str, &str); 2] = [
@@ -195,12 +193,15 @@ impl Default for ClientConfig {
 
 /// Returns whether `security.protocol` uses TLS and whether it uses SASL.
 fn protocol(properties: &Properties) -> Result<(bool, bool), ConfigError> {
-    match properties.string(PROTOCOL)?.unwrap_or("PLAINTEXT") {
+    match properties.string(SECURITY_PROTOCOL)?.unwrap_or("PLAINTEXT") {
         "PLAINTEXT" => Ok((false, false)),
         "SSL" => Ok((true, false)),
         "SASL_PLAINTEXT" => Ok((false, true)),
         "SASL_SSL" => Ok((true, true)),
-        _ => Err(properties.invalid(PROTOCOL, "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")),
+        _ => Err(properties.invalid(
+            SECURITY_PROTOCOL,
+            "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+        )),
     }
 }
 
@@ -220,7 +221,7 @@ fn reject_unsupported_keys(properties: &Properties) -> Result<(), ConfigError> {
 
 fn credentials(properties: &Properties, listener: Option<&str>) -> Result<SaslCredentials, ConfigError> {
     let name = properties
-        .string(MECHANISM)?
+        .string(SASL_MECHANISM)?
         .unwrap_or(SaslMechanism::DEFAULT.name());
     match SaslMechanism::from_name(name) {
         Some(
@@ -232,7 +233,7 @@ fn credentials(properties: &Properties, listener: Option<&str>) -> Result<SaslCr
             let supported = SaslMechanism::names();
             let problem =
                 format!("{name} is not supported; use a controller listener with {supported} or SSL");
-            Err(properties.invalid(MECHANISM, problem))
+            Err(properties.invalid(SASL_MECHANISM, problem))
         }
     }
 }
@@ -243,11 +244,11 @@ fn password_credentials(
     mechanism: SaslMechanism,
 ) -> Result<PasswordCredentials, ConfigError> {
     let class = mechanism.login_module();
-    let Some(text) = properties.non_empty(JAAS) else {
+    let Some(text) = properties.non_empty(SASL_JAAS_CONFIG) else {
         let hint = format!("set it to {class} required username=\"…\" password=\"…\";");
-        return Err(properties.missing(JAAS, hint));
+        return Err(properties.missing(SASL_JAAS_CONFIG, hint));
     };
-    let invalid = |problem: String| properties.invalid_secret(JAAS, problem);
+    let invalid = |problem: String| properties.invalid_secret(SASL_JAAS_CONFIG, problem);
     let module = parse_login_module(text, mechanism).map_err(invalid)?;
     if module
         .options

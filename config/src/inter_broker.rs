@@ -15,15 +15,14 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::jaas::JAAS;
+use crate::keys::{
+    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, SASL_JAAS_CONFIG,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL, SECURITY_INTER_BROKER_PROTOCOL,
+};
 use crate::listeners::parse_protocol;
 use crate::properties::milliseconds;
 use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
-const CONTROL_PLANE: &str = "control.plane.listener.name";
-const INTER_BROKER: &str = "inter.broker.listener.name";
-const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
-const MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
 const TIMEOUT: &str = "controller.socket.timeout.ms";
 
 impl KafkaConfig {
@@ -34,7 +33,7 @@ impl KafkaConfig {
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn broker_client(&self) -> Result<(String, ClientConfig), ConfigError> {
         let InterBrokerListener { name, protocol } = self.inter_broker_listener()?;
-        let config = self.listener_client(&name, protocol, MECHANISM)?;
+        let config = self.listener_client(&name, protocol, SASL_MECHANISM_INTER_BROKER_PROTOCOL)?;
         let config = ClientConfig {
             client_id: self.node_id.to_string(),
             request_timeout: milliseconds(&self.properties, TIMEOUT)?.unwrap_or(Duration::from_secs(30)),
@@ -49,9 +48,12 @@ impl KafkaConfig {
     ///
     /// [`ConfigError`] if the mechanism cannot be read.
     pub fn broker_jaas_key(&self, listener: &str) -> Result<String, ConfigError> {
-        let mechanism = self.properties.string(MECHANISM)?;
+        let mechanism = self.properties.string(SASL_MECHANISM_INTER_BROKER_PROTOCOL)?;
         let mechanism = mechanism.unwrap_or(SaslMechanism::DEFAULT.name()).to_lowercase();
-        Ok(format!("{}{mechanism}.{JAAS}", listener_prefix(listener)))
+        Ok(format!(
+            "{}{mechanism}.{SASL_JAAS_CONFIG}",
+            listener_prefix(listener)
+        ))
     }
 
     /// Returns the name and security protocol of the listener for control requests.
@@ -61,14 +63,20 @@ impl KafkaConfig {
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn inter_broker_listener(&self) -> Result<InterBrokerListener, ConfigError> {
         let file = &self.properties;
-        let (listener_name, protocol) = (file.string(INTER_BROKER)?, file.string(INTER_BROKER_PROTOCOL)?);
+        let (listener_name, protocol) = (
+            file.string(INTER_BROKER_LISTENER_NAME)?,
+            file.string(SECURITY_INTER_BROKER_PROTOCOL)?,
+        );
         if listener_name.is_some() && protocol.is_some() {
-            let problem = format!("{INTER_BROKER} is also set; set only one of them");
-            return Err(file.invalid(INTER_BROKER_PROTOCOL, problem));
+            let problem = format!("{INTER_BROKER_LISTENER_NAME} is also set; set only one of them");
+            return Err(file.invalid(SECURITY_INTER_BROKER_PROTOCOL, problem));
         }
         for (key, name) in [
-            (CONTROL_PLANE, file.string(CONTROL_PLANE)?),
-            (INTER_BROKER, listener_name),
+            (
+                CONTROL_PLANE_LISTENER_NAME,
+                file.string(CONTROL_PLANE_LISTENER_NAME)?,
+            ),
+            (INTER_BROKER_LISTENER_NAME, listener_name),
         ] {
             let Some(name) = name.map(str::to_uppercase) else {
                 continue;
@@ -85,7 +93,7 @@ impl KafkaConfig {
         let name = protocol.unwrap_or("PLAINTEXT").to_uppercase();
         let protocol = parse_protocol(&name).ok_or_else(|| {
             file.invalid(
-                INTER_BROKER_PROTOCOL,
+                SECURITY_INTER_BROKER_PROTOCOL,
                 "expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
             )
         })?;
@@ -96,7 +104,11 @@ impl KafkaConfig {
 /// Returns the name, in upper case, of the listener on which a ZooKeeper-mode broker with this configuration
 /// receives control requests.
 pub fn legacy_control_listener(file: &Properties) -> String {
-    let keys = [CONTROL_PLANE, INTER_BROKER, INTER_BROKER_PROTOCOL];
+    let keys = [
+        CONTROL_PLANE_LISTENER_NAME,
+        INTER_BROKER_LISTENER_NAME,
+        SECURITY_INTER_BROKER_PROTOCOL,
+    ];
     let name = keys.into_iter().find_map(|key| file.non_empty(key));
     name.unwrap_or("PLAINTEXT").to_uppercase()
 }

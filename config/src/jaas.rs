@@ -22,9 +22,8 @@ use std::{fs, io};
 use kraft_bridge_protocol::Secret;
 
 use crate::SaslMechanism;
+use crate::keys::SASL_JAAS_CONFIG;
 
-/// The key whose value is one login module.
-pub(super) const JAAS: &str = "sasl.jaas.config";
 /// The section that the ZooKeeper client reads by default.
 pub(super) const CLIENT_SECTION: &str = "Client";
 /// Login modules that only hold a `username` and a `password`. ZooKeeper's client uses DIGEST-MD5 with each
@@ -127,7 +126,7 @@ pub(super) fn parse_login_module(text: &str, mechanism: SaslMechanism) -> Result
     let [module] = modules[..] else {
         return Err("expected one login module: class required key=\"value\" …;".to_owned());
     };
-    let module = login_module(module, JAAS)?;
+    let module = login_module(module, SASL_JAAS_CONFIG)?;
     let (class, name, expected) = (&module.class, mechanism.name(), mechanism.login_module());
     if class != expected {
         return Err(format!(
@@ -150,7 +149,7 @@ pub struct LoginModuleError(String);
 pub fn login_module_class(text: &str) -> Result<String, LoginModuleError> {
     let tokens = tokenize(text).map_err(LoginModuleError)?;
     let module = match split_modules(&tokens).collect::<Vec<_>>()[..] {
-        [module] if tokens.last() == Some(&Token::Punct(';')) => login_module(module, JAAS),
+        [module] if tokens.last() == Some(&Token::Punct(';')) => login_module(module, SASL_JAAS_CONFIG),
         _ => Err(
             "expected one login module that ends in a semicolon: class required key=\"value\" …;".to_owned(),
         ),

@@ -5,6 +5,10 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::NodeId;
 
+use crate::keys::{
+    BROKER_ID, CONTROLLER_QUORUM_VOTERS, LISTENERS, LOG_DIR, LOG_DIRS, METADATA_LOG_DIR, MIN_INSYNC_REPLICAS,
+    NODE_ID, PROCESS_ROLES,
+};
 use crate::{ConfigError, ControllerEndpoint, Listeners, Properties, QuorumSettings};
 
 /// A node's `process.roles`. At least one is set.
@@ -58,7 +62,7 @@ impl KafkaConfig {
             node_id: node_id(&properties)?,
             roles,
             metadata_log_dir: properties
-                .string("metadata.log.dir")?
+                .string(METADATA_LOG_DIR)?
                 .map_or_else(|| log_dirs[0].clone(), PathBuf::from),
             log_dirs,
             quorum: QuorumSettings::decode(&properties)?,
@@ -87,7 +91,7 @@ impl KafkaConfig {
     /// [`ConfigError::Invalid`] if it is not a positive number, or Apache Kafka controllers cannot parse it
     /// (KAFKA-20532).
     pub fn min_insync_replicas(&self) -> Result<Option<u32>, ConfigError> {
-        let key = "min.insync.replicas";
+        let key = MIN_INSYNC_REPLICAS;
         if self.properties.has_padding(key) {
             let problem =
                 "the value has trailing whitespace, which makes Apache Kafka controllers fail; remove it";
@@ -97,7 +101,7 @@ impl KafkaConfig {
     }
 
     fn check_voter(&self) -> Result<(), ConfigError> {
-        let key = "controller.quorum.voters";
+        let key = CONTROLLER_QUORUM_VOTERS;
         let is_voter = self.quorum.voters.contains_key(&self.node_id);
         if self.quorum.is_dynamic() || is_voter == self.roles.controller {
             return Ok(());
@@ -129,12 +133,12 @@ impl KafkaConfig {
             (_, 0) if broker => "a broker must have a listener that is not in controller.listener.names",
             _ => return Ok(()),
         };
-        Err(self.properties.invalid("listeners", problem))
+        Err(self.properties.invalid(LISTENERS, problem))
     }
 }
 
 fn roles(properties: &Properties) -> Result<ProcessRoles, ConfigError> {
-    let key = "process.roles";
+    let key = PROCESS_ROLES;
     let names = properties.list(key)?;
     if names.is_empty() {
         return Err(properties.missing(
@@ -162,18 +166,18 @@ fn node_id(properties: &Properties) -> Result<NodeId, ConfigError> {
             id => Ok(id),
         }
     };
-    let (node_id, broker_id) = (read("node.id")?, read("broker.id")?);
+    let (node_id, broker_id) = (read(NODE_ID)?, read(BROKER_ID)?);
     if let (Some(node_id), Some(broker_id)) = (node_id, broker_id)
         && node_id != broker_id
     {
         return Err(properties.invalid(
-            "broker.id",
+            BROKER_ID,
             format!("node.id is {node_id}; set both to the broker's existing ID"),
         ));
     }
     node_id.or(broker_id).map(NodeId).ok_or_else(|| {
         properties.missing(
-            "node.id",
+            NODE_ID,
             "use the existing broker.id for a broker, or an ID that no broker has for a new controller",
         )
     })
@@ -185,7 +189,7 @@ fn node_id(properties: &Properties) -> Result<NodeId, ConfigError> {
 ///
 /// [`ConfigError`] if the value is invalid.
 pub fn log_dirs(properties: &Properties) -> Result<Vec<PathBuf>, ConfigError> {
-    for key in ["log.dirs", "log.dir"] {
+    for key in [LOG_DIRS, LOG_DIR] {
         let dirs: Vec<PathBuf> = properties.list(key)?.into_iter().map(PathBuf::from).collect();
         if dirs.iter().collect::<BTreeSet<_>>().len() != dirs.len() {
             return Err(properties.invalid(key, "a directory is listed twice"));

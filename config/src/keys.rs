@@ -1,8 +1,57 @@
-//! The listener keys that several modules read.
+//! The configuration keys that several modules use. Each constant is named after its key.
 
-pub(crate) const LISTENERS: &str = "listeners";
-pub(crate) const ADVERTISED: &str = "advertised.listeners";
-pub(crate) const SECURITY_MAP: &str = "listener.security.protocol.map";
+macro_rules! keys {
+    ($( $name:ident = $key:literal; )*) => {
+        $( #[doc = concat!("The key `", $key, "`.")] pub const $name: &str = $key; )*
+    };
+}
+
+keys! {
+    ADVERTISED_HOST_NAME = "advertised.host.name";
+    ADVERTISED_LISTENERS = "advertised.listeners";
+    ADVERTISED_PORT = "advertised.port";
+    AUTHORIZER_CLASS_NAME = "authorizer.class.name";
+    AUTHORIZER_ZOOKEEPER_URL = "authorizer.zookeeper.url";
+    BROKER_ID = "broker.id";
+    BROKER_SESSION_TIMEOUT_MS = "broker.session.timeout.ms";
+    CONFIG_PROVIDERS = "config.providers";
+    CONTROL_PLANE_LISTENER_NAME = "control.plane.listener.name";
+    CONTROLLER_LISTENER_NAMES = "controller.listener.names";
+    CONTROLLER_QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers";
+    CONTROLLER_QUORUM_VOTERS = "controller.quorum.voters";
+    DELEGATION_TOKEN_MASTER_KEY = "delegation.token.master.key";
+    DELEGATION_TOKEN_SECRET_KEY = "delegation.token.secret.key";
+    HOST_NAME = "host.name";
+    INTER_BROKER_LISTENER_NAME = "inter.broker.listener.name";
+    INTER_BROKER_PROTOCOL_VERSION = "inter.broker.protocol.version";
+    LISTENER_SECURITY_PROTOCOL_MAP = "listener.security.protocol.map";
+    LISTENERS = "listeners";
+    LOG_DIR = "log.dir";
+    LOG_DIRS = "log.dirs";
+    METADATA_LOG_DIR = "metadata.log.dir";
+    MIN_INSYNC_REPLICAS = "min.insync.replicas";
+    NODE_ID = "node.id";
+    PRINCIPAL_BUILDER_CLASS = "principal.builder.class";
+    PROCESS_ROLES = "process.roles";
+    PRODUCER_ID_EXPIRATION_MS = "producer.id.expiration.ms";
+    REMOTE_LOG_STORAGE_SYSTEM_ENABLE = "remote.log.storage.system.enable";
+    SASL_ENABLED_MECHANISMS = "sasl.enabled.mechanisms";
+    SASL_JAAS_CONFIG = "sasl.jaas.config";
+    SASL_MECHANISM = "sasl.mechanism";
+    SASL_MECHANISM_CONTROLLER_PROTOCOL = "sasl.mechanism.controller.protocol";
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL = "sasl.mechanism.inter.broker.protocol";
+    SECURITY_INTER_BROKER_PROTOCOL = "security.inter.broker.protocol";
+    SECURITY_PROTOCOL = "security.protocol";
+    SSL_CLIENT_AUTH = "ssl.client.auth";
+    SSL_ENDPOINT_IDENTIFICATION_ALGORITHM = "ssl.endpoint.identification.algorithm";
+    SSL_KEYSTORE_LOCATION = "ssl.keystore.location";
+    SSL_TRUSTSTORE_LOCATION = "ssl.truststore.location";
+    SUPER_USERS = "super.users";
+    TRANSACTIONAL_ID_EXPIRATION_MS = "transactional.id.expiration.ms";
+    UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable";
+    ZOOKEEPER_CONNECT = "zookeeper.connect";
+    ZOOKEEPER_METADATA_MIGRATION_ENABLE = "zookeeper.metadata.migration.enable";
+}
 
 /// Returns the prefix of a listener's own keys.
 pub fn listener_prefix(listener: &str) -> String {

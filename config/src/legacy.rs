@@ -6,7 +6,7 @@ use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use crate::kerberos::static_section;
-use crate::keys::{ADVERTISED, LISTENERS, SECURITY_MAP};
+use crate::keys::{ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS};
 use crate::listeners::listener_list;
 use crate::{ConfigError, Properties, SaslMechanism, protocol_for_listener_name};
 
@@ -20,7 +20,9 @@ pub const DEFAULT_LISTENER: &str = "PLAINTEXT://:9092";
 ///
 /// [`ConfigError`] if a listener is malformed.
 pub fn advertised_endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigError> {
-    let key = file.non_empty(ADVERTISED).map_or(LISTENERS, |_| ADVERTISED);
+    let key = file
+        .non_empty(ADVERTISED_LISTENERS)
+        .map_or(LISTENERS, |_| ADVERTISED_LISTENERS);
     let endpoints = listener_list(&with_default_listener(file), key)?
         .into_iter()
         .map(|listener| {
@@ -39,7 +41,7 @@ pub fn listener_protocols(file: &Properties) -> Result<BTreeMap<String, &'static
     let opened = listener_list(&with_default_listener(file), LISTENERS)?.into_iter();
     let mut names: BTreeMap<String, String> = opened.map(|it| (it.name.clone(), it.name)).collect();
     for (name, protocol) in file
-        .list(SECURITY_MAP)?
+        .list(LISTENER_SECURITY_PROTOCOL_MAP)?
         .iter()
         .filter_map(|entry| entry.split_once(':'))
     {
@@ -48,7 +50,7 @@ pub fn listener_protocols(file: &Properties) -> Result<BTreeMap<String, &'static
     let known = |(name, protocol): (String, String)| match protocol_for_listener_name(&protocol) {
         Some(protocol) => Ok((name, protocol)),
         None => Err(file.invalid(
-            SECURITY_MAP,
+            LISTENER_SECURITY_PROTOCOL_MAP,
             format!("listener {name} has no known security protocol; map it to the one that its clients use"),
         )),
     };

@@ -44,7 +44,7 @@ mod jaas;
 mod jvm;
 mod kafka;
 pub mod kerberos;
-mod keys;
+pub mod keys;
 pub mod keystore;
 pub mod legacy;
 mod listeners;
@@ -60,7 +60,7 @@ mod sasl;
 mod ssl;
 mod zookeeper;
 
-pub use authorizer::{AuthorizerConfig, CLASS as AUTHORIZER_CLASS, super_users};
+pub use authorizer::{AuthorizerConfig, super_users};
 pub use client::{
     ClientConfig, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS, UnknownPrincipalError,
 };

@@ -6,10 +6,10 @@ use std::fmt;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use crate::keys::{ADVERTISED, LISTENERS, SECURITY_MAP};
+use crate::keys::{
+    ADVERTISED_LISTENERS, CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
+};
 use crate::{ConfigError, Properties};
-
-const CONTROLLER_NAMES: &str = "controller.listener.names";
 
 /// One listener, `NAME://host:port`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl Listeners {
         }
         let security = security_map(properties, &controller_names, &listeners)?;
         let all = Listeners {
-            advertised: listener_list(properties, ADVERTISED)?,
+            advertised: listener_list(properties, ADVERTISED_LISTENERS)?,
             listeners,
             controller_names,
             security,
@@ -123,7 +123,7 @@ impl Listeners {
         };
         let name = effective.name.clone();
         let Some((host, port)) = address else {
-            let key = advertised.map_or(LISTENERS, |_| ADVERTISED);
+            let key = advertised.map_or(LISTENERS, |_| ADVERTISED_LISTENERS);
             let problem = format!(
                 "other controllers cannot connect to {effective}; set a host name for {name} in \
                  advertised.listeners"
@@ -140,7 +140,7 @@ impl Listeners {
             if !self.security.contains_key(name) {
                 let advice = protocol_advice(name, name);
                 let problem = format!("listener {name} has no security protocol: {advice}");
-                return Err(properties.invalid(SECURITY_MAP, problem));
+                return Err(properties.invalid(LISTENER_SECURITY_PROTOCOL_MAP, problem));
             }
         }
         Ok(())
@@ -156,20 +156,20 @@ impl fmt::Display for Listener {
 
 fn controller_names(properties: &Properties) -> Result<Vec<String>, ConfigError> {
     let names: Vec<String> = properties
-        .list(CONTROLLER_NAMES)?
+        .list(CONTROLLER_LISTENER_NAMES)?
         .into_iter()
         .map(str::to_owned)
         .collect();
     match names.iter().find(|name| **name != name.to_uppercase()) {
         Some(name) => Err(properties.invalid(
-            CONTROLLER_NAMES,
+            CONTROLLER_LISTENER_NAMES,
             format!(
                 "Kafka converts listener names to upper case; use {}",
                 name.to_uppercase()
             ),
         )),
         None if names.is_empty() => Err(properties.missing(
-            CONTROLLER_NAMES,
+            CONTROLLER_LISTENER_NAMES,
             "set it to the controller listener's name, usually CONTROLLER",
         )),
         None => Ok(names),
@@ -227,8 +227,10 @@ fn security_map(
     listeners: &[Listener],
 ) -> Result<BTreeMap<String, SecurityProtocol>, ConfigError> {
     let mut map = BTreeMap::new();
-    for entry in properties.list(SECURITY_MAP)? {
-        let invalid = |problem: &str| properties.invalid(SECURITY_MAP, format!("{entry:?} {problem}"));
+    for entry in properties.list(LISTENER_SECURITY_PROTOCOL_MAP)? {
+        let invalid = |problem: &str| {
+            properties.invalid(LISTENER_SECURITY_PROTOCOL_MAP, format!("{entry:?} {problem}"))
+        };
         let Some((name, protocol)) = entry.split_once(':') else {
             return Err(invalid("is not of the form NAME:PROTOCOL"));
         };
@@ -337,8 +339,9 @@ mod tests {
                 "map EXTERNAL to the protocol that its clients use",
             ),
         ] {
-            let text =
-                format!("controller.listener.names=C\nlisteners={name}://:9092\n{SECURITY_MAP}=C:SSL{entry}");
+            let text = format!(
+                "controller.listener.names=C\nlisteners={name}://:9092\n{LISTENER_SECURITY_PROTOCOL_MAP}=C:SSL{entry}"
+            );
             let error = decode(&text).unwrap_err().to_string();
             assert!(error.ends_with(advice), "{error}");
         }
@@ -392,7 +395,7 @@ mod tests {
         assert!(matches!(
             decode(text),
             Err(ConfigError::Invalid {
-                key: SECURITY_MAP,
+                key: LISTENER_SECURITY_PROTOCOL_MAP,
                 ..
             })
         ));
@@ -438,14 +441,14 @@ mod tests {
         assert!(matches!(
             decode("node.id=1\n"),
             Err(ConfigError::Missing {
-                key: CONTROLLER_NAMES,
+                key: CONTROLLER_LISTENER_NAMES,
                 ..
             })
         ));
         assert!(matches!(
             decode("controller.listener.names=controller\n"),
             Err(ConfigError::Invalid {
-                key: CONTROLLER_NAMES,
+                key: CONTROLLER_LISTENER_NAMES,
                 ..
             })
         ));

@@ -1,11 +1,8 @@
 //! Checks that a configuration file sets its log directories, so that no command uses Kafka's default below
 //! `/tmp`.
 
+use crate::keys::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 use crate::{ConfigError, KafkaConfig};
-
-const LOG_DIRS: &str = "log.dirs";
-const LOG_DIR: &str = "log.dir";
-const METADATA_LOG_DIR: &str = "metadata.log.dir";
 
 impl KafkaConfig {
     /// Checks that the file sets every directory of the node.

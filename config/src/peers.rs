@@ -16,12 +16,10 @@ use std::time::Duration;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::client::{MECHANISM, PROTOCOL};
-use crate::jaas::JAAS;
 use crate::kerberos::{RULES, static_section};
+use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SASL_MECHANISM_CONTROLLER_PROTOCOL, SECURITY_PROTOCOL};
 use crate::listeners::protocol_name;
 use crate::properties::milliseconds;
-use crate::sasl::CONTROLLER_MECHANISM;
 use crate::{
     ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism, listener_prefix,
 };
@@ -30,7 +28,12 @@ const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
 const TIMEOUT_MS: u64 = 2_000;
 
 /// Client keys that are ignored in a node's configuration file.
-const CLIENT_ONLY_KEYS: [&str; 4] = ["client.id", "request.timeout.ms", "default.api.timeout.ms", JAAS];
+const CLIENT_ONLY_KEYS: [&str; 4] = [
+    "client.id",
+    "request.timeout.ms",
+    "default.api.timeout.ms",
+    SASL_JAAS_CONFIG,
+];
 
 impl KafkaConfig {
     /// Returns the client settings for connections to the quorum's controllers.
@@ -40,8 +43,11 @@ impl KafkaConfig {
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn quorum_client(&self) -> Result<ClientConfig, ConfigError> {
         let listener = &self.listeners.controller_names[0];
-        let config =
-            self.listener_client(listener, self.listeners.security[listener], CONTROLLER_MECHANISM)?;
+        let config = self.listener_client(
+            listener,
+            self.listeners.security[listener],
+            SASL_MECHANISM_CONTROLLER_PROTOCOL,
+        )?;
         Ok(ClientConfig {
             client_id: format!("raft-client-{}", self.node_id),
             request_timeout: milliseconds(&self.properties, TIMEOUT)?
@@ -123,13 +129,22 @@ impl KafkaConfig {
         let cleared = CLIENT_ONLY_KEYS.map(|key| (key, ""));
         let mechanism_values = self.properties.with_prefix(&mechanism_prefix);
         let mechanism_values = mechanism_values.filter(|(key, _)| key.starts_with("sasl."));
-        let derived = [(PROTOCOL, protocol_name(security)), (MECHANISM, mechanism)];
+        let derived = [
+            (SECURITY_PROTOCOL, protocol_name(security)),
+            (SASL_MECHANISM, mechanism),
+        ];
         let values = listener_values
             .chain(cleared)
             .chain(mechanism_values)
             .chain(derived);
         let mut config = ClientConfig::decode_for(&self.properties.with_overrides(values), Some(listener))
-            .map_err(|error| with_source_key(error, mechanism_key, &format!("{mechanism_prefix}{JAAS}")))?;
+            .map_err(|error| {
+                with_source_key(
+                    error,
+                    mechanism_key,
+                    &format!("{mechanism_prefix}{SASL_JAAS_CONFIG}"),
+                )
+            })?;
         if let Some(tls) = &mut config.tls {
             // The settings are the same, but errors about a store then name its keys with their prefix.
             *tls = ClientTls::decode(&self.properties.for_listener(listener))?;
@@ -146,8 +161,8 @@ fn with_source_key(mut error: ConfigError, mechanism_key: &'static str, jaas_key
     } = &mut error
     {
         match *key {
-            MECHANISM => *key = mechanism_key,
-            JAAS => *text = format!("{text} (read from {jaas_key})"),
+            SASL_MECHANISM => *key = mechanism_key,
+            SASL_JAAS_CONFIG => *text = format!("{text} (read from {jaas_key})"),
             _ => {}
         }
     }

@@ -11,8 +11,7 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
 use crate::environment::Image;
-use crate::keys::listener_prefix;
-use crate::providers::PROVIDERS;
+use crate::keys::{CONFIG_PROVIDERS, listener_prefix};
 use crate::{ConfigError, SaslMechanism, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
@@ -168,7 +167,7 @@ impl Properties {
 
     /// Returns whether a value contains a reference that no config provider resolved.
     pub(super) fn is_unresolved(&self, value: &str) -> bool {
-        value.contains("${") && self.get(PROVIDERS).is_some()
+        value.contains("${") && self.get(CONFIG_PROVIDERS).is_some()
     }
 
     /// Parses the value of a key.

@@ -3,7 +3,7 @@
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 
-use crate::keys::{LISTENERS, SECURITY_MAP};
+use crate::keys::{LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, SSL_CLIENT_AUTH};
 use crate::listeners::{
     Listener, listener_list, parse_protocol, protocol_for_listener_name, uses_tls_and_sasl,
 };
@@ -22,7 +22,7 @@ impl Protection {
     fn new(protocol: SecurityProtocol, file: &Properties, listener: &str) -> Protection {
         let (is_tls, is_sasl) = uses_tls_and_sasl(protocol);
         let file = file.for_listener(listener);
-        let client_auth = file.get("ssl.client.auth");
+        let client_auth = file.get(SSL_CLIENT_AUTH);
         let requires_certificate = client_auth.is_some_and(|value| value.eq_ignore_ascii_case("required"));
         Protection {
             encrypts: is_tls,
@@ -74,7 +74,7 @@ impl KafkaConfig {
 /// Returns the listeners in a ZooKeeper-mode broker's configuration; `None` if one is malformed or has no
 /// known protocol.
 pub fn legacy_listeners(file: &Properties) -> Option<Vec<ProtectedListener>> {
-    let map = file.list(SECURITY_MAP).ok()?;
+    let map = file.list(LISTENER_SECURITY_PROTOCOL_MAP).ok()?;
     let protected = |listener: &Listener| {
         let mut entries = map.iter().filter_map(|entry| entry.split_once(':'));
         let mapped = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(&listener.name));

@@ -16,8 +16,7 @@ use std::{env, fs};
 
 use kraft_bridge_protocol::properties;
 
-/// The key that lists the provider names.
-pub(super) const PROVIDERS: &str = "config.providers";
+use crate::keys::CONFIG_PROVIDERS;
 
 /// A supported config provider.
 #[derive(Clone, Copy, Debug)]
@@ -40,9 +39,9 @@ pub(super) fn resolve(values: &BTreeMap<String, String>) -> BTreeMap<String, Str
 }
 
 fn providers(values: &BTreeMap<String, String>) -> BTreeMap<&str, Provider> {
-    let names = values.get(PROVIDERS).map_or("", String::as_str);
+    let names = values.get(CONFIG_PROVIDERS).map_or("", String::as_str);
     let provider = |name| {
-        let class = values.get(&format!("{PROVIDERS}.{name}.class"))?;
+        let class = values.get(&format!("{CONFIG_PROVIDERS}.{name}.class"))?;
         match class
             .trim()
             .strip_prefix("org.apache.kafka.common.config.provider.")?
@@ -117,7 +116,7 @@ mod tests {
 
     fn resolved(value: &str) -> String {
         let mut values: BTreeMap<String, String> = [
-            (PROVIDERS, "file, dir,env,vault"),
+            (CONFIG_PROVIDERS, "file, dir,env,vault"),
             ("config.providers.vault.class", "com.example.Vault"),
             ("key", value),
         ]
@@ -125,7 +124,7 @@ mod tests {
         .into();
         for (name, class) in [("file", "File"), ("dir", "Directory"), ("env", "EnvVar")] {
             values.insert(
-                format!("{PROVIDERS}.{name}.class"),
+                format!("{CONFIG_PROVIDERS}.{name}.class"),
                 format!("{CLASSES}.{class}ConfigProvider"),
             );
         }

@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 
+use crate::keys::{CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS};
 use crate::{ConfigError, Properties};
-
-const VOTERS: &str = "controller.quorum.voters";
-const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
 /// The configured controller addresses. At least one of the two lists is non-empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,7 +30,7 @@ impl QuorumSettings {
         };
         if quorum.voters.is_empty() && quorum.bootstrap_servers.is_empty() {
             return Err(properties.missing(
-                VOTERS,
+                CONTROLLER_QUORUM_VOTERS,
                 "list every controller as id@host:port, or (from Kafka 3.9) set \
                  controller.quorum.bootstrap.servers",
             ));
@@ -48,15 +46,21 @@ impl QuorumSettings {
 
 fn voters(properties: &Properties) -> Result<BTreeMap<NodeId, Endpoint>, ConfigError> {
     let mut voters = BTreeMap::new();
-    for entry in properties.list(VOTERS)? {
+    for entry in properties.list(CONTROLLER_QUORUM_VOTERS)? {
         let (id, address) = entry
             .split_once('@')
             .and_then(|(id, address)| Some((id.parse().ok().filter(|id| *id >= 0)?, address.parse().ok()?)))
             .ok_or_else(|| {
-                properties.invalid(VOTERS, format!("{entry:?} is not of the form id@host:port"))
+                properties.invalid(
+                    CONTROLLER_QUORUM_VOTERS,
+                    format!("{entry:?} is not of the form id@host:port"),
+                )
             })?;
         if voters.insert(NodeId(id), address).is_some() {
-            return Err(properties.invalid(VOTERS, format!("controller {id} is listed twice")));
+            return Err(properties.invalid(
+                CONTROLLER_QUORUM_VOTERS,
+                format!("controller {id} is listed twice"),
+            ));
         }
     }
     Ok(voters)
@@ -66,13 +70,13 @@ fn bootstrap_servers(properties: &Properties) -> Result<Vec<Endpoint>, ConfigErr
     let parse = |entry: &str| {
         entry.parse().map_err(|ParseEndpointError| {
             properties.invalid(
-                BOOTSTRAP_SERVERS,
+                CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
                 format!("{entry:?} is not of the form host:port"),
             )
         })
     };
     properties
-        .list(BOOTSTRAP_SERVERS)?
+        .list(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS)?
         .into_iter()
         .map(parse)
         .collect()

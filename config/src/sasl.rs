@@ -1,8 +1,5 @@
 //! The table of supported SASL mechanisms. The `network` crate implements them.
 
-pub(crate) const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
-pub(crate) const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
-
 macro_rules! mechanisms {
     ($( $(#[$doc:meta])* $mechanism:ident = $name:literal, $login_module:literal, $failure:literal; )*) => {
         /// A supported SASL mechanism.

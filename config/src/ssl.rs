@@ -1,16 +1,17 @@
 //! The `ssl.*` keys of a client. Listeners use the same keys for their stores.
 
+use crate::keys::{SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION};
 use crate::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
 use crate::{ConfigError, Properties};
 
 const KEY_STORE: StoreKeys = StoreKeys {
-    location: "ssl.keystore.location",
+    location: SSL_KEYSTORE_LOCATION,
     kind: "ssl.keystore.type",
     password: "ssl.keystore.password",
     key_password: Some("ssl.key.password"),
 };
 const TRUST_STORE: StoreKeys = StoreKeys {
-    location: "ssl.truststore.location",
+    location: SSL_TRUSTSTORE_LOCATION,
     kind: "ssl.truststore.type",
     password: "ssl.truststore.password",
     key_password: None,
@@ -52,7 +53,7 @@ impl ClientTls {
     ///
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn decode(properties: &Properties) -> Result<ClientTls, ConfigError> {
-        let identification = properties.get("ssl.endpoint.identification.algorithm");
+        let identification = properties.get(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM);
         Ok(ClientTls {
             trust: trust_store(properties)?,
             identity: key_store(properties)?,

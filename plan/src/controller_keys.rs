@@ -1,13 +1,11 @@
 //! The settings that each broker applies in ZooKeeper mode, and that the controllers apply in KRaft mode. `generate`
 //! copies them, and `check` compares them.
 
-use kraft_bridge_config::AUTHORIZER_CLASS;
+use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, SUPER_USERS};
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 
-/// The principals that ACLs do not apply to.
-pub(crate) const SUPER_USERS: &str = "super.users";
 /// The settings of the authorizer.
-pub(crate) const AUTHORIZATION: [&str; 3] = [AUTHORIZER_CLASS, ALLOW_EVERYONE, SUPER_USERS];
+pub(crate) const AUTHORIZATION: [&str; 3] = [AUTHORIZER_CLASS_NAME, ALLOW_EVERYONE, SUPER_USERS];
 /// Plugins that only Apache Kafka's controllers can load.
 pub(crate) const POLICIES: [&str; 2] = ["alter.config.policy.class.name", "create.topic.policy.class.name"];
 /// Settings that only the controllers apply in KRaft mode, besides [`POLICIES`].
@@ -20,17 +18,13 @@ pub(crate) const CONTROLLERS_ONLY: [&str; 3] = [
 pub(crate) const BOTH_ROLES: [&str; 9] = [
     "default.replication.factor", "min.insync.replicas", "num.partitions", "unclean.leader.election.enable",
     "delegation.token.expiry.time.ms", "delegation.token.max.lifetime.ms", "delegation.token.secret.key",
-    "delegation.token.expiry.check.interval.ms", TIERED_STORAGE,
+    "delegation.token.expiry.check.interval.ms", REMOTE_LOG_STORAGE_SYSTEM_ENABLE,
 ];
-/// The switch of tiered storage.
-pub(crate) const TIERED_STORAGE: &str = "remote.log.storage.system.enable";
 /// Settings against which controllers validate tiered topics. They read them from their files only.
 #[rustfmt::skip]
 pub(crate) const TIERED_LIMITS: [&str; 5] = [
     "log.cleanup.policy", "log.local.retention.bytes", "log.local.retention.ms", "log.retention.bytes",
     "log.retention.ms",
 ];
-/// The time without a heartbeat after which the controllers fence a broker.
-pub(crate) const SESSION_TIMEOUT: &str = "broker.session.timeout.ms";
 /// The counterpart of [`SESSION_TIMEOUT`] in ZooKeeper mode.
 pub(crate) const ZOOKEEPER_SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";

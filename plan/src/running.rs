@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use kraft_bridge_config::keys::{INTER_BROKER_PROTOCOL_VERSION, LOG_DIR, LOG_DIRS};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_migration::finding::{Code, Finding};
@@ -13,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use crate::check::definitions::{Key, history, normalized};
 use crate::check::{entry, is_critical, is_retention, key_finding};
 use crate::document::Document;
-use crate::generate::PROTOCOL_VERSION;
 
 /// Stands for a value that a node does not reveal. Like a config provider reference, it cannot be compared.
 const HIDDEN: &str = "${hidden}";
@@ -65,7 +65,7 @@ impl RunningConfig {
                 .collect(),
             protocol: configs
                 .iter()
-                .find(|config| config.name == PROTOCOL_VERSION)
+                .find(|config| config.name == INTER_BROKER_PROTOCOL_VERSION)
                 .and_then(|config| config.value.clone()),
             ..RunningConfig::default()
         }
@@ -103,11 +103,11 @@ impl RunningConfig {
             candidates.min_by_key(|other| other.len()).copied()
         };
         let resolved: Option<Vec<&str>> = configured.iter().map(|path| resolve(path)).collect();
-        let is_default = !self.statics.contains_key("log.dirs") && !self.statics.contains_key("log.dir");
+        let is_default = !self.statics.contains_key(LOG_DIRS) && !self.statics.contains_key(LOG_DIR);
         if let Some(paths) =
             resolved.filter(|_| is_default || configured.iter().any(|path| path.is_relative()))
         {
-            self.statics.insert("log.dirs".to_owned(), paths.join(","));
+            self.statics.insert(LOG_DIRS.to_owned(), paths.join(","));
         }
     }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use kraft_bridge_config::keys::{BROKER_ID, NODE_ID};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_protocol::NodeId;
@@ -83,7 +84,7 @@ fn identity(directories: &[LogDir], config: &Properties) -> anyhow::Result<(Node
     }
     if broker_id.is_none() && directories.iter().any(|directory| !directory.replicas.is_empty()) {
         let configured = |key| config.parsed::<NodeId>(key, "a number");
-        broker_id = configured("node.id")?.or(configured("broker.id")?);
+        broker_id = configured(NODE_ID)?.or(configured(BROKER_ID)?);
     }
     let broker_id = broker_id.with_context(|| {
         format!(

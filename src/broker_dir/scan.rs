@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists};
@@ -149,9 +150,9 @@ pub(crate) fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
             });
         }
         let key = if config.log_dirs.contains(&path) {
-            "log.dirs"
+            LOG_DIRS
         } else {
-            "metadata.log.dir"
+            METADATA_LOG_DIR
         };
         Err(ScanError::Missing { key, path })
     };

@@ -5,6 +5,9 @@ use std::path::Path;
 
 use anyhow::bail;
 use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    ADVERTISED_LISTENERS, LISTENERS, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION,
+};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_controller::broker_config_history;
 use kraft_bridge_metadata::records::SecurityProtocol;
@@ -104,7 +107,7 @@ impl PlannedNode {
     fn signature(&self) -> Settings {
         let mut settings = self.effective();
         for (key, value) in &mut settings {
-            if key == "listeners" || key == "advertised.listeners" {
+            if key == LISTENERS || key == ADVERTISED_LISTENERS {
                 *value = value
                     .split(',')
                     .filter_map(|entry| entry.split("://").next())
@@ -129,7 +132,7 @@ pub(super) fn is_kafka_key(key: &str) -> bool {
 /// Returns true if the key names a key store or trust store of Kafka's listeners.
 pub(super) fn is_store(key: &str) -> bool {
     let is_kafkas = key.starts_with("ssl.") || key.starts_with("listener.name.");
-    is_kafkas && (key.ends_with("ssl.keystore.location") || key.ends_with("ssl.truststore.location"))
+    is_kafkas && (key.ends_with(SSL_KEYSTORE_LOCATION) || key.ends_with(SSL_TRUSTSTORE_LOCATION))
 }
 
 /// Returns the keys and values of a file.

@@ -9,6 +9,7 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::SASL_JAAS_CONFIG;
 
 /// Runs its arguments, and kills their process group when stdin is closed. The kernel closes it however
 /// kraft-bridge exits, also after SIGKILL.
@@ -101,7 +102,7 @@ fn secrets<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> 
     };
     let mut secrets = Vec::new();
     for (key, value) in settings {
-        if key.ends_with("sasl.jaas.config") {
+        if key.ends_with(SASL_JAAS_CONFIG) {
             let options = value.split('"').tuples().filter(|(name, _)| is_secret(name));
             secrets.extend(options.map(|(_, value)| value));
         } else if is_secret(key) {

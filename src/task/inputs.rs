@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_config::keys::{CONFIG_PROVIDERS, SASL_JAAS_CONFIG};
 use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_migration::capture::redact::is_secret_config;
@@ -83,13 +84,13 @@ fn other_configs(plan: &Plan, task: Task, node: &Node) -> Vec<PathBuf> {
 fn without_secrets(other: &Properties, own: &Properties) -> String {
     let line = |(key, value): (&str, &str)| {
         let is_sent = !is_sensitive_broker_config(key)
-            || key == "config.providers"
+            || key == CONFIG_PROVIDERS
             || key.ends_with(".class")
             || REQUIRED_KEYS.iter().any(|start| key.starts_with(start))
             || own.with_prefix("").any(|(_, known)| known == value);
         let value = match login_module_class(value) {
             _ if is_sent => value.to_owned(),
-            Ok(class) if key.ends_with("sasl.jaas.config") => format!("{class} required;"),
+            Ok(class) if key.ends_with(SASL_JAAS_CONFIG) => format!("{class} required;"),
             _ if is_secret_config(key, value) => "[redacted]".to_owned(),
             _ => String::new(),
         };

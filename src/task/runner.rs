@@ -6,6 +6,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::finding::{Code, Finding, InPlan, Severity, accept};
 use kraft_bridge_plan::check::on_host;
@@ -161,7 +162,7 @@ impl<'a> Runner<'a> {
         self.clear_controller(&self.load(Stage::Migration)?)?;
         let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
         let release = Properties::load(&broker)?
-            .non_empty("inter.broker.protocol.version")
+            .non_empty(INTER_BROKER_PROTOCOL_VERSION)
             .map(str::parse::<Release>)
             .transpose();
         self.log(&format_node(&FormatOptions {

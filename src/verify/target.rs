@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use indicatif::ProgressBar;
+use kraft_bridge_config::keys::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_migration::finding::Code;
@@ -124,14 +125,11 @@ impl LogFiles {
         {
             let config = KafkaConfig::load(path)?;
             if !config.metadata_log_dir.exists() {
-                let mut keys = ["metadata.log.dir", "log.dirs", "log.dir"].into_iter();
+                let mut keys = [METADATA_LOG_DIR, LOG_DIRS, LOG_DIR].into_iter();
                 let key = keys.find(|key| config.properties.get(key).is_some());
                 let problem =
                     "the metadata log directory does not exist; run this command on the controller's host";
-                return Err(config
-                    .properties
-                    .invalid(key.unwrap_or("log.dirs"), problem)
-                    .into());
+                return Err(config.properties.invalid(key.unwrap_or(LOG_DIRS), problem).into());
             }
             return Ok(LogFiles::Directory(config.metadata_log_dir));
         }

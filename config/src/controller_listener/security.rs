@@ -8,15 +8,14 @@ use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
 
 use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
-use crate::jaas::{JAAS, parse_login_module};
+use crate::jaas::parse_login_module;
+use crate::keys::{SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SSL_CLIENT_AUTH, SSL_KEYSTORE_LOCATION};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::principal_mapping::PrincipalMapper;
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::sasl::ENABLED_MECHANISMS;
 use crate::ssl::{key_store, trust_store};
 use crate::{ConfigError, Properties, SaslMechanism, kerberos, oauth};
 
-const CLIENT_AUTH: &str = "ssl.client.auth";
 /// Prefix of the `PlainLoginModule` options that define a user's password.
 const PLAIN_USER_PREFIX: &str = "user_";
 
@@ -77,7 +76,7 @@ pub(super) fn reject_unsupported_keys(properties: &Properties) -> Result<(), Con
 pub(super) fn tls(properties: &Properties, is_sasl: bool) -> Result<ServerTls, ConfigError> {
     let identity = key_store(properties)?.ok_or_else(|| {
         properties.missing(
-            "ssl.keystore.location",
+            SSL_KEYSTORE_LOCATION,
             "set it to the key store with this node's certificate and private key",
         )
     })?;
@@ -121,18 +120,18 @@ fn principal_mapper(properties: &Properties) -> Result<PrincipalMapper, ConfigEr
 
 /// Parses `ssl.client.auth`. As in Kafka, a SASL listener honors only the listener-prefixed key.
 fn client_auth(properties: &Properties, is_sasl: bool) -> Result<ClientAuth, ConfigError> {
-    if is_sasl && !properties.has_listener_override(CLIENT_AUTH) {
+    if is_sasl && !properties.has_listener_override(SSL_CLIENT_AUTH) {
         return Ok(ClientAuth::None);
     }
     match properties
-        .string(CLIENT_AUTH)?
+        .string(SSL_CLIENT_AUTH)?
         .map(str::to_ascii_lowercase)
         .as_deref()
     {
         None | Some("none") => Ok(ClientAuth::None),
         Some("requested") => Ok(ClientAuth::Requested),
         Some("required") => Ok(ClientAuth::Required),
-        Some(_) => Err(properties.invalid(CLIENT_AUTH, "expected none, requested or required")),
+        Some(_) => Err(properties.invalid(SSL_CLIENT_AUTH, "expected none, requested or required")),
     }
 }
 
@@ -198,16 +197,19 @@ fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, Config
         "set listener.name.<name>.sasl.enabled.mechanisms to one or more of {}",
         SaslMechanism::names()
     );
-    let names = properties.list(ENABLED_MECHANISMS)?;
-    if properties.get(ENABLED_MECHANISMS).is_none() {
+    let names = properties.list(SASL_ENABLED_MECHANISMS)?;
+    if properties.get(SASL_ENABLED_MECHANISMS).is_none() {
         return Ok(BTreeSet::from([SaslMechanism::DEFAULT]));
     }
     if names.is_empty() {
-        return Err(properties.missing(ENABLED_MECHANISMS, hint));
+        return Err(properties.missing(SASL_ENABLED_MECHANISMS, hint));
     }
     let known = |name: &&str| SaslMechanism::from_name(name);
     match names.iter().find(|name| known(name).is_none()) {
-        Some(name) => Err(properties.invalid(ENABLED_MECHANISMS, format!("{name} is not supported; {hint}"))),
+        Some(name) => Err(properties.invalid(
+            SASL_ENABLED_MECHANISMS,
+            format!("{name} is not supported; {hint}"),
+        )),
         None => Ok(names.iter().filter_map(known).collect()),
     }
 }
@@ -216,17 +218,17 @@ fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, Config
 fn plain_users(properties: &Properties) -> Result<BTreeMap<String, Secret<String>>, ConfigError> {
     let module = SaslMechanism::Plain.login_module();
     let Some(text) = properties
-        .mechanism_override(JAAS)
+        .mechanism_override(SASL_JAAS_CONFIG)
         .filter(|text| !text.is_empty())
     else {
         return Err(properties.missing(
-            JAAS,
+            SASL_JAAS_CONFIG,
             format!(
                 "set it to {module} required user_NAME=\"…\"; (no other source of PLAIN users is supported)"
             ),
         ));
     };
-    let invalid = |problem: String| properties.invalid_secret(JAAS, problem);
+    let invalid = |problem: String| properties.invalid_secret(SASL_JAAS_CONFIG, problem);
     let entry = parse_login_module(text, SaslMechanism::Plain).map_err(invalid)?;
     let mut users = BTreeMap::new();
     for (option, password) in entry.options {

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::keys::{ADVERTISED, LISTENERS, SECURITY_MAP};
-use crate::providers::PROVIDERS;
-use crate::sasl::{CONTROLLER_MECHANISM, ENABLED_MECHANISMS};
+use crate::keys::{
+    ADVERTISED_LISTENERS, CONFIG_PROVIDERS, CONTROLLER_LISTENER_NAMES, INTER_BROKER_LISTENER_NAME,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, SASL_ENABLED_MECHANISMS,
+    SASL_MECHANISM_CONTROLLER_PROTOCOL, SSL_CLIENT_AUTH,
+};
 use crate::{SaslMechanism, listener_prefix};
 
 type Values = BTreeMap<String, String>;
@@ -20,7 +22,7 @@ const USE_PROPERTIES: &str =
 
 /// Adds the configs that the Apache and Confluent images derive.
 pub(super) fn apache(variables: &Values, values: &mut Values) {
-    let Some(advertised) = non_empty(values, ADVERTISED).map(str::to_owned) else {
+    let Some(advertised) = non_empty(values, ADVERTISED_LISTENERS).map(str::to_owned) else {
         return;
     };
     if non_empty(values, LISTENERS).is_none() {
@@ -38,10 +40,7 @@ pub(super) fn apache(variables: &Values, values: &mut Values) {
 
 /// Translates `KAFKA_SSL_*_FILENAME` and `KAFKA_SSL_*_CREDENTIALS`.
 fn secret_files(variables: &Values, values: &mut Values) {
-    let checks_clients = matches!(
-        non_empty(values, "ssl.client.auth"),
-        Some("required" | "requested")
-    );
+    let checks_clients = matches!(non_empty(values, SSL_CLIENT_AUTH), Some("required" | "requested"));
     let stores = ["key", "keystore"].into_iter();
     let mut has_password = false;
     for store in stores.chain(checks_clients.then_some("truststore")) {
@@ -60,10 +59,18 @@ fn secret_files(variables: &Values, values: &mut Values) {
         }
     }
     if has_password {
-        let others = non_empty(values, PROVIDERS).map(|names| format!("{names},"));
-        set(values, PROVIDERS, others.unwrap_or_default() + SECRETS_PROVIDER);
+        let others = non_empty(values, CONFIG_PROVIDERS).map(|names| format!("{names},"));
+        set(
+            values,
+            CONFIG_PROVIDERS,
+            others.unwrap_or_default() + SECRETS_PROVIDER,
+        );
         let class = "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
-        set(values, &format!("{PROVIDERS}.{SECRETS_PROVIDER}.class"), class);
+        set(
+            values,
+            &format!("{CONFIG_PROVIDERS}.{SECRETS_PROVIDER}.class"),
+            class,
+        );
     }
 }
 
@@ -84,8 +91,10 @@ pub(super) fn bitnami(variables: &Values, values: &mut Values) -> Result<(), Str
         ));
     }
     // The image's value of `log.dirs` takes precedence over `log.dir`.
-    set_default(values, "log.dirs", "/bitnami/kafka/data");
-    let map = non_empty(values, SECURITY_MAP).unwrap_or_default().to_owned();
+    set_default(values, LOG_DIRS, "/bitnami/kafka/data");
+    let map = non_empty(values, LISTENER_SECURITY_PROTOCOL_MAP)
+        .unwrap_or_default()
+        .to_owned();
     let named = non_empty(values, LISTENERS).unwrap_or_default().to_owned();
     let protocols = map.split(',').filter_map(|entry| entry.trim().split_once(':'));
     if protocols.clone().any(|(_, protocol)| protocol.ends_with("SSL")) || named.contains("SSL://") {
@@ -96,7 +105,11 @@ pub(super) fn bitnami(variables: &Values, values: &mut Values) -> Result<(), Str
         .any(|(_, protocol)| protocol.starts_with("SASL"))
         || named.contains("SASL_")
     {
-        set_default(values, ENABLED_MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512");
+        set_default(
+            values,
+            SASL_ENABLED_MECHANISMS,
+            "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        );
     }
     let has_jaas_file =
         non_empty(variables, "KAFKA_OPTS").is_some_and(|options| options.contains(BITNAMI_JAAS_FILE));
@@ -117,7 +130,7 @@ pub(super) fn bitnami(variables: &Values, values: &mut Values) -> Result<(), Str
 
 fn bitnami_tls(variables: &Values, values: &mut Values) {
     let client_auth = non_empty(variables, "KAFKA_TLS_CLIENT_AUTH");
-    set(values, "ssl.client.auth", client_auth.unwrap_or("required"));
+    set(values, SSL_CLIENT_AUTH, client_auth.unwrap_or("required"));
     let trust_store =
         non_empty(variables, "KAFKA_TLS_TRUSTSTORE_FILE").and_then(|path| path.rsplit('/').next());
     let trust_store = trust_store.unwrap_or("kafka.truststore.jks");
@@ -144,11 +157,11 @@ fn bitnami_sasl(variables: &Values, values: &mut Values, listener: &str) {
     let mut users: Vec<_> = list("BROKER_USER", "CLIENT_USERS", "user")
         .zip(list("BROKER_PASSWORD", "CLIENT_PASSWORDS", "bitnami"))
         .collect();
-    let (mechanisms, own) = if has_role("controller.listener.names", "CONTROLLER") {
+    let (mechanisms, own) = if has_role(CONTROLLER_LISTENER_NAMES, "CONTROLLER") {
         users.clear();
         let user = variable("CONTROLLER_USER", "controller_user");
         (
-            CONTROLLER_MECHANISM,
+            SASL_MECHANISM_CONTROLLER_PROTOCOL,
             Some((user, variable("CONTROLLER_PASSWORD", "bitnami"))),
         )
     } else {
@@ -157,8 +170,8 @@ fn bitnami_sasl(variables: &Values, values: &mut Values, listener: &str) {
             variable("INTER_BROKER_PASSWORD", "bitnami"),
         );
         (
-            ENABLED_MECHANISMS,
-            has_role("inter.broker.listener.name", "INTERNAL").then_some(own),
+            SASL_ENABLED_MECHANISMS,
+            has_role(INTER_BROKER_LISTENER_NAME, "INTERNAL").then_some(own),
         )
     };
     users.extend(own);

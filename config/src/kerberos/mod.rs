@@ -21,7 +21,8 @@ pub use files::{Keytab, Principal};
 pub use login::{CredentialSource, KerberosLogin};
 pub use rules::{PrincipalRules, RuleError};
 
-use crate::jaas::{JAAS, LoginModule, parse_login_module, read_section};
+use crate::jaas::{LoginModule, parse_login_module, read_section};
+use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM};
 use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism, listener_prefix, system_property};
 
@@ -62,7 +63,7 @@ pub(crate) fn client(
     properties: &Properties,
     listener: Option<&str>,
 ) -> Result<KerberosCredentials, ConfigError> {
-    let (login, module) = login(properties, properties.get(JAAS), listener)?;
+    let (login, module) = login(properties, properties.get(SASL_JAAS_CONFIG), listener)?;
     let in_module = module.options.get("serviceName").map(String::as_str);
     let (service_name, service_name_key) = match (properties.string(SERVICE_NAME)?, in_module) {
         (Some(name), Some(other)) if name != other => {
@@ -89,7 +90,11 @@ pub(crate) fn client(
 ///
 /// Same as [`client`].
 pub(crate) fn listener(properties: &Properties, name: &str) -> Result<KerberosListener, ConfigError> {
-    let (login, _) = login(properties, properties.mechanism_override(JAAS), Some(name))?;
+    let (login, _) = login(
+        properties,
+        properties.mechanism_override(SASL_JAAS_CONFIG),
+        Some(name),
+    )?;
     if !matches!(login.source, CredentialSource::Keytab { .. }) {
         return Err(ConfigError::Login {
             origin: login.origin,
@@ -111,7 +116,7 @@ fn login(
 ) -> Result<(KerberosLogin, LoginModule), ConfigError> {
     let prefix = listener.map(|name| listener_prefix(name) + &SaslMechanism::Gssapi.key_prefix());
     let key = format!(
-        "{}: {}{JAAS}",
+        "{}: {}{SASL_JAAS_CONFIG}",
         properties.path().display(),
         prefix.unwrap_or_default()
     );
@@ -158,7 +163,7 @@ fn not_set(jaas_file_problem: &str, is_node: bool) -> String {
     let keys = if is_node {
         "sasl.enabled.mechanisms, sasl.mechanism.controller.protocol and sasl.mechanism.inter.broker.protocol"
     } else {
-        "sasl.mechanism"
+        SASL_MECHANISM
     };
     format!(
         "the key is not set, and {jaas_file_problem}; set it to {class} required useKeyTab=true \

@@ -26,7 +26,7 @@ fn kerberos(config: ClientConfig) -> KerberosCredentials {
 
 fn client(options: &str, extra: &str) -> Result<KerberosCredentials, ConfigError> {
     let text = format!(
-        "security.protocol=SASL_PLAINTEXT\n{JAAS}={}\n{extra}",
+        "security.protocol=SASL_PLAINTEXT\nsasl.jaas.config={}\n{extra}",
         module(options)
     );
     ClientConfig::decode(&properties(&text)).map(kerberos)
@@ -135,7 +135,7 @@ fn invalid_listener_settings_name_the_key() {
     for (extra, expected) in [
         // Kafka ignores the key without a prefix.
         (
-            format!("{JAAS}={}", keytab_module("a")),
+            format!("sasl.jaas.config={}", keytab_module("a")),
             format!("{key}: the key is not set"),
         ),
         (
@@ -156,7 +156,7 @@ fn invalid_listener_settings_name_the_key() {
 fn mapped_principal_is_compared_with_the_super_users() {
     let unprivileged = |super_users: &str| {
         let extra = format!(
-            "listener.name.quorum.gssapi.{JAAS}={}\nsuper.users={super_users}\n\
+            "listener.name.quorum.gssapi.sasl.jaas.config={}\nsuper.users={super_users}\n\
              authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             keytab_module("kafka/c1@R")
         );
@@ -206,7 +206,7 @@ fn rules_must_map_the_nodes_own_principal() {
         ("kafka/c1", "DEFAULT", Some("R"), true),
     ] {
         let module = keytab_module(principal);
-        let extra = format!("listener.name.quorum.gssapi.{JAAS}={module}\n{RULES}={rules}");
+        let extra = format!("listener.name.quorum.gssapi.sasl.jaas.config={module}\n{RULES}={rules}");
         match node(&extra, None).check_principal_rules(default_realm) {
             Ok(()) => assert!(is_valid, "{principal} {rules}"),
             Err(error) => assert!(!is_valid && error.to_string().contains(RULES), "{error}"),
@@ -224,7 +224,7 @@ fn rules_are_not_checked_without_the_jaas_file() {
 #[test]
 fn brokers_principal_is_the_mapped_inter_broker_principal() {
     let extra = format!(
-        "listener.name.quorum.gssapi.{JAAS}={}\nlistener.name.inside.gssapi.{JAAS}={}\n",
+        "listener.name.quorum.gssapi.sasl.jaas.config={}\nlistener.name.inside.gssapi.sasl.jaas.config={}\n",
         keytab_module("controller/c1@R"),
         keytab_module("kafka/c1@R")
     );

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use super::listener::{has_built_in_jwt_validator, missing_expectations};
 use super::{Handler, JWKS_URL, LOGIN, OLD_SUBPACKAGE, PACKAGE, TOKEN_URL, VALIDATOR};
+use crate::keys::{SASL_ENABLED_MECHANISMS, SASL_MECHANISM_CONTROLLER_PROTOCOL};
 use crate::listeners::uses_tls_and_sasl;
-use crate::sasl::{CONTROLLER_MECHANISM, ENABLED_MECHANISMS};
 use crate::{KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
 /// The OAUTHBEARER settings that can keep Kafka 4 from starting. Keys include their prefixes.
@@ -32,14 +32,17 @@ impl KafkaConfig {
         let names = self.listeners.listeners.iter().map(|listener| &listener.name);
         for listener in names.filter(uses_sasl) {
             let properties = self.properties.for_listener(listener);
-            let mut enabled = properties.get(ENABLED_MECHANISMS).unwrap_or_default().split(',');
+            let mut enabled = properties
+                .get(SASL_ENABLED_MECHANISMS)
+                .unwrap_or_default()
+                .split(',');
             if enabled.any(|mechanism| mechanism.trim() == name) {
                 found.inspect(&self.properties, listener, LOGIN);
                 found.inspect(&self.properties, listener, VALIDATOR);
             }
         }
         if let Some(listener) = self.listeners.controller_names.first().filter(uses_sasl)
-            && self.properties.get(CONTROLLER_MECHANISM) == Some(name)
+            && self.properties.get(SASL_MECHANISM_CONTROLLER_PROTOCOL) == Some(name)
         {
             found.inspect(&self.properties, listener, LOGIN);
         }

@@ -7,7 +7,7 @@ use kraft_bridge_protocol::Secret;
 
 use super::endpoint::EndpointKeys;
 use super::{LOGIN, OAuthEndpoint, OAuthLocation, TOKEN_URL, is_unset_or, jaas_options};
-use crate::jaas::JAAS;
+use crate::keys::SASL_JAAS_CONFIG;
 use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties};
 
@@ -138,7 +138,7 @@ pub(crate) fn credentials(properties: &Properties) -> Result<OAuthCredentials, C
         if is_valid_extension(name, value) {
             Ok((name.to_owned(), value.to_owned()))
         } else {
-            Err(properties.invalid_secret(JAAS, format!(
+            Err(properties.invalid_secret(SASL_JAAS_CONFIG, format!(
                 "{extension_prefix}{name}: an extension needs a name of letters other than `auth`, and a value \
                  of printable ASCII"
             )))
@@ -197,8 +197,12 @@ fn grant(properties: &Properties, options: &Properties) -> Result<ClientCredenti
         None => Ok(options.string(option)?.map(str::to_owned)),
     };
     let required = |key, option| {
-        optional(key, option)?
-            .ok_or_else(|| properties.missing(key, format!("set it, or the option {option} in {JAAS}")))
+        optional(key, option)?.ok_or_else(|| {
+            properties.missing(
+                key,
+                format!("set it, or the option {option} in {SASL_JAAS_CONFIG}"),
+            )
+        })
     };
     Ok(ClientCredentialsGrant {
         client_id: required("sasl.oauthbearer.client.credentials.client.id", "clientId")?,
@@ -217,7 +221,8 @@ fn unsecured(properties: &Properties, options: &Properties) -> Result<UnsecuredT
         claims.insert(name.to_owned(), Claim::String(value.to_owned()));
     }
     for (name, value) in options.with_prefix("unsecuredLoginNumberClaim_") {
-        let invalid = |_| properties.invalid_secret(JAAS, format!("the claim {name} is not a number"));
+        let invalid =
+            |_| properties.invalid_secret(SASL_JAAS_CONFIG, format!("the claim {name} is not a number"));
         claims.insert(name.to_owned(), Claim::Number(value.parse().map_err(invalid)?));
     }
     for (name, value) in options.with_prefix("unsecuredLoginListClaim_") {
@@ -230,10 +235,14 @@ fn unsecured(properties: &Properties, options: &Properties) -> Result<UnsecuredT
         .string("unsecuredLoginPrincipalClaimName")?
         .unwrap_or("sub");
     let Some(Claim::String(subject)) = claims.get(subject_claim).cloned() else {
-        return Err(properties.missing(LOGIN.key, format!(
-            "set it to {}, or for unsigned tokens set the option unsecuredLoginStringClaim_{subject_claim} in {JAAS}",
-            LOGIN.class()
-        )));
+        return Err(properties.missing(
+            LOGIN.key,
+            format!(
+                "set it to {}, or for unsigned tokens set the option \
+             unsecuredLoginStringClaim_{subject_claim} in {SASL_JAAS_CONFIG}",
+                LOGIN.class()
+            ),
+        ));
     };
     let lifetime = options.positive("unsecuredLoginLifetimeSeconds", "a positive number")?;
     Ok(UnsecuredToken {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::endpoint::EndpointKeys;
 use super::{JWKS_URL, OAuthEndpoint, VALIDATOR, is_unset_or, jaas_options};
-use crate::jaas::JAAS;
+use crate::keys::SASL_JAAS_CONFIG;
 use crate::properties::milliseconds;
 use crate::{ConfigError, Properties};
 
@@ -56,7 +56,7 @@ pub struct ExpectedClaims {
 pub(crate) fn validation(properties: &Properties) -> Result<OAuthValidation, ConfigError> {
     require_built_in_validator(properties)?;
     // Kafka ignores a JAAS entry without the mechanism prefix.
-    let options = match properties.mechanism_override(JAAS) {
+    let options = match properties.mechanism_override(SASL_JAAS_CONFIG) {
         Some(_) => jaas_options(properties)?,
         None => Properties::default(),
     };

@@ -21,7 +21,8 @@ pub use endpoint::{OAuthEndpoint, OAuthLocation};
 pub(crate) use listener::validation;
 pub use listener::{ExpectedClaims, OAuthValidation};
 
-use crate::jaas::{JAAS, parse_login_module};
+use crate::jaas::parse_login_module;
+use crate::keys::SASL_JAAS_CONFIG;
 use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ConfigError, Properties, SaslMechanism};
 
@@ -88,15 +89,15 @@ fn is_unset_or(properties: &Properties, key: &str, built_in: &[&str]) -> bool {
 
 /// Returns the options in `sasl.jaas.config`, which are empty if the key is not set.
 fn jaas_options(properties: &Properties) -> Result<Properties, ConfigError> {
-    let Some(text) = properties.non_empty(JAAS) else {
+    let Some(text) = properties.non_empty(SASL_JAAS_CONFIG) else {
         return Ok(Properties::default());
     };
-    let invalid = |problem: String| properties.invalid_secret(JAAS, problem);
+    let invalid = |problem: String| properties.invalid_secret(SASL_JAAS_CONFIG, problem);
     let options = parse_login_module(text, SaslMechanism::OAuthBearer)
         .map_err(invalid)?
         .options;
     match options.iter().find(|(_, value)| properties.is_unresolved(value)) {
         Some((option, _)) => Err(invalid(format!("{option}: {UNRESOLVED_REFERENCE}"))),
-        None => Ok(properties.nested(JAAS, options)),
+        None => Ok(properties.nested(SASL_JAAS_CONFIG, options)),
     }
 }

@@ -21,7 +21,7 @@ fn oauth(config: ClientConfig) -> OAuthCredentials {
 
 fn client(options: &str, keys: &str) -> Result<OAuthCredentials, ConfigError> {
     let text = format!(
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n{JAAS}={MODULE} {options};\n\
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config={MODULE} {options};\n\
          {}={}\n{TOKEN_URL}=https://idp/token\n{keys}",
         LOGIN.key,
         LOGIN.class()
@@ -116,7 +116,7 @@ fn https_uses_only_the_jaas_trust_store() {
 #[test]
 fn node_prefers_mechanism_keys_to_listener_keys_to_global_keys() {
     let keys = format!(
-        "{PREFIX}{JAAS}={MODULE} {SECRET};\n{PREFIX}{}={}\n\
+        "{PREFIX}sasl.jaas.config={MODULE} {SECRET};\n{PREFIX}{}={}\n\
          {TOKEN_URL}=http://global\nlistener.name.c.{TOKEN_URL}=http://listener\n{PREFIX}{TOKEN_URL}=http://own\n\
          sasl.login.read.timeout.ms=1\nlistener.name.c.sasl.login.read.timeout.ms=2\nsasl.login.retry.backoff.ms=3",
         LOGIN.key,

@@ -3,15 +3,16 @@
 //!
 //! Source: KIP-866. The keys are those of Apache Kafka 3.4 to 3.9 controllers.
 
-use kraft_bridge_config::{ConfigError, KafkaConfig, ZookeeperCredentials, authorizer};
+use kraft_bridge_config::keys::{
+    AUTHORIZER_CLASS_NAME, AUTHORIZER_ZOOKEEPER_URL, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+};
+use kraft_bridge_config::{ConfigError, KafkaConfig, ZookeeperCredentials};
 
 use super::zk_broker::password_encoder;
 use super::zookeeper::{ZkClientRole, acl_store, connect_options};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::online::driver::Overrides;
 use crate::zk::ConnectOptions;
-
-const ENABLE: &str = "zookeeper.metadata.migration.enable";
 
 /// The settings of an online migration.
 #[derive(Clone, Debug)]
@@ -43,14 +44,14 @@ impl OnlineMigrationConfig {
         if !Self::is_enabled(config)? {
             return Ok(None);
         }
-        if properties.string("zookeeper.connect")?.is_none() {
+        if properties.string(ZOOKEEPER_CONNECT)?.is_none() {
             let hint = "an online migration needs it; set it to the brokers' value, including the chroot";
-            return Err(properties.missing("zookeeper.connect", hint));
+            return Err(properties.missing(ZOOKEEPER_CONNECT, hint));
         }
         let mut zookeeper = connect_options(properties, ZkClientRole::Broker)?;
         if acl_store(properties, &zookeeper)?.is_some() {
             return Err(properties.invalid(
-                "authorizer.zookeeper.url",
+                AUTHORIZER_ZOOKEEPER_URL,
                 "an online migration does not support a separate ACL store; copy the ACLs to the ensemble \
                  in zookeeper.connect and remove this key from all files, or use an offline migration \
                  (docs/manual-migration.md)",
@@ -61,7 +62,7 @@ impl OnlineMigrationConfig {
             zookeeper,
             password_encoder: password_encoder(properties)?,
             sets_acls: properties.flag("zookeeper.set.acl")?,
-            lacks_authorizer: properties.get(authorizer::CLASS).is_none(),
+            lacks_authorizer: properties.get(AUTHORIZER_CLASS_NAME).is_none(),
             overrides: Overrides::default(),
         }))
     }
@@ -72,7 +73,7 @@ impl OnlineMigrationConfig {
     ///
     /// [`ConfigError`] if the value is not a boolean.
     pub fn is_enabled(config: &KafkaConfig) -> Result<bool, ConfigError> {
-        config.properties.flag(ENABLE)
+        config.properties.flag(ZOOKEEPER_METADATA_MIGRATION_ENABLE)
     }
 
     /// Checks that migration is disabled, as an offline migration requires: with it enabled, an Apache Kafka
@@ -84,7 +85,7 @@ impl OnlineMigrationConfig {
     pub fn require_disabled(config: &KafkaConfig) -> Result<(), ConfigError> {
         if Self::is_enabled(config)? {
             return Err(config.properties.invalid(
-                ENABLE,
+                ZOOKEEPER_METADATA_MIGRATION_ENABLE,
                 "this key is for online migrations and makes a controller reject an already migrated log; \
                  remove it",
             ));

@@ -11,6 +11,10 @@
 
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_config::keys::{
+    AUTHORIZER_CLASS_NAME, BROKER_ID, DELEGATION_TOKEN_MASTER_KEY, DELEGATION_TOKEN_SECRET_KEY,
+    MIN_INSYNC_REPLICAS, PROCESS_ROLES, SUPER_USERS,
+};
 use kraft_bridge_config::{ConfigError, Properties, log_dirs, super_users};
 use kraft_bridge_protocol::{NodeId, Secret};
 
@@ -87,7 +91,7 @@ impl ZkBrokerConfig {
     /// Same as [`ZkBrokerConfig::load`].
     pub fn decode(properties: &Properties) -> Result<ZkBrokerConfig, ConfigError> {
         reject_kraft_node(properties)?;
-        let authorizer = properties.string("authorizer.class.name")?.map(str::to_owned);
+        let authorizer = properties.string(AUTHORIZER_CLASS_NAME)?.map(str::to_owned);
         let zookeeper = without_tls(properties, ZkClientRole::Broker)?;
         let acl_store = match &authorizer {
             Some(_) => acl_store(properties, &zookeeper)?,
@@ -96,19 +100,19 @@ impl ZkBrokerConfig {
         let flag = |key| properties.string(key)?.map(|_| properties.flag(key)).transpose();
         Ok(ZkBrokerConfig {
             broker_id: properties
-                .parsed("broker.id", "a number")?
+                .parsed(BROKER_ID, "a number")?
                 .filter(|id| *id >= 0)
                 .map(NodeId),
             log_dirs: log_dirs(properties)?,
             zookeeper,
             acl_store,
             authorizer,
-            super_users: properties.string("super.users")?.map(str::to_owned),
+            super_users: properties.string(SUPER_USERS)?.map(str::to_owned),
             allow_everyone: flag(ALLOW_EVERYONE)?,
             delete_topic_enable: flag(DELETE_TOPIC_ENABLE)?
                 .map_or(DeleteTopicEnable::Unset, DeleteTopicEnable::Set),
             password_encoder: password_encoder(properties)?,
-            delegation_tokens: ["delegation.token.secret.key", "delegation.token.master.key"]
+            delegation_tokens: [DELEGATION_TOKEN_SECRET_KEY, DELEGATION_TOKEN_MASTER_KEY]
                 .iter()
                 .any(|key| properties.get(key).is_some_and(|value| !value.is_empty())),
             min_insync_replicas: min_insync_replicas(properties)?,
@@ -176,7 +180,7 @@ impl ZkBrokerConfig {
 
 /// Rejects a KRaft node's configuration file, which would look like a cluster without znodes.
 fn reject_kraft_node(properties: &Properties) -> Result<(), ConfigError> {
-    let key = "process.roles";
+    let key = PROCESS_ROLES;
     if properties.string(key)?.is_some() {
         return Err(properties.invalid(
             key,
@@ -195,7 +199,7 @@ pub(super) fn password_encoder(properties: &Properties) -> Result<Option<Passwor
 }
 
 fn min_insync_replicas(properties: &Properties) -> Result<u32, ConfigError> {
-    let (key, expected) = ("min.insync.replicas", "a positive number");
+    let (key, expected) = (MIN_INSYNC_REPLICAS, "a positive number");
     match properties.parsed(key, expected)? {
         Some(0) => Err(properties.invalid(key, format!("expected {expected}"))),
         replicas => Ok(replicas.unwrap_or(1)),

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use kraft_bridge_config::keys::{AUTHORIZER_ZOOKEEPER_URL, ZOOKEEPER_CONNECT};
 use kraft_bridge_config::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
 use kraft_bridge_config::{ConfigError, Properties};
 
@@ -30,7 +31,7 @@ macro_rules! key {
     };
 }
 
-const CONNECT: Key = ["zookeeper.connect", "authorizer.zookeeper.url"];
+const CONNECT: Key = [ZOOKEEPER_CONNECT, AUTHORIZER_ZOOKEEPER_URL];
 const SESSION_TIMEOUT: Key = key!("zookeeper.session.timeout.ms");
 const CONNECTION_TIMEOUT: Key = key!("zookeeper.connection.timeout.ms");
 const SSL_ENABLE: Key = key!("zookeeper.ssl.client.enable");

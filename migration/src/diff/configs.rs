@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_metadata::release::ELR_FEATURE;
 use kraft_bridge_protocol::NodeId;
@@ -12,7 +13,6 @@ use super::sink::{count, outer_join};
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule, SecretDigest};
 use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::ConfigMap;
-use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 use crate::translate::target::REMOVED_TOPIC_CONFIGS;
 
 /// The ZooKeeper and KRaft values of one config.

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_config::keys::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION_ENABLE};
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_metadata::image::{BrokerRegistration, MetadataImage};
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::NodeId;
 
 use super::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, version};
-use crate::legacy::configs::{MIN_INSYNC_REPLICAS, UNCLEAN_ELECTION};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
 /// The values from the brokers' configuration files, which apply unless a dynamic config overrides them.
@@ -43,8 +43,8 @@ impl StaticConfig {
         for file in files {
             let min_isr = file.parsed(MIN_INSYNC_REPLICAS, "a positive number")?;
             config.min_isr = config.min_isr.max(min_isr.unwrap_or_default());
-            config.allows_unclean_election |= match file.string(UNCLEAN_ELECTION)? {
-                Some(_) => file.flag(UNCLEAN_ELECTION)?,
+            config.allows_unclean_election |= match file.string(UNCLEAN_LEADER_ELECTION_ENABLE)? {
+                Some(_) => file.flag(UNCLEAN_LEADER_ELECTION_ENABLE)?,
                 None => is_before_0_11,
             };
         }
@@ -55,7 +55,7 @@ impl StaticConfig {
     fn overridden_by(self, configs: Option<&ConfigMap>) -> StaticConfig {
         let value = |key: &str| Some(configs?.get(key)?.trim().to_ascii_lowercase());
         let min_isr = value(MIN_INSYNC_REPLICAS).and_then(|text| text.parse().ok());
-        let unclean = value(UNCLEAN_ELECTION).and_then(|text| text.parse().ok());
+        let unclean = value(UNCLEAN_LEADER_ELECTION_ENABLE).and_then(|text| text.parse().ok());
         StaticConfig {
             min_isr: min_isr.unwrap_or(self.min_isr),
             allows_unclean_election: unclean.unwrap_or(self.allows_unclean_election),

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, Secret, Timestamp};
 use serde_json::Value;
 
 use super::acls::Acls;
-use super::configs::MIN_INSYNC_REPLICAS;
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
 use super::{

@@ -15,12 +15,6 @@ use crate::finding::Code;
 /// Config overrides of one entity: name to value, both as stored.
 pub type ConfigMap = BTreeMap<String, String>;
 
-/// Config that can only be set cluster-wide once eligible leader replicas are enabled (KIP-966).
-pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
-
-/// Config that allows a replica outside of the ISR to become the leader.
-pub(crate) const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
-
 /// Path segment of the default entity.
 pub(crate) const DEFAULT_ENTITY: &str = "<default>";
 

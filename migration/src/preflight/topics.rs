@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_config::keys::UNCLEAN_LEADER_ELECTION_ENABLE;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::findings::Findings;
 use crate::finding::{Code, Finding, Severity};
-use crate::legacy::configs::UNCLEAN_ELECTION;
 use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 
@@ -28,7 +28,7 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
 /// After an offline migration no partition has a leader, so the first broker to start could be elected.
 fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
     let is_enabled = |configs: &ConfigMap| {
-        let value = configs.get(UNCLEAN_ELECTION);
+        let value = configs.get(UNCLEAN_LEADER_ELECTION_ENABLE);
         value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
     };
     let configs = &preflight.cluster.topic_configs;
@@ -47,7 +47,7 @@ fn unclean_elections(preflight: &Preflight<'_>, findings: &mut Findings) {
     } else {
         return;
     };
-    let problem = format!("{UNCLEAN_ELECTION} is true for {affected}");
+    let problem = format!("{UNCLEAN_LEADER_ELECTION_ENABLE} is true for {affected}");
     findings.add(Code::UncleanLeaderElection, path, problem);
 }
 

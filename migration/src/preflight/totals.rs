@@ -1,10 +1,11 @@
 //! Counts the cluster's metadata, and the part of it that will not be migrated.
 
+use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
+
 use super::Preflight;
 use super::config_sets::{Origin, config_sets};
 use super::configs::is_ignored_by_brokers;
 use super::vendor::unknown_configs;
-use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 
 /// Entity counts of the cluster, including those that are not migrated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]

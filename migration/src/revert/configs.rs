@@ -1,5 +1,6 @@
 //! The dynamic configs that an old release rejects or ignores.
 
+use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
 use kraft_bridge_metadata::version::ReleaseLine;
 
@@ -110,7 +111,7 @@ impl Revert<'_> {
     fn has_tiered_storage(&self) -> bool {
         let mut brokers = self.brokers.iter();
         !self.release.is_before(3, 6)
-            && brokers.all(|broker| broker.is_enabled("remote.log.storage.system.enable"))
+            && brokers.all(|broker| broker.is_enabled(REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
     }
 
     /// Returns the encoder of the dynamic passwords; `None` unless all brokers have the same secret.

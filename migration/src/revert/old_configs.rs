@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_config::keys::{
+    AUTHORIZER_CLASS_NAME, AUTHORIZER_ZOOKEEPER_URL, DELEGATION_TOKEN_MASTER_KEY,
+    DELEGATION_TOKEN_SECRET_KEY, INTER_BROKER_PROTOCOL_VERSION, MIN_INSYNC_REPLICAS,
+    UNCLEAN_LEADER_ELECTION_ENABLE, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+};
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_protocol::NodeId;
@@ -10,11 +15,7 @@ use kraft_bridge_protocol::text::counted;
 use super::Revert;
 use crate::config::ZkBrokerConfig;
 use crate::finding::{Code, Finding};
-use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 use crate::legacy::paths::{broker_config_path, topic_config_path};
-
-const UNCLEAN_ELECTION: &str = "unclean.leader.election.enable";
-const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
 impl Revert<'_> {
     /// Returns the findings that do not belong to a single record.
@@ -59,14 +60,14 @@ impl Revert<'_> {
                 first.chroot(),
                 first.path.display()
             );
-            add("zookeeper.connect", problem, "set the same chroot in all files");
+            add(ZOOKEEPER_CONNECT, problem, "set the same chroot in all files");
         }
         if broker.has_acl_store() {
             let problem = "the authorizer would load outdated ACLs from another location".to_owned();
             let fix = "remove the key; the revert writes the ACLs into the cluster's chroot";
-            add("authorizer.zookeeper.url", problem, fix);
+            add(AUTHORIZER_ZOOKEEPER_URL, problem, fix);
         }
-        let key = "zookeeper.metadata.migration.enable";
+        let key = ZOOKEEPER_METADATA_MIGRATION_ENABLE;
         if broker.is_enabled(key) {
             add(
                 key,
@@ -74,7 +75,7 @@ impl Revert<'_> {
                 "use the file from before the migration",
             );
         }
-        for key in [PROTOCOL_VERSION, "log.message.format.version"] {
+        for key in [INTER_BROKER_PROTOCOL_VERSION, "log.message.format.version"] {
             let version = broker.properties.non_empty(key).unwrap_or_default();
             if is_before_record_batches(version) {
                 let problem = format!("{version} is older than the messages that KRaft mode has written");
@@ -94,14 +95,14 @@ impl Revert<'_> {
         let acls = self.image.acls.values().count();
         let unenforced = (acls > 0 && broker.authorizer.is_none()).then(|| {
             let problem = format!("the cluster has {}", counted(acls, "ACL", "ACLs"));
-            Code::RevertAclsNotEnforced.at_key(broker.path.display(), "authorizer.class.name", problem)
+            Code::RevertAclsNotEnforced.at_key(broker.path.display(), AUTHORIZER_CLASS_NAME, problem)
         });
         // KIP-681 renamed the key.
         let (key, has_key) = if self.release.is_before(2, 8) {
-            let key = "delegation.token.master.key";
+            let key = DELEGATION_TOKEN_MASTER_KEY;
             (key, broker.properties.non_empty(key).is_some())
         } else {
-            ("delegation.token.secret.key", broker.delegation_tokens)
+            (DELEGATION_TOKEN_SECRET_KEY, broker.delegation_tokens)
         };
         let tokens = self.image.tokens.len();
         let unusable = (tokens > 0 && !has_key).then(|| {
@@ -153,28 +154,33 @@ impl Revert<'_> {
                 .scan()
                 .any(|(_, partition)| partition.replicas.len() > 1)
             {
-                let value = self.dynamic(ConfigResource::Topic, name, UNCLEAN_ELECTION);
+                let value = self.dynamic(ConfigResource::Topic, name, UNCLEAN_LEADER_ELECTION_ENABLE);
                 uses_default |= value.is_none();
                 locations.extend(value.is_some_and(is_enabled).then(|| topic_config_path(name)));
             }
         }
         if uses_default {
             let dynamic = self.image.configs.by_type(ConfigResource::Broker);
-            let dynamic =
-                dynamic.filter(|(_, configs)| configs.get(UNCLEAN_ELECTION).is_some_and(|v| is_enabled(v)));
+            let dynamic = dynamic.filter(|(_, configs)| {
+                configs
+                    .get(UNCLEAN_LEADER_ELECTION_ENABLE)
+                    .is_some_and(|v| is_enabled(v))
+            });
             locations.extend(dynamic.map(|(name, _)| broker_config_path(name.parse().ok())));
             if self
-                .dynamic(ConfigResource::Broker, "", UNCLEAN_ELECTION)
+                .dynamic(ConfigResource::Broker, "", UNCLEAN_LEADER_ELECTION_ENABLE)
                 .is_none()
             {
                 let files = self
                     .brokers
                     .iter()
-                    .filter(|broker| broker.is_enabled(UNCLEAN_ELECTION));
+                    .filter(|broker| broker.is_enabled(UNCLEAN_LEADER_ELECTION_ENABLE));
                 locations.extend(files.map(|broker| broker.path.display().to_string()));
             }
         }
-        let finding = |location| Code::RevertUncleanElection.at_key(location, UNCLEAN_ELECTION, "it is true");
+        let finding = |location| {
+            Code::RevertUncleanElection.at_key(location, UNCLEAN_LEADER_ELECTION_ENABLE, "it is true")
+        };
         locations.into_iter().map(finding).collect()
     }
 

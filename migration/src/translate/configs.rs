@@ -1,9 +1,9 @@
 //! Translates the dynamic configs of topics and brokers.
 
+use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, MetadataRecord};
 
 use super::Translation;
-use crate::legacy::configs::MIN_INSYNC_REPLICAS;
 
 /// Kafka's default `min.insync.replicas`.
 const DEFAULT_MIN_INSYNC_REPLICAS: u32 = 1;

@@ -3,6 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, CONTROL_PLANE_LISTENER_NAME,
+    CONTROLLER_LISTENER_NAMES, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
+};
 use kraft_bridge_config::{Properties, log_dirs, protocol_for_listener_name};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -14,9 +18,6 @@ use super::definitions::list;
 use super::file::{File, Mode};
 use super::registration;
 
-pub(super) const LISTENERS: &str = "listeners";
-pub(super) const ADVERTISED: &str = "advertised.listeners";
-pub(super) const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 const INTER_BROKER: [&str; 2] = ["inter.broker.listener.name", "security.inter.broker.protocol"];
 
 /// Listener names in upper case, each with its `host:port`.
@@ -39,9 +40,9 @@ pub(super) fn host(address: &str) -> &str {
 /// Returns the address that a combined node binds to be reached at `endpoint`. If the broker only advertises that
 /// host, as behind NAT, this has the host that the advertised listener binds.
 pub(crate) fn bound_address(file: &Properties, endpoint: &Endpoint) -> Endpoint {
-    let excluded = names(file, "controller.listener.names");
-    let [bound, advertised] =
-        [LISTENERS, ADVERTISED].map(|key| without(parse(file.get(key).unwrap_or_default()), &excluded));
+    let excluded = names(file, CONTROLLER_LISTENER_NAMES);
+    let [bound, advertised] = [LISTENERS, ADVERTISED_LISTENERS]
+        .map(|key| without(parse(file.get(key).unwrap_or_default()), &excluded));
     let has_host = |(_, address): &&(String, String)| host(address) == endpoint.host;
     let listener = bound.iter().chain(&advertised).find(has_host);
     let address = listener.and_then(|(listener, _)| bound.iter().find(|(name, _)| name == listener));
@@ -67,13 +68,18 @@ pub(super) fn protocol(map: Option<&str>, listener: &str) -> String {
 /// Returns the listeners that serve clients and other brokers, each with its security protocol.
 pub(super) fn broker_listeners(properties: &Properties) -> BTreeMap<String, String> {
     let bound = parse(properties.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
-    let excluded = names(properties, "controller.listener.names");
+    let excluded = names(properties, CONTROLLER_LISTENER_NAMES);
     let names = bound
         .into_iter()
         .map(|(name, _)| name)
         .filter(|name| !excluded.contains(name));
     names
-        .map(|name| (name.clone(), protocol(properties.get(PROTOCOL_MAP), &name)))
+        .map(|name| {
+            (
+                name.clone(),
+                protocol(properties.get(LISTENER_SECURITY_PROTOCOL_MAP), &name),
+            )
+        })
         .collect()
 }
 
@@ -93,8 +99,13 @@ fn inter_broker(properties: &Properties) -> String {
 pub(super) fn compared_listeners(new: &Properties, old: &Properties) -> BTreeMap<String, String> {
     let mut listeners = broker_listeners(new);
     if Mode::new(old).uses_controllers && Mode::new(new).uses_controllers {
-        let names = names(new, "controller.listener.names").into_iter();
-        listeners.extend(names.map(|name| (name.clone(), protocol(new.get(PROTOCOL_MAP), &name))));
+        let names = names(new, CONTROLLER_LISTENER_NAMES).into_iter();
+        listeners.extend(names.map(|name| {
+            (
+                name.clone(),
+                protocol(new.get(LISTENER_SECURITY_PROTOCOL_MAP), &name),
+            )
+        }));
     }
     listeners
 }
@@ -104,14 +115,14 @@ pub(super) fn dynamic_listeners(
     cluster: &LegacyCluster,
     id: NodeId,
 ) -> impl Iterator<Item = (&str, &str)> + Clone {
-    let keys = [LISTENERS, ADVERTISED, PROTOCOL_MAP].into_iter();
+    let keys = [LISTENERS, ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP].into_iter();
     keys.filter_map(move |key| Some((key, cluster.broker_config(id, key)?)))
 }
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut findings = undefined_listeners(file);
     findings.extend(
-        [LISTENERS, ADVERTISED]
+        [LISTENERS, ADVERTISED_LISTENERS]
             .into_iter()
             .filter_map(|key| invalid_host(file, key)),
     );
@@ -140,11 +151,12 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
         }
     };
     let excluded = replaced_listeners(old, new);
-    for key in [LISTENERS, ADVERTISED] {
+    for key in [LISTENERS, ADVERTISED_LISTENERS] {
         let [was, [before_3, since_3]] =
             [old, new].map(|file| configured(file, key).map(|all| without(all, &excluded)));
         let now = if file.line() < (3, 0) { before_3 } else { since_3 };
-        let follows_listeners = key == ADVERTISED && old.non_empty(key).or(new.non_empty(key)).is_none();
+        let follows_listeners =
+            key == ADVERTISED_LISTENERS && old.non_empty(key).or(new.non_empty(key)).is_none();
         if !follows_listeners && !was.contains(&now) && !is_registered(file, context, key, &now) {
             changed(key, text(&was[0]), text(&now));
         }
@@ -152,7 +164,11 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
     let before = compared_listeners(old, new);
     for (name, now) in compared_listeners(new, old) {
         let was = before.get(&name).unwrap_or(&now);
-        changed(PROTOCOL_MAP, format!("{name}:{was}"), format!("{name}:{now}"));
+        changed(
+            LISTENER_SECURITY_PROTOCOL_MAP,
+            format!("{name}:{was}"),
+            format!("{name}:{now}"),
+        );
     }
     let key = INTER_BROKER
         .into_iter()
@@ -169,7 +185,7 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
         && BTreeSet::from_iter(&was) != BTreeSet::from_iter(&now)
     {
         let [was, now] = [was, now].map(|dirs| dirs.iter().map(|dir| dir.display()).join(","));
-        changed("log.dirs", was, now);
+        changed(LOG_DIRS, was, now);
     }
     findings
 }
@@ -178,18 +194,16 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
 pub(super) fn configured(old: &Properties, key: &str) -> [Addresses; 2] {
     let first = |keys: &[&str]| keys.iter().find_map(|key| old.non_empty(key));
     let (hosts, ports): (&[&str], &[&str]) = match key {
-        LISTENERS => (&["host.name"], &["port"]),
-        _ => (
-            &["advertised.host.name", "host.name"],
-            &["advertised.port", "port"],
-        ),
+        LISTENERS => (&[HOST_NAME], &["port"]),
+        _ => (&[ADVERTISED_HOST_NAME, HOST_NAME], &[ADVERTISED_PORT, "port"]),
     };
     let endpoint = Endpoint {
         host: first(hosts).unwrap_or_default().to_owned(),
         port: first(ports).and_then(|port| port.parse().ok()).unwrap_or(9092),
     };
     let legacy = format!("PLAINTEXT://{endpoint}");
-    let is_advertised = key == ADVERTISED && first(&["advertised.host.name", "advertised.port"]).is_some();
+    let is_advertised =
+        key == ADVERTISED_LISTENERS && first(&[ADVERTISED_HOST_NAME, ADVERTISED_PORT]).is_some();
     let listeners = old.non_empty(LISTENERS);
     let before_3 = old
         .non_empty(key)
@@ -203,9 +217,9 @@ pub(super) fn configured(old: &Properties, key: &str) -> [Addresses; 2] {
 fn replaced_listeners(old: &Properties, new: &Properties) -> BTreeSet<String> {
     let mut replaced = BTreeSet::new();
     for (file, other) in [(old, new), (new, old)] {
-        replaced.extend(names(file, "control.plane.listener.name"));
+        replaced.extend(names(file, CONTROL_PLANE_LISTENER_NAME));
         if Mode::new(file).is_controller && !Mode::new(other).is_controller {
-            replaced.extend(names(file, "controller.listener.names"));
+            replaced.extend(names(file, CONTROLLER_LISTENER_NAMES));
         }
     }
     replaced
@@ -219,7 +233,7 @@ fn without(mut addresses: Addresses, names: &BTreeSet<String>) -> Addresses {
 /// Returns whether the running broker advertises exactly these addresses, for example its default host name.
 fn is_registered(file: &File<'_>, context: &Context<'_>, key: &str, addresses: &Addresses) -> bool {
     let broker = context.cluster.brokers.get(&file.id);
-    key == ADVERTISED && broker.is_some_and(|broker| registration::addresses(broker) == *addresses)
+    key == ADVERTISED_LISTENERS && broker.is_some_and(|broker| registration::addresses(broker) == *addresses)
 }
 
 pub(super) fn text(addresses: &Addresses) -> String {
@@ -247,7 +261,7 @@ fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
     let bound: BTreeSet<String> = bound.into_iter().map(|(name, _)| name).collect();
     let mut findings = Vec::new();
     let mut add = |key: &str, problem: String| findings.push(file.at(Code::InvalidValue, key, problem));
-    for key in [ADVERTISED, "early.start.listeners"] {
+    for key in [ADVERTISED_LISTENERS, "early.start.listeners"] {
         let named = parse(new.get(key).unwrap_or_default());
         for (name, _) in named
             .iter()
@@ -256,7 +270,7 @@ fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
             add(key, format!("{key} names {name}, which is not in listeners"));
         }
     }
-    if names(new, "controller.listener.names").contains(&inter_broker(new)) && file.is_broker {
+    if names(new, CONTROLLER_LISTENER_NAMES).contains(&inter_broker(new)) && file.is_broker {
         add(
             INTER_BROKER[0],
             "the inter-broker listener must not be a controller listener".to_owned(),
@@ -268,7 +282,7 @@ fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
             format!("{} is also set; set only one of them", INTER_BROKER[0]),
         );
     }
-    let key = "control.plane.listener.name";
+    let key = CONTROL_PLANE_LISTENER_NAME;
     if new.non_empty(key).is_some()
         && file.is_broker
         && !file.is_zookeeper_mode()

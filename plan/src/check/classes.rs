@@ -1,6 +1,7 @@
 //! Plugin classes that the release does not have. `fixtures/configs/make` generates the table from Kafka's jars.
 
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, login_module_class};
+use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, SASL_JAAS_CONFIG};
+use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
@@ -30,7 +31,7 @@ fn table() -> impl Iterator<Item = (&'static str, ReleaseLine, ReleaseLine)> {
 
 /// Returns the classes that a key names.
 pub fn named(key: &str, value: &str) -> Vec<String> {
-    if Key::parse(key).name == "sasl.jaas.config" {
+    if Key::parse(key).name == SASL_JAAS_CONFIG {
         // `keys` reports a syntax error.
         Vec::from_iter(login_module_class(value))
     } else if CLASS_KEYS.iter().any(|ending| key.ends_with(ending)) && !value.contains("${") {
@@ -121,7 +122,7 @@ fn finding(file: &File<'_>, context: &Context<'_>, key: &str, class: &str) -> Op
         && (context.mentions(class) || context.originals.is_empty() && closest.is_none());
     if is_custom {
         let problem = format!("{class} is not part of Apache Kafka");
-        return (key != AUTHORIZER_CLASS).then(|| file.at(Code::ClassNotChecked, key, problem));
+        return (key != AUTHORIZER_CLASS_NAME).then(|| file.at(Code::ClassNotChecked, key, problem));
     }
     let hint = closest.map(|closest| format!("; did you mean {closest}?"));
     let problem = format!(

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
-use super::addresses::{self, ADVERTISED, LISTENERS};
+use super::addresses;
 use super::controllers::known_brokers;
 use super::file::File;
 use crate::Manifest;
@@ -19,7 +20,7 @@ const SUGGESTED_ID_MIN: i32 = 3000;
 pub(super) fn finding(manifest: &Manifest, file: &File<'_>, cluster: &LegacyCluster) -> Option<Finding> {
     let (node, listeners) = (manifest.node(file.id)?, &file.config.as_ref()?.listeners);
     let (id, endpoint) = (node.id, node.controller.as_ref().filter(|_| file.is_broker)?);
-    let values = [LISTENERS, ADVERTISED]
+    let values = [LISTENERS, ADVERTISED_LISTENERS]
         .into_iter()
         .filter_map(|key| file.properties.get(key));
     let configured = values

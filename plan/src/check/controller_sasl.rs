@@ -1,12 +1,11 @@
 //! Checks that the broker has credentials for the SASL mechanism with which it connects to the controllers.
 
+use kraft_bridge_config::keys::SASL_MECHANISM_CONTROLLER_PROTOCOL;
 use kraft_bridge_config::{KafkaConfig, SaslMechanism, listener_prefix};
 use kraft_bridge_metadata::records::SecurityProtocol::{SaslPlaintext, SaslSsl};
 use kraft_bridge_migration::finding::{Code, Finding};
 
 use super::config_finding;
-
-const MECHANISM: &str = "sasl.mechanism.controller.protocol";
 
 /// Returns a blocker if the controller listener has credentials only for other mechanisms. As in Kafka, they
 /// come from the mechanism's `sasl.jaas.config`, or else from the JAAS file, which `KAFKA_OPTS` may name.
@@ -18,7 +17,7 @@ pub(super) fn finding(config: &KafkaConfig) -> Option<Finding> {
     let configured: Vec<String> = keys
         .filter_map(|(key, _)| Some(key.strip_suffix(".sasl.jaas.config")?.to_uppercase()))
         .collect();
-    let explicit = config.properties.get(MECHANISM);
+    let explicit = config.properties.get(SASL_MECHANISM_CONTROLLER_PROTOCOL);
     let selected = explicit.unwrap_or(SaslMechanism::DEFAULT.name());
     if !uses_sasl || configured.contains(&selected.to_uppercase()) {
         return None;
@@ -33,7 +32,7 @@ pub(super) fn finding(config: &KafkaConfig) -> Option<Finding> {
             configured.join(", ")
         ),
     };
-    let problem = format!("{MECHANISM} is {selected}, but {cause}");
+    let problem = format!("{SASL_MECHANISM_CONTROLLER_PROTOCOL} is {selected}, but {cause}");
     Some(config_finding(
         config,
         Code::ControllerCredentialsMissing,
@@ -67,24 +66,39 @@ mod tests {
 
     #[test]
     fn credentials_for_another_mechanism_are_a_blocker() {
-        for keys in [PLAIN.to_owned(), format!("{PLAIN}{MECHANISM}=SCRAM-SHA-512")] {
+        for keys in [
+            PLAIN.to_owned(),
+            format!("{PLAIN}{SASL_MECHANISM_CONTROLLER_PROTOCOL}=SCRAM-SHA-512"),
+        ] {
             assert_eq!(code("SASL_SSL", &keys), Some(Code::ControllerCredentialsMissing));
         }
     }
 
     #[test]
     fn matching_external_or_unused_credentials_pass() {
-        assert_eq!(code("SASL_SSL", &format!("{PLAIN}{MECHANISM}=PLAIN")), None);
+        assert_eq!(
+            code(
+                "SASL_SSL",
+                &format!("{PLAIN}{SASL_MECHANISM_CONTROLLER_PROTOCOL}=PLAIN")
+            ),
+            None
+        );
         assert_eq!(code("SASL_PLAINTEXT", ""), None);
         assert_eq!(code("SSL", PLAIN), None);
-        assert_eq!(code("SASL_SSL", &format!("{PLAIN}{MECHANISM}=GSSAPI")), None);
+        assert_eq!(
+            code(
+                "SASL_SSL",
+                &format!("{PLAIN}{SASL_MECHANISM_CONTROLLER_PROTOCOL}=GSSAPI")
+            ),
+            None
+        );
     }
 
     #[test]
     fn jaas_file_must_have_a_module_unless_the_key_is_set() {
         let kerberos = "com.sun.security.auth.module.Krb5LoginModule";
         let oauth = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
-        let uses_oauth = format!("{MECHANISM}=OAUTHBEARER\n");
+        let uses_oauth = format!("{SASL_MECHANISM_CONTROLLER_PROTOCOL}=OAUTHBEARER\n");
         let inline = uses_oauth.clone() + &PLAIN.replace("plain", "oauthbearer");
         let file = tempfile::NamedTempFile::new().unwrap();
         for (keys, section, class, is_missing) in [

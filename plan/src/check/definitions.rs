@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use crate::controller_keys::SUPER_USERS;
 use itertools::Itertools;
+use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_controller::{BrokerConfig, broker_config_history};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
@@ -215,7 +215,7 @@ pub(crate) fn normalized(name: &str, value: &str, factor: i64) -> String {
                 .sorted()
                 .join(","),
         ),
-        _ if name == "sasl.jaas.config" => Some(value.replace(';', " ;").split_whitespace().join(" ")),
+        _ if name == SASL_JAAS_CONFIG => Some(value.replace(';', " ;").split_whitespace().join(" ")),
         _ => CASE_INSENSITIVE.contains(&name).then(|| value.to_lowercase()),
     };
     normalized.unwrap_or(value)

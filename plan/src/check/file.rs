@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use kraft_bridge_config::keys::{PROCESS_ROLES, ZOOKEEPER_METADATA_MIGRATION_ENABLE};
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::ReleaseLine;
@@ -44,9 +45,9 @@ pub(super) struct Mode {
 
 impl Mode {
     pub(super) fn new(file: &Properties) -> Mode {
-        let roles = file.non_empty("process.roles");
+        let roles = file.non_empty(PROCESS_ROLES);
         let is_migrating = file
-            .flag("zookeeper.metadata.migration.enable")
+            .flag(ZOOKEEPER_METADATA_MIGRATION_ENABLE)
             .is_ok_and(|is_set| is_set);
         Mode {
             is_broker: roles.is_none_or(|roles| roles.contains("broker")),
@@ -104,7 +105,7 @@ impl<'a> File<'a> {
         let properties = match (file.is_zookeeper_mode(), stage) {
             (false, _) => Some(file.properties.clone()),
             // In migration mode, a broker connects to the controllers as it does in KRaft mode.
-            (true, Stage::Migration) => Some(file.properties.with_overrides([("process.roles", "broker")])),
+            (true, Stage::Migration) => Some(file.properties.with_overrides([(PROCESS_ROLES, "broker")])),
             (true, _) => None,
         };
         file.config = properties.map(KafkaConfig::decode).transpose().map_err(invalid)?;

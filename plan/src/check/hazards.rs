@@ -4,6 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_migration::finding::{Code, Finding};
 
 use super::context::Context;
@@ -31,12 +32,8 @@ pub(super) fn findings(plan: &Plan, file: &File<'_>, context: &Context<'_>) -> V
         })
         .collect();
     if let Some(config) = &file.config {
-        let has_own_key = file.properties.non_empty("metadata.log.dir").is_some();
-        let key = if has_own_key {
-            "metadata.log.dir"
-        } else {
-            "log.dirs"
-        };
+        let has_own_key = file.properties.non_empty(METADATA_LOG_DIR).is_some();
+        let key = if has_own_key { METADATA_LOG_DIR } else { LOG_DIRS };
         let place = unsafe_place(plan, config, context);
         problems.extend(place.map(|place| (key, format!("{key} puts the metadata log {place}"))));
     }

@@ -5,17 +5,19 @@ use std::path::Path;
 
 use itertools::Itertools;
 use kraft_bridge_config::environment::{self, Image};
+use kraft_bridge_config::keys::{
+    CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, SASL_ENABLED_MECHANISMS,
+    SASL_JAAS_CONFIG, SECURITY_INTER_BROKER_PROTOCOL, SUPER_USERS,
+};
 use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_protocol::text::short_list;
 
-use super::addresses::{self, PROTOCOL_MAP};
 use super::context::Context;
 use super::definitions::{self, Key, list, suggestion};
 use super::file::File;
-use crate::controller_keys::SUPER_USERS;
 use crate::lists;
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
@@ -124,10 +126,10 @@ fn unknown(file: &File<'_>, key: &str) -> Option<String> {
 /// Returns the names, in lower case, of the listeners that a node opens or connects to.
 fn listener_names(properties: &Properties) -> BTreeSet<String> {
     let keys = [
-        "controller.listener.names",
-        "security.inter.broker.protocol",
-        PROTOCOL_MAP,
-        addresses::LISTENERS,
+        CONTROLLER_LISTENER_NAMES,
+        SECURITY_INTER_BROKER_PROTOCOL,
+        LISTENER_SECURITY_PROTOCOL_MAP,
+        LISTENERS,
     ];
     let entries = keys
         .into_iter()
@@ -140,7 +142,7 @@ fn listener_names(properties: &Properties) -> BTreeSet<String> {
 /// Returns the names, in lower case, of Kafka's SASL mechanisms and of the custom ones that a file enables.
 fn mechanisms(properties: &Properties) -> BTreeSet<String> {
     let entries = properties.with_prefix("");
-    let enabled = entries.filter(|(key, _)| key.ends_with("sasl.enabled.mechanisms"));
+    let enabled = entries.filter(|(key, _)| key.ends_with(SASL_ENABLED_MECHANISMS));
     let names = enabled
         .flat_map(|(_, value)| list(value))
         .chain(SaslMechanism::ALL.map(SaslMechanism::name));
@@ -153,7 +155,7 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
         return None;
     }
     let Key { listener, name, .. } = Key::parse(key);
-    let problem = if name == "sasl.jaas.config" && !value.is_empty() {
+    let problem = if name == SASL_JAAS_CONFIG && !value.is_empty() {
         format!("{key} is invalid: {}", login_module_class(value).err()?)
     } else {
         let expected = match name {

@@ -1,12 +1,13 @@
 //! Whether a broker's file has the listeners and the rack that the broker has registered in ZooKeeper.
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use super::addresses::{ADVERTISED, Addresses, PROTOCOL_MAP, configured, dynamic_listeners, protocol, text};
+use super::addresses::{Addresses, configured, dynamic_listeners, protocol, text};
 use super::file::key_finding;
 use crate::running::is_opaque;
 
@@ -18,17 +19,21 @@ pub(super) fn findings(id: NodeId, file: &Properties, cluster: &LegacyCluster) -
     };
     let file = file.with_overrides(dynamic_listeners(cluster, id));
     let mut differences = Vec::new();
-    let (registered, candidates) = (addresses(broker), configured(&file, ADVERTISED));
+    let (registered, candidates) = (addresses(broker), configured(&file, ADVERTISED_LISTENERS));
     if !candidates.iter().any(|own| matches(own, &registered)) {
-        differences.push((ADVERTISED, text(&registered), text(&candidates[0])));
+        differences.push((ADVERTISED_LISTENERS, text(&registered), text(&candidates[0])));
     } else {
         for (name, endpoint) in &broker.endpoints {
             let (registered, own) = (
                 endpoint.security_protocol.name(),
-                protocol(file.get(PROTOCOL_MAP), name),
+                protocol(file.get(LISTENER_SECURITY_PROTOCOL_MAP), name),
             );
             if !registered.eq_ignore_ascii_case(&own.replace('_', "")) {
-                differences.push((PROTOCOL_MAP, format!("another protocol for {name}"), own));
+                differences.push((
+                    LISTENER_SECURITY_PROTOCOL_MAP,
+                    format!("another protocol for {name}"),
+                    own,
+                ));
             }
         }
     }

@@ -1,12 +1,11 @@
 //! Detects tiered storage (KIP-405) that the new broker configuration does not enable.
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::config_finding;
-
-const SYSTEM_ENABLE: &str = "remote.log.storage.system.enable";
 
 /// Returns a blocker if a topic uses remote storage and the broker would run without it.
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
@@ -17,9 +16,13 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
             .is_some_and(|value| is_true(value));
         is_tiered && cluster.live_topic(topic).is_some()
     })?;
-    let is_enabled = config.properties.get(SYSTEM_ENABLE).is_some_and(is_true);
+    let is_enabled = config
+        .properties
+        .get(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
+        .is_some_and(is_true);
     let problem = format!(
-        "topic {topic} has remote.storage.enable=true, but this file does not set {SYSTEM_ENABLE}=true"
+        "topic {topic} has remote.storage.enable=true, but this file does not set \
+         {REMOTE_LOG_STORAGE_SYSTEM_ENABLE}=true"
     );
     (!is_enabled).then(|| config_finding(config, Code::RemoteStorageDisabled, problem))
 }

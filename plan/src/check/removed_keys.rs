@@ -1,13 +1,14 @@
 //! Keys of old configuration files that Kafka ignores since 3.0, without an error.
 
+use kraft_bridge_config::keys::{
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, HOST_NAME, LISTENERS,
+};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 
 use super::config_finding;
 
-const LISTENERS: &str = "listeners";
-const ADVERTISED: &str = "advertised.listeners";
 const DEFAULT_PORT: &str = "9092";
 
 /// The static default quotas, each with the dynamic quota that replaces it.
@@ -46,17 +47,21 @@ fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
             format!("{key}=PLAINTEXT://{host}:{port}")
         }
     };
-    let (host, port) = (old.non_empty("host.name"), old.non_empty("port"));
+    let (host, port) = (old.non_empty(HOST_NAME), old.non_empty("port"));
     let advertised = (
-        old.non_empty("advertised.host.name"),
-        old.non_empty("advertised.port"),
+        old.non_empty(ADVERTISED_HOST_NAME),
+        old.non_empty(ADVERTISED_PORT),
     );
     let mut lines = Vec::new();
     if is_unset(LISTENERS) && (host.is_some() || port.is_some_and(|port| port != DEFAULT_PORT)) {
         lines.push(line(LISTENERS, host, port));
     }
-    if is_unset(ADVERTISED) && advertised != (None, None) {
-        lines.push(line(ADVERTISED, advertised.0.or(host), advertised.1.or(port)));
+    if is_unset(ADVERTISED_LISTENERS) && advertised != (None, None) {
+        lines.push(line(
+            ADVERTISED_LISTENERS,
+            advertised.0.or(host),
+            advertised.1.or(port),
+        ));
     }
     lines
 }

@@ -5,13 +5,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use kraft_bridge_config::keys::{
+    CONFIG_PROVIDERS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, SSL_KEYSTORE_LOCATION,
+    SSL_TRUSTSTORE_LOCATION, ZOOKEEPER_CONNECT,
+};
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };
 use kraft_bridge_config::{ClientTls, ConfigError, Properties, legacy_control_listener};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
-use super::addresses::{self, PROTOCOL_MAP};
+use super::addresses;
 use super::context::{Context, Scope};
 use super::definitions::list;
 use super::file::{File, error_finding, key_finding};
@@ -36,13 +40,13 @@ impl Store {
     pub(super) fn keys(self) -> &'static [&'static str] {
         match self {
             Store::Key => &[
-                "ssl.keystore.location",
+                SSL_KEYSTORE_LOCATION,
                 "ssl.keystore.type",
                 "ssl.keystore.password",
                 "ssl.key.password",
             ],
             Store::Trust => &[
-                "ssl.truststore.location",
+                SSL_TRUSTSTORE_LOCATION,
                 "ssl.truststore.type",
                 "ssl.truststore.password",
             ],
@@ -194,17 +198,19 @@ pub(super) fn of_listener<'a>(file: &File<'_>, listener: &str, context: &'a Cont
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let properties = &file.properties;
-    let bound = addresses::parse(properties.get(addresses::LISTENERS).unwrap_or_default());
+    let bound = addresses::parse(properties.get(LISTENERS).unwrap_or_default());
     let mut listeners: BTreeSet<String> = bound.into_iter().map(|(name, _)| name).collect();
     listeners.extend(
         file.config
             .iter()
             .map(|config| config.listeners.controller_names[0].clone()),
     );
-    if properties.get("zookeeper.connect").is_some() {
+    if properties.get(ZOOKEEPER_CONNECT).is_some() {
         listeners.insert(legacy_control_listener(properties));
     }
-    listeners.retain(|name| addresses::protocol(properties.get(PROTOCOL_MAP), name).ends_with("SSL"));
+    listeners.retain(|name| {
+        addresses::protocol(properties.get(LISTENER_SECURITY_PROTOCOL_MAP), name).ends_with("SSL")
+    });
     let stores = listeners
         .iter()
         .flat_map(|name| of_listener(file, name, context).findings());
@@ -241,7 +247,7 @@ fn reference_code(
     reference: &str,
 ) -> Option<Code> {
     let class_key = format!("config.providers.{provider}.class");
-    let is_listed = list(properties.get("config.providers").unwrap_or_default()).any(|name| name == provider);
+    let is_listed = list(properties.get(CONFIG_PROVIDERS).unwrap_or_default()).any(|name| name == provider);
     let Some(class) = properties.get(&class_key).filter(|_| is_listed) else {
         // Without a provider, Kafka takes the text literally.
         let is_literal =

@@ -5,26 +5,27 @@ use std::path::PathBuf;
 
 use itertools::Itertools;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::keys::{
+    ADVERTISED_LISTENERS, BROKER_ID, BROKER_SESSION_TIMEOUT_MS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
+    CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, LISTENERS, LOG_DIRS, METADATA_LOG_DIR, NODE_ID,
+    PROCESS_ROLES, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use super::addresses::{self, ADVERTISED, LISTENERS};
+use super::addresses;
 use super::context::Context;
 use super::definitions::{self, Key, LAST_SOURCE, list};
 use super::file::File;
 use super::keys::entry;
 use crate::{Form, Manifest, Node, Stage};
 
-const VOTERS: &str = "controller.quorum.voters";
-const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
-const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
-const MIGRATION_ENABLE: &str = "zookeeper.metadata.migration.enable";
 /// Beginnings of the keys that may differ between controllers.
 #[rustfmt::skip]
 const PER_CONTROLLER: [&str; 11] = [
-    "node.id", "broker.id", LISTENERS, ADVERTISED, "log.dir", "metadata.log.dir", "config.providers",
+    "node.id", "broker.id", LISTENERS, ADVERTISED_LISTENERS, "log.dir", "metadata.log.dir", "config.providers",
     "sasl.jaas.config", "ssl.key", "ssl.truststore.", "zookeeper.ssl.",
 ];
 
@@ -74,9 +75,9 @@ pub(super) fn findings(
 fn identity(file: &File<'_>) -> Option<Problem> {
     let id = file.id.to_string();
     let key = if file.is_zookeeper_mode() {
-        "broker.id"
+        BROKER_ID
     } else {
-        "node.id"
+        NODE_ID
     };
     let actual = file.config.as_ref().map(|config| config.node_id.to_string());
     let generated = file
@@ -95,29 +96,33 @@ fn identity(file: &File<'_>) -> Option<Problem> {
         .map(|(_, role)| role)
         .join(",");
     ((roles.broker, roles.controller) != (file.is_broker, file.is_controller))
-        .then(|| ("process.roles", format!("process.roles must be {expected}")))
+        .then(|| (PROCESS_ROLES, format!("process.roles must be {expected}")))
 }
 
 fn migration_mode(file: &File<'_>) -> Option<Problem> {
     let expected = file.stage == Stage::Migration;
     let actual = match &file.config {
         Some(config) => OnlineMigrationConfig::is_enabled(config),
-        None => file.properties.flag(MIGRATION_ENABLE),
+        None => file.properties.flag(ZOOKEEPER_METADATA_MIGRATION_ENABLE),
     };
     (actual.ok() != Some(expected)).then(|| {
         (
-            MIGRATION_ENABLE,
-            format!("{MIGRATION_ENABLE} must be {expected} in this file"),
+            ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+            format!("{ZOOKEEPER_METADATA_MIGRATION_ENABLE} must be {expected} in this file"),
         )
     })
 }
 
 /// Checks `inter.broker.protocol.version`, which cannot be lowered and becomes the metadata version.
 fn protocol_version(manifest: &Manifest, file: &File<'_>, files: &[File<'_>]) -> Option<Problem> {
-    let version = |file: &File<'_>| file.properties.get(PROTOCOL_VERSION).map(release_line);
+    let version = |file: &File<'_>| {
+        file.properties
+            .get(INTER_BROKER_PROTOCOL_VERSION)
+            .map(release_line)
+    };
     let original = file
         .original
-        .and_then(|old| old.properties.get(PROTOCOL_VERSION))
+        .and_then(|old| old.properties.get(INTER_BROKER_PROTOCOL_VERSION))
         .map(release_line);
     let migrating = files
         .iter()
@@ -147,7 +152,10 @@ fn protocol_version(manifest: &Manifest, file: &File<'_>, files: &[File<'_>]) ->
         _ => (actual != common)
             .then(|| format!("{}, as for the other brokers in migration mode", text(common)))?,
     };
-    Some((PROTOCOL_VERSION, format!("{PROTOCOL_VERSION} must be {expected}")))
+    Some((
+        INTER_BROKER_PROTOCOL_VERSION,
+        format!("{INTER_BROKER_PROTOCOL_VERSION} must be {expected}"),
+    ))
 }
 
 /// Returns the most frequent item; of several, the greatest.
@@ -172,19 +180,27 @@ fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<
             .iter()
             .map(|(id, endpoint)| format!("{id}@{endpoint}"))
             .join(",");
-        (quorum.voters != voters).then(|| (VOTERS, format!("{VOTERS} must be {expected}")))
+        (quorum.voters != voters).then(|| {
+            (
+                CONTROLLER_QUORUM_VOTERS,
+                format!("{CONTROLLER_QUORUM_VOTERS} must be {expected}"),
+            )
+        })
     } else if quorum.is_dynamic() {
         let expected = addresses.iter().join(",");
         (BTreeSet::from_iter(&quorum.bootstrap_servers) != addresses).then(|| {
             (
-                BOOTSTRAP_SERVERS,
-                format!("{BOOTSTRAP_SERVERS} must be {expected}"),
+                CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
+                format!("{CONTROLLER_QUORUM_BOOTSTRAP_SERVERS} must be {expected}"),
             )
         })
     } else {
         Some((
-            VOTERS,
-            format!("the plan has a dynamic quorum; replace {VOTERS} with {BOOTSTRAP_SERVERS}"),
+            CONTROLLER_QUORUM_VOTERS,
+            format!(
+                "the plan has a dynamic quorum; replace {CONTROLLER_QUORUM_VOTERS} with \
+                 {CONTROLLER_QUORUM_BOOTSTRAP_SERVERS}"
+            ),
         ))
     }
 }
@@ -199,7 +215,7 @@ fn controller_address(config: &KafkaConfig, endpoint: &Endpoint) -> Vec<Problem>
         format!("[::]:{port}"),
     ];
     let mut problems = Vec::new();
-    for key in [LISTENERS, ADVERTISED] {
+    for key in [LISTENERS, ADVERTISED_LISTENERS] {
         let addresses = addresses::parse(config.properties.get(key).unwrap_or_default());
         for (name, address) in addresses
             .iter()
@@ -214,7 +230,7 @@ fn controller_address(config: &KafkaConfig, endpoint: &Endpoint) -> Vec<Problem>
         }
     }
     if let Err(error) = config.controller_endpoints() {
-        problems.push((ADVERTISED, error.to_string()));
+        problems.push((ADVERTISED_LISTENERS, error.to_string()));
     }
     problems
 }
@@ -240,13 +256,13 @@ fn moved_log(file: &File<'_>, config: &KafkaConfig, files: &[File<'_>]) -> Optio
 }
 
 fn directory_key(config: &KafkaConfig) -> &'static str {
-    let key = "metadata.log.dir";
-    config.properties.non_empty(key).map_or("log.dirs", |_| key)
+    let key = METADATA_LOG_DIR;
+    config.properties.non_empty(key).map_or(LOG_DIRS, |_| key)
 }
 
 /// Checks that a broker sends heartbeats often enough for every controller.
 fn short_session(file: &File<'_>, files: &[File<'_>]) -> Option<Finding> {
-    let (interval_key, timeout_key) = ("broker.heartbeat.interval.ms", "broker.session.timeout.ms");
+    let (interval_key, timeout_key) = ("broker.heartbeat.interval.ms", BROKER_SESSION_TIMEOUT_MS);
     let millis = |file: &File<'_>, key| -> Option<u64> {
         let default = definitions::definition(key, file.line())?.default;
         file.properties.get(key).or(default)?.parse().ok()
@@ -264,7 +280,7 @@ fn short_session(file: &File<'_>, files: &[File<'_>]) -> Option<Finding> {
 
 fn ports(file: &File<'_>, is_controller_listener: bool) -> BTreeSet<u16> {
     let mut ports = BTreeSet::new();
-    for key in [LISTENERS, ADVERTISED] {
+    for key in [LISTENERS, ADVERTISED_LISTENERS] {
         for (name, address) in addresses::parse(file.properties.get(key).unwrap_or_default()) {
             let config = file.config.as_ref();
             if config.is_some_and(|config| config.listeners.is_controller_listener(&name))
@@ -308,7 +324,7 @@ fn conflicts((node, file): (&Node, &File<'_>), (neighbor, other): (&Node, &File<
     }
     let key = directory_key(config);
     // Each container has its own file system.
-    if neighbor.id != node.id && node.form == Form::Properties && (!file.is_broker || key != "log.dirs") {
+    if neighbor.id != node.id && node.form == Form::Properties && (!file.is_broker || key != LOG_DIRS) {
         let own = &config.metadata_log_dir;
         let mut directories = other_config
             .log_dirs
@@ -333,7 +349,7 @@ fn zookeeper_port(
         .iter()
         .find_map(|file| file.original)?
         .properties
-        .get("zookeeper.connect")?;
+        .get(ZOOKEEPER_CONNECT)?;
     let mut servers = list(connect.split('/').next()?).filter_map(|server| server.parse::<Endpoint>().ok());
     let is_local = |host: &str| local_hosts.contains(host) || host == "localhost";
     let is_used = servers.any(|server| {

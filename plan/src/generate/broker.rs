@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
+use kraft_bridge_config::keys::{
+    BROKER_ID, INTER_BROKER_LISTENER_NAME, SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+    SECURITY_INTER_BROKER_PROTOCOL,
+};
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
 use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, legacy_control_listener};
 use kraft_bridge_metadata::records::SecurityProtocol;
@@ -16,9 +20,6 @@ use super::{GenerateError, translate};
 use crate::RunningConfig;
 use crate::check::{is_critical, key_finding};
 use crate::document::Document;
-
-pub(super) const INTER_BROKER: &str = "inter.broker.listener.name";
-pub(super) const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
 
 /// The configuration file of a broker in ZooKeeper mode.
 #[derive(Debug)]
@@ -149,7 +150,7 @@ impl BrokerFile {
 
     /// Returns `broker.id`; `None` if the broker generated its id.
     fn configured_id(&self) -> Result<Option<NodeId>, ConfigError> {
-        let id = self.resolved.parsed("broker.id", "a number")?;
+        let id = self.resolved.parsed(BROKER_ID, "a number")?;
         Ok(id.filter(|id| *id >= 0).map(NodeId))
     }
 
@@ -288,12 +289,12 @@ fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigErro
 
 pub(super) fn inter_broker_listener(file: &Properties) -> String {
     let name = file
-        .non_empty(INTER_BROKER)
-        .or(file.non_empty("security.inter.broker.protocol"));
+        .non_empty(INTER_BROKER_LISTENER_NAME)
+        .or(file.non_empty(SECURITY_INTER_BROKER_PROTOCOL));
     name.unwrap_or("PLAINTEXT").to_uppercase()
 }
 
 fn mechanism(file: &Properties) -> &str {
-    file.non_empty(INTER_BROKER_MECHANISM)
+    file.non_empty(SASL_MECHANISM_INTER_BROKER_PROTOCOL)
         .unwrap_or(SaslMechanism::DEFAULT.name())
 }

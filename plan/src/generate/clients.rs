@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_config::keys::{
+    CONFIG_PROVIDERS, SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
+};
 use kraft_bridge_config::{
     ClientConfig, Properties, SaslMechanism, legacy_control_listener, listener_prefix,
 };
@@ -12,8 +15,6 @@ use super::translate::is_listed;
 use crate::document::Document;
 use crate::lists;
 
-pub(super) const JAAS: &str = "sasl.jaas.config";
-const CLIENT_AUTH: &str = "ssl.client.auth";
 const KEY_STORE_KEYS: [&str; 2] = ["ssl.key.password", "ssl.keystore."];
 /// The `sasl.*` keys that only a listener uses. One that ends in a dot is a prefix.
 const LISTENER_SASL_KEYS: [&str; 6] = [
@@ -25,7 +26,11 @@ const LISTENER_SASL_KEYS: [&str; 6] = [
     "sasl.server.",
 ];
 /// The `sasl.*` keys that a broker reads only with a listener prefix and a mechanism prefix.
-const MECHANISM_KEYS: [&str; 3] = [JAAS, "sasl.login.callback.handler.class", "sasl.login.class"];
+const MECHANISM_KEYS: [&str; 3] = [
+    SASL_JAAS_CONFIG,
+    "sasl.login.callback.handler.class",
+    "sasl.login.class",
+];
 
 type Settings = BTreeMap<String, String>;
 
@@ -36,8 +41,11 @@ pub(super) fn for_brokers(broker: &Broker, file: &Properties) -> Document {
     if protocol.ends_with("SSL") {
         // A SASL listener requests certificates only if the key has its prefix.
         let client_auth = match protocol {
-            "SSL" => broker.resolved.for_listener(listener).effective_key(CLIENT_AUTH),
-            _ => listener_prefix(listener) + CLIENT_AUTH,
+            "SSL" => broker
+                .resolved
+                .for_listener(listener)
+                .effective_key(SSL_CLIENT_AUTH),
+            _ => listener_prefix(listener) + SSL_CLIENT_AUTH,
         };
         let client_auth = broker.resolved.non_empty(&client_auth);
         let needs_key = client_auth.is_some_and(|value| !value.eq_ignore_ascii_case("none"));
@@ -45,7 +53,7 @@ pub(super) fn for_brokers(broker: &Broker, file: &Properties) -> Document {
         settings.retain(|key, _| needs_key || !is_listed(&KEY_STORE_KEYS, key));
     }
     if protocol.starts_with("SASL") {
-        settings.insert("sasl.mechanism".to_owned(), broker.mechanism().to_owned());
+        settings.insert(SASL_MECHANISM.to_owned(), broker.mechanism().to_owned());
         settings.extend(sasl_settings(broker, file, listener));
     }
     client(broker, protocol, &settings)
@@ -59,18 +67,15 @@ pub(super) fn for_controllers(broker: &Broker, file: &Properties, quorum: &Quoru
         settings.retain(|key, _| !is_listed(&KEY_STORE_KEYS, key));
     }
     if quorum.uses_sasl() {
-        settings.insert(
-            "sasl.mechanism".to_owned(),
-            SaslMechanism::Plain.name().to_owned(),
-        );
-        settings.insert(JAAS.to_owned(), quorum.login_module(""));
+        settings.insert(SASL_MECHANISM.to_owned(), SaslMechanism::Plain.name().to_owned());
+        settings.insert(SASL_JAAS_CONFIG.to_owned(), quorum.login_module(""));
     }
     client(broker, quorum.protocol, &settings)
 }
 
 fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
     let mut document = Document::properties();
-    document.set("security.protocol", protocol);
+    document.set(SECURITY_PROTOCOL, protocol);
     for (key, value) in settings {
         document.set(key, value);
     }
@@ -81,7 +86,7 @@ fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
 
 /// Returns whether an unprefixed key configures TLS, other than the authentication of clients.
 pub(super) fn is_tls_key(key: &str) -> bool {
-    key.starts_with("ssl.") && ![CLIENT_AUTH, "ssl.principal.mapping.rules"].contains(&key)
+    key.starts_with("ssl.") && ![SSL_CLIENT_AUTH, "ssl.principal.mapping.rules"].contains(&key)
 }
 
 /// Returns a listener's TLS settings, without prefixes.
@@ -102,7 +107,7 @@ pub(super) fn sasl_settings(broker: &Broker, file: &Properties, listener: &str) 
         .jaas_file_logins
         .get(listener)
         .and_then(|login| login.as_ref().ok());
-    let login = login.map(|login| (JAAS, login.0.as_str()));
+    let login = login.map(|login| (SASL_JAAS_CONFIG, login.0.as_str()));
     // Later values override earlier ones.
     let settings = general.chain(login).chain(file.with_prefix(&mechanism_prefix));
     owned(settings.filter(|(key, _)| key.starts_with("sasl.") && !is_listed(&LISTENER_SASL_KEYS, key)))
@@ -117,8 +122,8 @@ pub(super) fn control_principal(broker: &Broker) -> Option<String> {
     let settings = sasl_settings(broker, &broker.resolved, &listener);
     let settings = settings.iter().map(|(key, value)| (key.as_str(), value.as_str()));
     let protocol = [
-        ("security.protocol", "SASL_PLAINTEXT"),
-        ("sasl.mechanism", broker.mechanism()),
+        (SECURITY_PROTOCOL, "SASL_PLAINTEXT"),
+        (SASL_MECHANISM, broker.mechanism()),
     ];
     let client = ClientConfig::decode(&Properties::default().with_overrides(settings.chain(protocol)));
     client
@@ -136,7 +141,7 @@ pub(super) fn copy_providers(document: &mut Document, broker: &Broker) {
         .any(|(_, value)| value.contains("${"))
     {
         document.heading("The brokers' config providers");
-        for (rest, value) in broker.written.with_prefix("config.providers") {
+        for (rest, value) in broker.written.with_prefix(CONFIG_PROVIDERS) {
             document.set(&format!("config.providers{rest}"), value);
         }
     }

@@ -1,16 +1,20 @@
 //! The file of a node that is only a controller.
 
 use kraft_bridge_config::environment::Image;
+use kraft_bridge_config::keys::{
+    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
+    LOG_DIRS, NODE_ID, PROCESS_ROLES, SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+    ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+};
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 
-use super::broker::{Broker, INTER_BROKER, INTER_BROKER_MECHANISM};
-use super::translate::{self, CONTROL_PLANE, LISTENERS, SECURITY_MAP};
+use super::broker::Broker;
+use super::translate;
 use super::{Context, clients};
 use crate::check::classes::missing_plugin_entries;
 use crate::document::Document;
 use crate::{Node, Stage};
 
-pub(super) const MIGRATION_ENABLE: &str = "zookeeper.metadata.migration.enable";
 /// The keys for reading and writing ZooKeeper. One that ends in a dot is a prefix.
 const ZOOKEEPER_KEYS: [&str; 3] = ["authorizer.zookeeper.url", "password.encoder.", "zookeeper."];
 /// The prefixes of the variables from which the Bitnami image derives a broker listener's login modules.
@@ -26,14 +30,14 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     let quorum = &context.quorum;
     let mut document = broker.file.document.blank();
     document.heading(format!("A controller of cluster {}", context.manifest.cluster_id));
-    document.set("process.roles", "controller");
-    document.set("node.id", &node.id.to_string());
+    document.set(PROCESS_ROLES, "controller");
+    document.set(NODE_ID, &node.id.to_string());
     set_cluster_id(&mut document, context);
-    document.set("log.dirs", &log_dir(context, node));
+    document.set(LOG_DIRS, &log_dir(context, node));
     quorum.add_addresses(&mut document, context.options, stage);
     let endpoint = &context.options.controllers[&node.id];
     document.set(LISTENERS, &format!("{}://{endpoint}", quorum.listener));
-    document.set(SECURITY_MAP, &quorum.map_entry());
+    document.set(LISTENER_SECURITY_PROTOCOL_MAP, &quorum.map_entry());
 
     document.heading("Security of the controller listener");
     quorum.accept_credentials(&mut document);
@@ -106,9 +110,9 @@ fn add_plugin_settings(document: &mut Document, file: &Properties) {
 }
 
 fn connect_to_zookeeper(document: &mut Document, broker: &Broker) {
-    document.set(MIGRATION_ENABLE, "true");
+    document.set(ZOOKEEPER_METADATA_MIGRATION_ENABLE, "true");
     for (key, value) in broker.written.with_prefix("") {
-        if translate::is_listed(&ZOOKEEPER_KEYS, key) && key != MIGRATION_ENABLE {
+        if translate::is_listed(&ZOOKEEPER_KEYS, key) && key != ZOOKEEPER_METADATA_MIGRATION_ENABLE {
             document.set(key, value);
         }
     }
@@ -120,11 +124,15 @@ fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Propertie
     let listener = legacy_control_listener(&broker.resolved);
     let mut add_listener = |key, name: &str| {
         document.set(key, name);
-        document.push(SECURITY_MAP, ',', &format!("{name}:{}", broker.protocol(name)));
+        document.push(
+            LISTENER_SECURITY_PROTOCOL_MAP,
+            ',',
+            &format!("{name}:{}", broker.protocol(name)),
+        );
     };
-    add_listener(INTER_BROKER, &broker.listener);
+    add_listener(INTER_BROKER_LISTENER_NAME, &broker.listener);
     if listener != broker.listener {
-        add_listener(CONTROL_PLANE, &listener);
+        add_listener(CONTROL_PLANE_LISTENER_NAME, &listener);
     }
     let (prefix, protocol) = (listener_prefix(&listener), broker.protocol(&listener));
     if protocol.ends_with("SSL") {
@@ -136,7 +144,7 @@ fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Propertie
     }
     if protocol.starts_with("SASL") {
         copy_bitnami_variables(document, broker, &BITNAMI_USERS);
-        document.set(INTER_BROKER_MECHANISM, broker.mechanism());
+        document.set(SASL_MECHANISM_INTER_BROKER_PROTOCOL, broker.mechanism());
         for (key, value) in clients::sasl_settings(broker, file, &listener) {
             document.set(
                 &format!("{prefix}{}.{key}", broker.mechanism().to_lowercase()),

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{PRINCIPAL_BUILDER_CLASS, SASL_JAAS_CONFIG};
 use kraft_bridge_config::legacy_control_listener;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
 use super::broker::Broker;
-use super::clients::{JAAS, sasl_settings};
-use super::translate::PRINCIPAL_BUILDER;
+use super::clients::sasl_settings;
 use super::{Context, Generator, images};
 use crate::document::Document;
 use crate::{Method, Node, Stage};
@@ -52,13 +52,13 @@ pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Co
 }
 
 fn missing_credentials(broker: &Broker, listener: &str) -> Option<Finding> {
-    let has_credentials = sasl_settings(broker, &broker.written, listener).contains_key(JAAS);
+    let has_credentials = sasl_settings(broker, &broker.written, listener).contains_key(SASL_JAAS_CONFIG);
     if has_credentials || !broker.protocol(listener).starts_with("SASL") {
         return None;
     }
     let cause = broker.file.jaas_file_logins.get(listener)?.as_ref().err()?;
     let problem = format!(
-        "listener {listener} has no {JAAS} for {}, and {cause}",
+        "listener {listener} has no {SASL_JAAS_CONFIG} for {}, and {cause}",
         broker.mechanism()
     );
     Some(Code::BrokerCredentialsUnknown.at(broker.file.path().display().to_string(), problem))
@@ -78,7 +78,8 @@ fn unencrypted_password(broker: &Broker) -> Option<Finding> {
 fn custom_principal_builder(broker: &Broker) -> Option<Finding> {
     let is_custom = |class: &str| !class.is_empty() && !class.starts_with("org.apache.kafka.");
     let mut settings = broker.written.with_prefix("");
-    let (key, class) = settings.find(|(key, class)| key.ends_with(PRINCIPAL_BUILDER) && is_custom(class))?;
+    let (key, class) =
+        settings.find(|(key, class)| key.ends_with(PRINCIPAL_BUILDER_CLASS) && is_custom(class))?;
     let path = broker.file.path().display().to_string();
     Some(Code::PrincipalBuilderNotCopied.at(path, format!("{key} is {class}")))
 }

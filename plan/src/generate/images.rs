@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::environment::{BITNAMI_JAAS_FILE, Image};
+use kraft_bridge_config::keys::SASL_JAAS_CONFIG;
 use kraft_bridge_config::listener_prefix;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
@@ -9,7 +10,6 @@ use kraft_bridge_protocol::text::short_list;
 
 use super::GenerateError;
 use super::broker::Broker;
-use super::clients::JAAS;
 use crate::check::definitions;
 use crate::document::Document;
 
@@ -62,7 +62,7 @@ fn is_ambiguous(document: &Document) -> bool {
 /// Returns a listener for which the Bitnami image would derive a login module that the broker does not have.
 fn replaced_users<'a>(document: &Document, broker: &'a Broker) -> Option<&'a String> {
     let is_changed =
-        |key: &&str| key.ends_with(JAAS) && document.values().get(key) != broker.written.get(key);
+        |key: &&str| key.ends_with(SASL_JAAS_CONFIG) && document.values().get(key) != broker.written.get(key);
     let changed = document.values().keys().filter(is_changed);
     let keys = changed
         .filter(|key| !broker.dynamic.contains_key(*key))

@@ -35,7 +35,6 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use self::broker::Broker;
 pub use self::broker::BrokerFile;
 use self::quorum::Quorum;
-pub(crate) use self::releases::PROTOCOL_VERSION;
 use self::releases::Releases;
 pub use self::releases::ReportedVersions;
 pub use self::revert::revert_config;

@@ -6,17 +6,18 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::environment::Image;
-use kraft_bridge_config::{AUTHORIZER_CLASS, SaslMechanism, listener_prefix, super_users};
+use kraft_bridge_config::keys::{
+    AUTHORIZER_CLASS_NAME, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
+    CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS,
+};
+use kraft_bridge_config::{SaslMechanism, listener_prefix, super_users};
 use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyCluster, ResourceType};
 use kraft_bridge_protocol::Secret;
 
 use super::broker::Broker;
 use super::{Generator, Options, clients};
-use crate::controller_keys::SUPER_USERS;
 use crate::document::Document;
 use crate::{Method, Stage};
-
-const VOTERS: &str = "controller.quorum.voters";
 
 /// The settings of the controller listener.
 pub(super) struct Quorum {
@@ -37,7 +38,7 @@ impl Quorum {
         let (brokers, cluster) = (&generator.brokers, generator.cluster);
         let has_authorizer = brokers
             .iter()
-            .any(|broker| broker.resolved.non_empty(AUTHORIZER_CLASS).is_some());
+            .any(|broker| broker.resolved.non_empty(AUTHORIZER_CLASS_NAME).is_some());
         let protocol = match brokers[0].protocol(&brokers[0].listener) {
             "PLAINTEXT" if !has_authorizer => "PLAINTEXT",
             "PLAINTEXT" | "SASL_PLAINTEXT" => "SASL_PLAINTEXT",
@@ -95,17 +96,17 @@ impl Quorum {
     pub(super) fn add_addresses(&self, document: &mut Document, options: &Options, stage: Stage) {
         // An online migration starts with `kraft.version` 0, which needs static voters.
         if options.has_dynamic_quorum && stage == Stage::Final {
-            document.remove(|key| key == VOTERS);
+            document.remove(|key| key == CONTROLLER_QUORUM_VOTERS);
             let servers = options.controllers.values().join(",");
-            document.set("controller.quorum.bootstrap.servers", &servers);
+            document.set(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, &servers);
         } else {
             let mut voters = options
                 .controllers
                 .iter()
                 .map(|(id, endpoint)| format!("{id}@{endpoint}"));
-            document.set(VOTERS, &voters.join(","));
+            document.set(CONTROLLER_QUORUM_VOTERS, &voters.join(","));
         }
-        document.set("controller.listener.names", &self.listener);
+        document.set(CONTROLLER_LISTENER_NAMES, &self.listener);
     }
 
     /// Returns the login module of a client, with `more` options.
@@ -119,7 +120,7 @@ impl Quorum {
         if !self.uses_sasl() {
             return;
         }
-        document.set("sasl.mechanism.controller.protocol", SaslMechanism::Plain.name());
+        document.set(SASL_MECHANISM_CONTROLLER_PROTOCOL, SaslMechanism::Plain.name());
         if document.image() == Some(Image::Bitnami) {
             // The image builds the login module from these.
             document.set_variable("KAFKA_CONTROLLER_USER", &self.user);
@@ -154,7 +155,7 @@ impl Quorum {
     pub(super) fn disable_unused_acls(&self, document: &mut Document) {
         if self.has_acls && !self.has_authorizer {
             document.heading("The cluster has ACLs, but the brokers did not enforce them");
-            document.set(AUTHORIZER_CLASS, "");
+            document.set(AUTHORIZER_CLASS_NAME, "");
         }
     }
 }

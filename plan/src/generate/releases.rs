@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::log_dirs;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -13,7 +14,6 @@ use super::broker::Broker;
 use super::{GenerateError, Options, invalid};
 use crate::Method;
 
-pub(crate) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 /// The first release whose migration mode is usable (KAFKA-16121).
 const MIGRATION_MIN: KafkaVersion = KafkaVersion(3, 6, 2);
 /// The last release with a ZooKeeper mode.
@@ -113,7 +113,7 @@ impl BrokerRelease {
     fn new(broker: &Broker, cluster: &LegacyCluster, reported: ReportedVersions) -> BrokerRelease {
         let protocol = reported
             .protocol
-            .or_else(|| broker.resolved.get(PROTOCOL_VERSION)?.parse().ok());
+            .or_else(|| broker.resolved.get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
         let payload = cluster
             .brokers
             .get(&broker.id)

@@ -1,10 +1,10 @@
 //! A broker's file for a revert to a newer release than the one that it ran.
 
+use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::legacy::listener_protocols;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
 
-use super::releases::PROTOCOL_VERSION;
 use super::translate::{self, MESSAGE_FORMAT};
 use super::{BrokerFile, GenerateError};
 use crate::Manifest;
@@ -32,7 +32,7 @@ pub fn revert_config(
         translate::keep_defaults(&mut document, &protocols, source, release.into());
     }
     // The logs may have the newest message format, and ZooKeeper is written for the release's own protocol.
-    document.remove(|key| key == PROTOCOL_VERSION || key == MESSAGE_FORMAT);
+    document.remove(|key| key == INTER_BROKER_PROTOCOL_VERSION || key == MESSAGE_FORMAT);
     match document.ineffective_key() {
         Some(key) => Err(original.error(format!(
             "Kafka {release} needs {key}, which the container image cannot set from a variable; revert to \
@@ -77,7 +77,7 @@ mod tests {
             assert_eq!(values.get("authorizer.class.name"), Some(authorizer));
             assert_eq!(values.get("listeners"), listeners);
             assert_eq!(values.get("delete.topic.enable"), Some("false"));
-            assert_eq!(values.get(PROTOCOL_VERSION), None);
+            assert_eq!(values.get(INTER_BROKER_PROTOCOL_VERSION), None);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_config::keys::BROKER_SESSION_TIMEOUT_MS;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
@@ -9,8 +10,7 @@ use super::broker::Broker;
 use super::releases::Releases;
 use super::translate;
 use crate::controller_keys::{
-    AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SESSION_TIMEOUT, TIERED_LIMITS,
-    ZOOKEEPER_SESSION_TIMEOUT,
+    AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS, ZOOKEEPER_SESSION_TIMEOUT,
 };
 use crate::document::Document;
 
@@ -85,7 +85,7 @@ impl SharedSettings {
             }
         }
         if let Some(millis) = self.session_millis {
-            document.set(SESSION_TIMEOUT, &millis.to_string());
+            document.set(BROKER_SESSION_TIMEOUT_MS, &millis.to_string());
         }
     }
 }
@@ -95,6 +95,6 @@ fn session_millis(broker: &Broker) -> Option<u32> {
     let millis = |key| broker.resolved.get(key)?.parse::<u32>().ok();
     let granted = millis(ZOOKEEPER_SESSION_TIMEOUT).map(|millis| millis.min(SESSION_MILLIS_MAX));
     granted
-        .max(millis(SESSION_TIMEOUT))
+        .max(millis(BROKER_SESSION_TIMEOUT_MS))
         .filter(|millis| *millis > SESSION_MILLIS_DEFAULT)
 }

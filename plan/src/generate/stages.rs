@@ -1,14 +1,16 @@
 //! A broker's file in each stage.
 
+use kraft_bridge_config::keys::{
+    ADVERTISED_LISTENERS, BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP,
+    LISTENERS, NODE_ID, PRINCIPAL_BUILDER_CLASS, PROCESS_ROLES, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+};
 use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_config::listener_prefix;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 
 use super::broker::Broker;
-use super::controllers::MIGRATION_ENABLE;
-use super::releases::PROTOCOL_VERSION;
-use super::translate::{self, ADVERTISED, LISTENERS, MESSAGE_FORMAT, PRINCIPAL_BUILDER, SECURITY_MAP};
+use super::translate::{self, MESSAGE_FORMAT};
 use super::{Context, controllers};
 use crate::check::addresses::bound_address;
 use crate::document::Document;
@@ -25,7 +27,7 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
         Stage::Revert(_) => unreachable!("`Manifest::stages` does not list it"),
         Stage::Upgrade => {
             document.heading("Kafka 3.9 with the protocol of the brokers that are not upgraded yet");
-            document.set(PROTOCOL_VERSION, &release.protocol.protocol_name());
+            document.set(INTER_BROKER_PROTOCOL_VERSION, &release.protocol.protocol_name());
             // The message format must not be newer than the protocol.
             if release.protocol < KafkaVersion(0, 11, 0) && broker.written.get(MESSAGE_FORMAT).is_none() {
                 document.set(MESSAGE_FORMAT, &release.protocol.protocol_name());
@@ -33,7 +35,7 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
         }
         Stage::Rollback => {
             document.heading("The protocol version cannot be lowered after migration mode");
-            document.set(PROTOCOL_VERSION, context.releases.migration.name());
+            document.set(INTER_BROKER_PROTOCOL_VERSION, context.releases.migration.name());
         }
         Stage::Migration => {
             translate::add_dynamic_configs(&mut document, broker);
@@ -47,9 +49,9 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
                 translate::for_release(&mut document, context.options.release);
             }
             document.heading("KRaft mode");
-            document.replace("broker.id", "node.id", &broker.id.to_string());
+            document.replace(BROKER_ID, NODE_ID, &broker.id.to_string());
             let roles = node.controller.as_ref().map_or("broker", |_| "broker,controller");
-            document.set("process.roles", roles);
+            document.set(PROCESS_ROLES, roles);
             controllers::set_cluster_id(&mut document, context);
             connect_to_controllers(&mut document, context, broker, stage);
             context.quorum.disable_unused_acls(&mut document);
@@ -61,11 +63,11 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
 
 fn migration_mode(document: &mut Document, context: &Context<'_>, broker: &Broker) {
     document.heading("Migration mode");
-    document.set(MIGRATION_ENABLE, "true");
-    document.set(PROTOCOL_VERSION, context.releases.migration.name());
+    document.set(ZOOKEEPER_METADATA_MIGRATION_ENABLE, "true");
+    document.set(INTER_BROKER_PROTOCOL_VERSION, context.releases.migration.name());
     let id = broker.id.to_string();
-    if broker.resolved.get("broker.id") != Some(&id) {
-        document.set("broker.id", &id);
+    if broker.resolved.get(BROKER_ID) != Some(&id) {
+        document.set(BROKER_ID, &id);
         // Kafka otherwise rejects a configured id from the range of the generated ones.
         document.set("broker.id.generation.enable", "false");
     }
@@ -75,12 +77,16 @@ fn connect_to_controllers(document: &mut Document, context: &Context<'_>, broker
     let quorum = &context.quorum;
     quorum.add_addresses(document, context.options, stage);
     // The key replaces a default, which maps each protocol's name to itself.
-    if document.values().non_empty(SECURITY_MAP).is_none() {
+    if document
+        .values()
+        .non_empty(LISTENER_SECURITY_PROTOCOL_MAP)
+        .is_none()
+    {
         for (name, protocol) in &broker.protocols {
-            document.push(SECURITY_MAP, ',', &format!("{name}:{protocol}"));
+            document.push(LISTENER_SECURITY_PROTOCOL_MAP, ',', &format!("{name}:{protocol}"));
         }
     }
-    document.push(SECURITY_MAP, ',', &quorum.map_entry());
+    document.push(LISTENER_SECURITY_PROTOCOL_MAP, ',', &quorum.map_entry());
     let prefix = listener_prefix(&quorum.listener);
     if quorum.uses_tls() {
         let inter_broker = listener_prefix(&broker.listener);
@@ -114,12 +120,16 @@ fn add_controller_role(document: &mut Document, context: &Context<'_>, broker: &
     document.push(LISTENERS, ',', &format!("{}://{bound}", quorum.listener));
     // Older releases reject an advertised controller listener.
     if bound != *endpoint && context.options.release >= Release::V3_9 {
-        document.push(ADVERTISED, ',', &format!("{}://{endpoint}", quorum.listener));
+        document.push(
+            ADVERTISED_LISTENERS,
+            ',',
+            &format!("{}://{endpoint}", quorum.listener),
+        );
     }
     quorum.accept_credentials(document);
     // A custom builder might not return the principal that is in `super.users`.
-    if document.values().non_empty(PRINCIPAL_BUILDER).is_some() {
-        let key = format!("{}{PRINCIPAL_BUILDER}", listener_prefix(&quorum.listener));
+    if document.values().non_empty(PRINCIPAL_BUILDER_CLASS).is_some() {
+        let key = format!("{}{PRINCIPAL_BUILDER_CLASS}", listener_prefix(&quorum.listener));
         document.set(&key, &format!("{PACKAGE}.DefaultKafkaPrincipalBuilder"));
     }
     context.shared.add_to(document, broker.id, true);

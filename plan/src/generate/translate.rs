@@ -3,8 +3,14 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, AUTHORIZER_CLASS_NAME,
+    CONTROL_PLANE_LISTENER_NAME, HOST_NAME, INTER_BROKER_LISTENER_NAME, INTER_BROKER_PROTOCOL_VERSION,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIR, LOG_DIRS, PRINCIPAL_BUILDER_CLASS,
+    PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL, TRANSACTIONAL_ID_EXPIRATION_MS,
+};
 use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols};
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, protocol_for_listener_name};
+use kraft_bridge_config::{Properties, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -13,16 +19,11 @@ use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
-use super::broker::{Broker, BrokerFile, INTER_BROKER, inter_broker_listener};
-use super::releases::{BrokerRelease, PROTOCOL_VERSION};
+use super::broker::{Broker, BrokerFile, inter_broker_listener};
+use super::releases::BrokerRelease;
 use crate::document::Document;
 
-pub(super) const LISTENERS: &str = "listeners";
-pub(super) const SECURITY_MAP: &str = "listener.security.protocol.map";
-pub(super) const CONTROL_PLANE: &str = "control.plane.listener.name";
 pub(super) const MESSAGE_FORMAT: &str = "log.message.format.version";
-pub(super) const PRINCIPAL_BUILDER: &str = "principal.builder.class";
-pub(super) const ADVERTISED: &str = "advertised.listeners";
 const OLD_PRINCIPAL_BUILDER: &str = "org.apache.kafka.common.security.auth.DefaultPrincipalBuilder";
 const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 
@@ -47,8 +48,8 @@ const REMOVED_IN_4: [&str; 5] = [
 const ZOOKEEPER_ONLY: [&str; 8] = [
     "authorizer.zookeeper.",
     "broker.id.generation.enable",
-    CONTROL_PLANE,
-    PROTOCOL_VERSION,
+    CONTROL_PLANE_LISTENER_NAME,
+    INTER_BROKER_PROTOCOL_VERSION,
     MESSAGE_FORMAT,
     "password.encoder.",
     "reserved.broker.max.id",
@@ -71,9 +72,9 @@ const CHANGED_DEFAULTS: [(&str, KafkaVersion, &str); 3] = [
 ];
 /// Dynamic configs, besides those of a listener, that a KRaft broker needs before it has read the metadata log.
 const NEEDED_AT_STARTUP: [&str; 9] = [
-    ADVERTISED,
+    ADVERTISED_LISTENERS,
     "background.threads",
-    SECURITY_MAP,
+    LISTENER_SECURITY_PROTOCOL_MAP,
     LISTENERS,
     "log.cleaner.threads",
     "num.io.threads",
@@ -102,11 +103,11 @@ pub(super) fn replace_removed_in_3(document: &mut Document, original: &BrokerFil
     let file = original.document.values();
     replace_old_addresses(document, file, source);
     let is_removed_class =
-        |key: &str| key.ends_with(PRINCIPAL_BUILDER) && file.get(key) == Some(OLD_PRINCIPAL_BUILDER);
+        |key: &str| key.ends_with(PRINCIPAL_BUILDER_CLASS) && file.get(key) == Some(OLD_PRINCIPAL_BUILDER);
     document.remove(|key| REMOVED_IN_3.contains(&key) || is_removed_class(key));
     let [authorizer, removed_authorizer] = ZOOKEEPER_AUTHORIZERS;
-    if original.resolved.get(AUTHORIZER_CLASS) == Some(removed_authorizer) {
-        document.set(AUTHORIZER_CLASS, authorizer);
+    if original.resolved.get(AUTHORIZER_CLASS_NAME) == Some(removed_authorizer) {
+        document.set(AUTHORIZER_CLASS_NAME, authorizer);
     }
     rename_protocols(document);
     for (old, new) in RENAMED {
@@ -138,14 +139,14 @@ pub(super) fn may_use_old_addresses(file: &Properties) -> bool {
 
 /// Replaces the names of security protocols that only Kafka 2.x or Hortonworks Data Platform accepts.
 fn rename_protocols(document: &mut Document) {
-    let (file, key) = (document.values().clone(), "security.inter.broker.protocol");
+    let (file, key) = (document.values().clone(), SECURITY_INTER_BROKER_PROTOCOL);
     document.heading("Apache Kafka's names of the security protocols");
     if let Some(name) = file.get(key)
         && protocol_for_listener_name(name).is_some_and(|protocol| protocol != name)
     {
-        document.replace(key, INTER_BROKER, &name.to_uppercase());
+        document.replace(key, INTER_BROKER_LISTENER_NAME, &name.to_uppercase());
     }
-    let mut values = [LISTENERS, SECURITY_MAP]
+    let mut values = [LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP]
         .into_iter()
         .filter_map(|key| file.get(key));
     if values.any(|value| value.contains("PLAINTEXTSASL"))
@@ -154,7 +155,7 @@ fn rename_protocols(document: &mut Document) {
         let mut entries = protocols
             .iter()
             .map(|(name, protocol)| format!("{name}:{protocol}"));
-        document.set(SECURITY_MAP, &entries.join(","));
+        document.set(LISTENER_SECURITY_PROTOCOL_MAP, &entries.join(","));
     }
 }
 
@@ -173,14 +174,14 @@ pub(super) fn keep_defaults(
             document.set(key, value);
         }
     }
-    let (key, added) = ("producer.id.expiration.ms", KafkaVersion(3, 4, 0));
+    let (key, added) = (PRODUCER_ID_EXPIRATION_MS, KafkaVersion(3, 4, 0));
     if (KafkaVersion(0, 11, 0)..added).contains(&source)
         && added <= target
         && document.values().get(key).is_none()
     {
         let millis = document
             .values()
-            .get("transactional.id.expiration.ms")
+            .get(TRANSACTIONAL_ID_EXPIRATION_MS)
             .unwrap_or("604800000")
             .to_owned();
         document.heading(format!(
@@ -201,16 +202,16 @@ pub(super) fn add_dynamic_configs(document: &mut Document, broker: &Broker) {
 /// Removes the settings of ZooKeeper mode, and makes the broker's id its `node.id`.
 pub(super) fn leave_zookeeper_mode(document: &mut Document, broker: &Broker) {
     document.remove(|key| is_listed(&ZOOKEEPER_ONLY, key));
-    let authorizer = broker.resolved.get(AUTHORIZER_CLASS);
+    let authorizer = broker.resolved.get(AUTHORIZER_CLASS_NAME);
     if authorizer.is_some_and(|class| ZOOKEEPER_AUTHORIZERS.contains(&class)) {
-        document.set(AUTHORIZER_CLASS, STANDARD_AUTHORIZER);
+        document.set(AUTHORIZER_CLASS_NAME, STANDARD_AUTHORIZER);
     }
     // The default depends on the container image, and prepare-broker does not rely on Kafka's.
     document.heading("The directory that the broker has been using");
-    match broker.written.non_empty("log.dirs") {
-        Some(directories) => document.set("log.dirs", directories),
+    match broker.written.non_empty(LOG_DIRS) {
+        Some(directories) => document.set(LOG_DIRS, directories),
         None if has_log_dirs(&broker.written) => {}
-        None => document.set("log.dirs", "/tmp/kafka-logs"),
+        None => document.set(LOG_DIRS, "/tmp/kafka-logs"),
     }
 }
 
@@ -286,10 +287,10 @@ pub(super) fn static_dynamic_configs(
 
 /// Returns the keys and values that replace `host.name`, `port` and their `advertised.` variants.
 pub(super) fn listeners_for_old_keys(file: &Properties) -> Vec<(&'static str, String)> {
-    let bound = (file.non_empty("host.name"), file.non_empty("port"));
+    let bound = (file.non_empty(HOST_NAME), file.non_empty("port"));
     let advertised = (
-        file.non_empty("advertised.host.name"),
-        file.non_empty("advertised.port"),
+        file.non_empty(ADVERTISED_HOST_NAME),
+        file.non_empty(ADVERTISED_PORT),
     );
     let replacement = |(key, (host, port)): (&'static str, (Option<&str>, Option<&str>))| {
         if file.non_empty(key).is_some() || (host, port) == (None, None) {
@@ -303,14 +304,14 @@ pub(super) fn listeners_for_old_keys(file: &Properties) -> Vec<(&'static str, St
         let host = if is_ipv6 { &format!("[{host}]") } else { host };
         Some((key, format!("PLAINTEXT://{host}:{port}")))
     };
-    [(LISTENERS, bound), (ADVERTISED, advertised)]
+    [(LISTENERS, bound), (ADVERTISED_LISTENERS, advertised)]
         .into_iter()
         .filter_map(replacement)
         .collect()
 }
 
 pub(super) fn has_log_dirs(file: &Properties) -> bool {
-    file.non_empty("log.dirs").or(file.non_empty("log.dir")).is_some()
+    file.non_empty(LOG_DIRS).or(file.non_empty(LOG_DIR)).is_some()
 }
 
 /// Returns whether `key` is in a list whose entries are prefixes if they end in a dot.

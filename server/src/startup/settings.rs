@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use kraft_bridge_config::keys::{
+    BROKER_ID, BROKER_SESSION_TIMEOUT_MS, DELEGATION_TOKEN_MASTER_KEY, DELEGATION_TOKEN_SECRET_KEY,
+    MIN_INSYNC_REPLICAS, NODE_ID, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, UNCLEAN_LEADER_ELECTION_ENABLE,
+};
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_controller::{ControllerSettings, TokenSecret, group_limit_keys, inherited_keys};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
@@ -212,8 +216,8 @@ pub(crate) fn controller(
             .string("group.streams.assignors")?
             .map_or_else(|| default.streams_assignors.clone(), str::to_owned),
         delete_topic_enabled: flag_or_true(properties, "delete.topic.enable")?,
-        remote_storage: properties.flag("remote.log.storage.system.enable")?,
-        session_timeout: duration("broker.session.timeout.ms", default.session_timeout)?,
+        remote_storage: properties.flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)?,
+        session_timeout: duration(BROKER_SESSION_TIMEOUT_MS, default.session_timeout)?,
         balance_interval: balance.filter(|_| rebalances),
         unclean_interval: duration("unclean.leader.election.interval.ms", default.unclean_interval)?,
         token_secret: token_secret(properties)?,
@@ -256,17 +260,17 @@ pub(crate) fn metrics_address(properties: &Properties) -> Result<Option<SocketAd
 ///
 /// [`ConfigError`] with the file, the key and the fix.
 pub(crate) fn replication(properties: &Properties) -> Result<StaticConfig, ConfigError> {
-    let min_isr = properties.parsed("min.insync.replicas", "a positive number")?;
+    let min_isr = properties.parsed(MIN_INSYNC_REPLICAS, "a positive number")?;
     Ok(StaticConfig {
         min_isr: min_isr.unwrap_or(StaticConfig::default().min_isr),
-        allows_unclean_election: properties.flag("unclean.leader.election.enable")?,
+        allows_unclean_election: properties.flag(UNCLEAN_LEADER_ELECTION_ENABLE)?,
     })
 }
 
 /// Returns the topic config defaults. Validates the two that the controller itself uses.
 fn inherited(properties: &Properties) -> Result<BTreeMap<String, String>, ConfigError> {
-    properties.parsed::<i32>("min.insync.replicas", "a number")?;
-    properties.flag("unclean.leader.election.enable")?;
+    properties.parsed::<i32>(MIN_INSYNC_REPLICAS, "a number")?;
+    properties.flag(UNCLEAN_LEADER_ELECTION_ENABLE)?;
     let mut inherited = BTreeMap::new();
     for key in inherited_keys() {
         if let Some(value) = properties.string(key)? {
@@ -295,7 +299,7 @@ pub(crate) fn static_config(config: &KafkaConfig) -> BTreeMap<String, String> {
         .keys()
         .filter_map(|key| Some((key, properties.get(key)?)));
     let id = config.node_id.to_string();
-    let ids = ["broker.id", "node.id"].map(|key| (key, &*id));
+    let ids = [BROKER_ID, NODE_ID].map(|key| (key, &*id));
     let entries = ids.into_iter().chain(configured);
     entries
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
@@ -309,9 +313,9 @@ fn flag_or_true(properties: &Properties, key: &'static str) -> Result<bool, Conf
 
 /// Returns the delegation token secret, from its current key or the deprecated key of Kafka 3.x.
 pub(crate) fn token_secret(properties: &Properties) -> Result<Option<TokenSecret>, ConfigError> {
-    let secret = match properties.string("delegation.token.secret.key")? {
+    let secret = match properties.string(DELEGATION_TOKEN_SECRET_KEY)? {
         Some(secret) => Some(secret),
-        None => properties.string("delegation.token.master.key")?,
+        None => properties.string(DELEGATION_TOKEN_MASTER_KEY)?,
     };
     Ok(secret.map(|secret| TokenSecret::new(secret.to_owned())))
 }

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{bail, ensure};
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties};
+use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::AUTHORIZER_CLASS_NAME;
 use kraft_bridge_plan::generate::{BrokerFile, revert_config};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
@@ -16,7 +17,7 @@ use crate::task::revert::exports;
 
 /// Prefixes of the keys that the written data, or its checks, depend on.
 const FIXED_KEYS: [&str; 7] = [
-    AUTHORIZER_CLASS,
+    AUTHORIZER_CLASS_NAME,
     "authorizer.zookeeper.url",
     "broker.id",
     "log.dir",

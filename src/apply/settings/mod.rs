@@ -5,6 +5,7 @@ mod read;
 use std::fs;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_migration::finding::{Code, Finding, Severity, accept};
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
@@ -105,7 +106,7 @@ impl Driver<'_> {
         let mut document = self.document(reading.launch)?;
         let path = document.values().path().to_owned();
         let changes = reading.config.update(&mut document, reading.launch.node);
-        if !changes.is_empty() && reading.config.properties().non_empty("process.roles").is_some() {
+        if !changes.is_empty() && reading.config.properties().non_empty(PROCESS_ROLES).is_some() {
             atomic_file::replace_with_mode(&path, &document.to_bytes(), FILE_MODE)?;
             let impact = "this file now has the running value, for `revert --undo`";
             self.console.note(&Vec::from_iter(

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use anyhow::ensure;
 use itertools::Itertools;
+use kraft_bridge_config::keys::SUPER_USERS;
 use kraft_bridge_config::super_users;
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode};
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -102,7 +103,7 @@ impl Cluster<'_> {
             allow_everyone,
             acls,
         );
-        let new_super_users = super_users(broker.settings.get("super.users").map_or("", String::as_str));
+        let new_super_users = super_users(broker.settings.get(SUPER_USERS).map_or("", String::as_str));
 
         let mut differences = Vec::new();
         for (user, resources) in &self.probes.0 {

@@ -9,6 +9,7 @@ use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::environment::Image;
+use kraft_bridge_config::keys::CONFIG_PROVIDERS;
 use kraft_bridge_protocol::text::short_list;
 
 use super::{Cluster, node_list};
@@ -19,7 +20,6 @@ use crate::rehearsal::report::{Check, Status};
 
 pub(super) const NAME: &str = "files";
 
-const PROVIDERS: &str = "config.providers";
 /// The package of Kafka's config providers, which read only files and variables.
 const LOCAL_PROVIDERS: &str = "org.apache.kafka.common.config.provider.";
 
@@ -57,7 +57,7 @@ impl Cluster<'_> {
         let content = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
         let mut values = settings(&node.config.properties);
         if !can_run_providers(&values) {
-            values.remove(PROVIDERS);
+            values.remove(CONFIG_PROVIDERS);
         } else if Image::detect(&content).is_some() {
             values = settings(&Properties::decode(file, &content)?);
         } else {
@@ -76,14 +76,14 @@ impl Cluster<'_> {
 fn can_run_providers(resolved: &Settings) -> bool {
     let mut classes = resolved
         .iter()
-        .filter(|(key, _)| key.starts_with(PROVIDERS) && key.ends_with(".class"));
+        .filter(|(key, _)| key.starts_with(CONFIG_PROVIDERS) && key.ends_with(".class"));
     classes.all(|(_, class)| class.starts_with(LOCAL_PROVIDERS)) && unresolved_keys(resolved).is_empty()
 }
 
 fn unresolved_keys(resolved: &Settings) -> Vec<&str> {
     let references = resolved
         .iter()
-        .filter(|(_, value)| value.contains("${") && resolved.contains_key(PROVIDERS));
+        .filter(|(_, value)| value.contains("${") && resolved.contains_key(CONFIG_PROVIDERS));
     references.map(|(key, _)| key.as_str()).collect()
 }
 

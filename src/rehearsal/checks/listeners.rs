@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use kraft_bridge_config::keys::{SASL_ENABLED_MECHANISMS, SSL_KEYSTORE_LOCATION};
 use kraft_bridge_config::{
     ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism,
 };
@@ -142,7 +143,7 @@ impl Cluster<'_> {
         };
         let store = node.planned.effective_config()?.properties.for_listener(listener);
         let is_shared = store
-            .get("ssl.keystore.location")
+            .get(SSL_KEYSTORE_LOCATION)
             .is_some_and(|path| self.sandbox.is_shared_store(path));
         let mut lenient = client.clone();
         match &mut lenient.tls {
@@ -162,7 +163,7 @@ pub(super) fn client_for(config: &KafkaConfig, listener: &str) -> Result<ClientC
         return client;
     }
     let file = config.properties.for_listener(listener);
-    let enabled = file.get("sasl.enabled.mechanisms").unwrap_or_default();
+    let enabled = file.get(SASL_ENABLED_MECHANISMS).unwrap_or_default();
     // Unlike other credentials, those of SCRAM are valid on every listener.
     let credentials = config
         .broker_client()

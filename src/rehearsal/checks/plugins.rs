@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_config::system_property;
 use kraft_bridge_plan::check::named_classes;
 use kraft_bridge_protocol::text::short_list;
@@ -162,7 +163,7 @@ fn class_path(key: &str, file: &Settings) -> Option<String> {
         return Some(String::new());
     };
     let is_enabled = file
-        .get("remote.log.storage.system.enable")?
+        .get(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)?
         .eq_ignore_ascii_case("true");
     is_enabled.then(|| {
         file.get(&format!("{prefix}class.path"))

@@ -3,10 +3,11 @@
 use std::path::{Component, Path};
 
 use anyhow::bail;
+use kraft_bridge_config::keys::{LISTENERS, LOG_DIRS};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::addresses::{LOOPBACK, is_literal, listeners, reachable};
-use super::{DIRECTORY_KEYS, LISTENERS, Sandbox, SandboxNode};
+use super::{DIRECTORY_KEYS, Sandbox, SandboxNode};
 use crate::rehearsal::nodes::is_store;
 
 impl Sandbox {
@@ -35,7 +36,7 @@ impl Sandbox {
         for node in nodes {
             let origin = node.planned.file().display().to_string();
             // Kafka's defaults for these keys are outside the sandbox.
-            for key in [LISTENERS, "log.dirs"] {
+            for key in [LISTENERS, LOG_DIRS] {
                 if node.settings.get(key).is_none_or(String::is_empty) {
                     bail!("{origin}: {key} is empty, so nothing was started; set it");
                 }

@@ -24,6 +24,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use itertools::Itertools;
+use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 
@@ -39,10 +40,6 @@ pub(super) const BROKER_ADMIN: &str = "REHEARSAL_BROKER";
 /// The listener that is added to controllers for the checks.
 pub(super) const CONTROLLER_ADMIN: &str = "REHEARSAL_CONTROLLER";
 
-const LISTENERS: &str = "listeners";
-const ADVERTISED: &str = "advertised.listeners";
-const VOTERS: &str = "controller.quorum.voters";
-const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 const DIRECTORY_KEYS: [&str; 4] = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"];
 /// Kafka's default `listeners`.
 const DEFAULT_LISTENERS: &str = "PLAINTEXT://:9092";
@@ -168,8 +165,8 @@ fn endpoints(node: &PlannedNode) -> Vec<(String, Endpoint)> {
     let values = [
         bound,
         dynamic(LISTENERS),
-        file.get(ADVERTISED),
-        dynamic(ADVERTISED),
+        file.get(ADVERTISED_LISTENERS),
+        dynamic(ADVERTISED_LISTENERS),
     ];
     let mut endpoints: Vec<_> = values.into_iter().flatten().flat_map(listeners).collect();
     for (_, endpoint) in endpoints

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use kraft_bridge_config::keys::{LISTENERS, PRINCIPAL_BUILDER_CLASS};
 use kraft_bridge_config::listener_prefix;
 
 use super::addresses::listeners;
-use super::{BROKER_ADMIN, DEFAULT_LISTENERS, LISTENERS, SandboxNode};
+use super::{BROKER_ADMIN, DEFAULT_LISTENERS, SandboxNode};
 use crate::rehearsal::nodes::{PlannedNode, Settings};
 
-pub(super) const PRINCIPAL_BUILDER: &str = "principal.builder.class";
 pub(super) const DEFAULT_BUILDER: &str =
     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
@@ -79,7 +79,7 @@ pub(in crate::rehearsal) fn principal_builders(node: &PlannedNode) -> Vec<Princi
 }
 
 fn class(settings: &Settings, listener: &str) -> String {
-    let own = settings.get(&(listener_prefix(listener) + PRINCIPAL_BUILDER));
-    let class = own.or_else(|| settings.get(PRINCIPAL_BUILDER));
+    let own = settings.get(&(listener_prefix(listener) + PRINCIPAL_BUILDER_CLASS));
+    let class = own.or_else(|| settings.get(PRINCIPAL_BUILDER_CLASS));
     class.map_or(DEFAULT_BUILDER, String::as_str).to_owned()
 }

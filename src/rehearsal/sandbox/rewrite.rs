@@ -4,16 +4,17 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    ADVERTISED_LISTENERS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
+};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::addresses::{LOOPBACK, NO_CONTROLLER, is_literal, listeners, redirect};
 use super::security::{added_listeners, added_protocols};
-use super::{
-    ADVERTISED, BOOTSTRAP_SERVERS, CONTROLLER_ADMIN, DEFAULT_LISTENERS, DIRECTORY_KEYS, LISTENERS, Sandbox,
-    SandboxNode, VOTERS,
-};
+use super::{CONTROLLER_ADMIN, DEFAULT_LISTENERS, DIRECTORY_KEYS, Sandbox, SandboxNode};
 use crate::rehearsal::nodes::{PlannedNode, Settings, is_store, settings};
 
 /// Keys that are removed, and why. Their defaults disable the feature.
@@ -75,7 +76,7 @@ impl Sandbox {
                 .iter()
                 .map(|path| path.display())
                 .join(",");
-            settings.insert("log.dirs".to_owned(), log_dirs);
+            settings.insert(LOG_DIRS.to_owned(), log_dirs);
             self.disable_external(&mut settings, omitted);
             self.relocate(planned, &mut settings);
             settings.insert(CLEANER_BUFFER.0.to_owned(), CLEANER_BUFFER.1.to_owned());
@@ -149,8 +150,12 @@ impl Sandbox {
             *value = match key.as_str() {
                 LISTENERS => self.listeners(node, value, added()),
                 // Before Kafka 3.9, a controller listener must not be advertised.
-                ADVERTISED => self.listeners(node, value, added().filter(|name| name != CONTROLLER_ADMIN)),
-                VOTERS | BOOTSTRAP_SERVERS => elements.map(|element| self.controller(element)).join(","),
+                ADVERTISED_LISTENERS => {
+                    self.listeners(node, value, added().filter(|name| name != CONTROLLER_ADMIN))
+                }
+                CONTROLLER_QUORUM_VOTERS | CONTROLLER_QUORUM_BOOTSTRAP_SERVERS => {
+                    elements.map(|element| self.controller(element)).join(",")
+                }
                 key if DIRECTORY_KEYS.contains(&key) && value != "*" => {
                     elements.map(|path| self.directory(node.id(), path)).join(",")
                 }
@@ -158,7 +163,7 @@ impl Sandbox {
             };
         }
         if let Some(map) = settings
-            .get_mut("listener.security.protocol.map")
+            .get_mut(LISTENER_SECURITY_PROTOCOL_MAP)
             .filter(|map| !map.is_empty())
         {
             map.push_str(&added_protocols(node));
@@ -196,7 +201,14 @@ impl Sandbox {
 
 /// Returns true if [`Sandbox::relocate`] rewrites the key.
 fn is_relocated(key: &str) -> bool {
-    [LISTENERS, ADVERTISED, VOTERS, BOOTSTRAP_SERVERS].contains(&key) || DIRECTORY_KEYS.contains(&key)
+    [
+        LISTENERS,
+        ADVERTISED_LISTENERS,
+        CONTROLLER_QUORUM_VOTERS,
+        CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
+    ]
+    .contains(&key)
+        || DIRECTORY_KEYS.contains(&key)
 }
 
 /// Keeps a name, which certificates contain, and replaces an IP address.

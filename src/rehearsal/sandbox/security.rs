@@ -3,11 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, PRINCIPAL_BUILDER_CLASS,
+    SASL_ENABLED_MECHANISMS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+    SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, SUPER_USERS,
+};
 use kraft_bridge_config::{
     ClientConfig, PasswordCredentials, SaslCredentials, SaslMechanism, listener_prefix,
 };
 
-use super::principals::{DEFAULT_BUILDER, PRINCIPAL_BUILDER, principal_builders};
+use super::principals::{DEFAULT_BUILDER, principal_builders};
 use super::{BROKER_ADMIN, CONTROLLER_ADMIN, Sandbox};
 use crate::rehearsal::nodes::{PlannedNode, Settings};
 
@@ -16,11 +21,6 @@ pub(in crate::rehearsal) const ADMIN_USER: &str = "kraft-bridge-rehearsal";
 
 /// Mechanisms that need a KDC or an identity provider.
 const EXTERNAL_MECHANISMS: [&str; 2] = ["GSSAPI", "OAUTHBEARER"];
-const ENABLED_MECHANISMS: &str = "sasl.enabled.mechanisms";
-const INTER_BROKER_MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
-const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
-const HOST_VERIFICATION: &str = "ssl.endpoint.identification.algorithm";
-const PROTOCOL_MAP: &str = "listener.security.protocol.map";
 
 impl Sandbox {
     /// Returns the settings with which the checks authenticate as `user` on an added listener.
@@ -43,9 +43,12 @@ impl Sandbox {
         settings: &mut Settings,
         omitted: &mut BTreeSet<String>,
     ) {
-        if settings.get(PROTOCOL_MAP).is_none_or(String::is_empty) {
+        if settings
+            .get(LISTENER_SECURITY_PROTOCOL_MAP)
+            .is_none_or(String::is_empty)
+        {
             settings.insert(
-                PROTOCOL_MAP.to_owned(),
+                LISTENER_SECURITY_PROTOCOL_MAP.to_owned(),
                 default_protocol_map(node) + &added_protocols(node),
             );
         }
@@ -59,12 +62,12 @@ impl Sandbox {
             self.use_plain(&listener, &builder, users, settings);
         }
         if node.config.roles.controller {
-            append(settings, "controller.listener.names", ",", CONTROLLER_ADMIN);
+            append(settings, CONTROLLER_LISTENER_NAMES, ",", CONTROLLER_ADMIN);
         }
-        append(settings, "super.users", ";", &format!("User:{ADMIN_USER}"));
+        append(settings, SUPER_USERS, ";", &format!("User:{ADMIN_USER}"));
         if !self.verifies_host_names {
-            settings.retain(|key, _| !key.ends_with(HOST_VERIFICATION));
-            settings.insert(HOST_VERIFICATION.to_owned(), String::new());
+            settings.retain(|key, _| !key.ends_with(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM));
+            settings.insert(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM.to_owned(), String::new());
             if settings.keys().any(|key| key.contains("ssl.keystore.")) {
                 omitted.insert(
                     "Kafka's verification of host names, because nodes have IP addresses or share a key store path; \
@@ -79,9 +82,13 @@ impl Sandbox {
     pub(super) fn rewrite_dynamic_security(&self, started: &[&PlannedNode], configs: &mut Settings) {
         for listener in started.iter().flat_map(|node| external_listeners(node)) {
             remove_sasl_keys(&listener, configs);
-            configs.retain(|key, _| key != ENABLED_MECHANISMS && key != INTER_BROKER_MECHANISM);
+            configs.retain(|key, _| {
+                key != SASL_ENABLED_MECHANISMS && key != SASL_MECHANISM_INTER_BROKER_PROTOCOL
+            });
         }
-        configs.retain(|key, _| self.verifies_host_names || !key.ends_with(HOST_VERIFICATION));
+        configs.retain(|key, _| {
+            self.verifies_host_names || !key.ends_with(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM)
+        });
     }
 
     /// Keeps a listener's other mechanisms, or switches it to PLAIN if nodes would have none to connect with.
@@ -98,7 +105,7 @@ impl Sandbox {
             self.use_plain(listener, DEFAULT_BUILDER, &BTreeSet::new(), settings);
         } else {
             settings.insert(
-                listener_prefix(listener) + ENABLED_MECHANISMS,
+                listener_prefix(listener) + SASL_ENABLED_MECHANISMS,
                 remaining.join(","),
             );
         }
@@ -119,9 +126,9 @@ impl Sandbox {
         remove_sasl_keys(listener, settings);
         let prefix = listener_prefix(listener);
         for (key, value) in [
-            (ENABLED_MECHANISMS, "PLAIN"),
+            (SASL_ENABLED_MECHANISMS, "PLAIN"),
             ("plain.sasl.jaas.config", &jaas),
-            (PRINCIPAL_BUILDER, builder),
+            (PRINCIPAL_BUILDER_CLASS, builder),
         ] {
             settings.insert(format!("{prefix}{key}"), value.to_owned());
         }
@@ -167,10 +174,10 @@ fn mechanisms(node: &PlannedNode, listener: &str) -> Vec<String> {
         .iter()
         .any(|opened| opened.name == listener)
     {
-        let own = settings.get(&(listener_prefix(listener) + ENABLED_MECHANISMS));
-        own.or_else(|| settings.get(ENABLED_MECHANISMS))
+        let own = settings.get(&(listener_prefix(listener) + SASL_ENABLED_MECHANISMS));
+        own.or_else(|| settings.get(SASL_ENABLED_MECHANISMS))
     } else {
-        settings.get(CONTROLLER_MECHANISM)
+        settings.get(SASL_MECHANISM_CONTROLLER_PROTOCOL)
     };
     let value = value.map_or(SaslMechanism::DEFAULT.name(), String::as_str);
     value
@@ -183,11 +190,11 @@ fn mechanisms(node: &PlannedNode, listener: &str) -> Vec<String> {
 fn outgoing_key(node: &PlannedNode, listener: &str) -> Option<&'static str> {
     let inter_broker = node.config.inter_broker_listener().ok();
     if node.config.listeners.controller_names[0] == listener {
-        Some(CONTROLLER_MECHANISM)
+        Some(SASL_MECHANISM_CONTROLLER_PROTOCOL)
     } else {
         inter_broker
             .filter(|found| found.name == listener)
-            .map(|_| INTER_BROKER_MECHANISM)
+            .map(|_| SASL_MECHANISM_INTER_BROKER_PROTOCOL)
     }
 }
 

@@ -1,4 +1,5 @@
 use itertools::Itertools;
+use kraft_bridge_config::keys::CONTROLLER_QUORUM_VOTERS;
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
@@ -69,7 +70,7 @@ fn names_are_kept_and_ports_and_directories_are_replaced() {
         controller[LISTENERS],
         "CONTROLLER://c1:9096,REHEARSAL_CONTROLLER://127.0.0.1:9097"
     );
-    assert_eq!(broker[VOTERS], "100@c1:9096");
+    assert_eq!(broker[CONTROLLER_QUORUM_VOTERS], "100@c1:9096");
     assert_eq!(
         broker["log.dirs"],
         "/plan/scratch/1/dir_-data_-a,/plan/scratch/1/dir_-data_-b"
@@ -90,7 +91,7 @@ fn ip_addresses_become_loopback_without_host_name_verification() {
          ssl.keystore.location=/data/1/keystore.jks",
     );
     assert!(broker[LISTENERS].starts_with("PLAINTEXT://127.0.0.1:9094,"));
-    assert_eq!(broker[ADVERTISED], broker[LISTENERS]);
+    assert_eq!(broker[ADVERTISED_LISTENERS], broker[LISTENERS]);
     assert_eq!(broker["ssl.endpoint.identification.algorithm"], "");
     assert_eq!(broker["ssl.keystore.location"], "/data/1/keystore.jks");
     assert!(
@@ -102,7 +103,7 @@ fn ip_addresses_become_loopback_without_host_name_verification() {
 #[test]
 fn voter_at_a_wrong_address_stays_unreachable() {
     let (broker, _) = rewrite_broker("controller.quorum.voters=100@c1:9094");
-    assert_eq!(broker[VOTERS], "100@no-controller.invalid:1");
+    assert_eq!(broker[CONTROLLER_QUORUM_VOTERS], "100@no-controller.invalid:1");
 }
 
 #[test]
@@ -255,7 +256,7 @@ fn guard_rejects_what_the_rewriting_missed() {
     for (key, value) in [
         (LISTENERS, "PLAINTEXT://b1:9092"),
         (LISTENERS, "PLAINTEXT://:9094"),
-        (VOTERS, "100@192.0.2.1:9097"),
+        (CONTROLLER_QUORUM_VOTERS, "100@192.0.2.1:9097"),
         ("plugin.url", "http://localhost/secret"),
         ("log.dirs", "/elsewhere"),
         ("log.dirs", "/plan/scratch/../../elsewhere"),

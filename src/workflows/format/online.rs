@@ -5,6 +5,7 @@
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::Capture;
 use kraft_bridge_migration::legacy::Decoder;
@@ -56,7 +57,7 @@ pub(super) fn identify(
             endpoint.ok_or_else(|| format!("no listener named {listener}")),
         )
     });
-    let versions = config_values("inter.broker.protocol.version", brokers, || {
+    let versions = config_values(INTER_BROKER_PROTOCOL_VERSION, brokers, || {
         PeerPool::for_brokers(&client)
     })?;
     Ok((id, choose_release(&versions, given_release)?))

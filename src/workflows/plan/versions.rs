@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_config::keys::{SECURITY_PROTOCOL, SSL_ENDPOINT_IDENTIFICATION_ALGORITHM};
 use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
@@ -13,8 +14,6 @@ use tokio::task::JoinSet;
 
 use crate::admin::runtime;
 use crate::observe::probe_release;
-
-const PROTOCOL: &str = "security.protocol";
 
 type Versions = BTreeMap<NodeId, KafkaVersion>;
 
@@ -33,12 +32,12 @@ pub(super) fn query(generator: &Generator<'_>, cluster: &LegacyCluster, client: 
 fn releases(brokers: &[(NodeId, &Endpoint, &Broker)], client: &Properties) -> anyhow::Result<Versions> {
     // The probe sends no credentials, and brokers older than 2.0 often have certificates without their host.
     let uses_tls = client
-        .get(PROTOCOL)
+        .get(SECURITY_PROTOCOL)
         .is_some_and(|protocol| protocol.ends_with("SSL"));
     let protocol = if uses_tls { "SSL" } else { "PLAINTEXT" };
     let anonymous = client.with_overrides([
-        (PROTOCOL, protocol),
-        ("ssl.endpoint.identification.algorithm", ""),
+        (SECURITY_PROTOCOL, protocol),
+        (SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, ""),
     ]);
     let settings = ConnectionSettings::new(&ClientConfig::decode(&anonymous)?)?;
     let responses = runtime()?.block_on(async {

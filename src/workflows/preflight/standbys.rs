@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_migration::zk::{EnsembleUri, SCHEME};
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::NodeId;
@@ -19,7 +20,7 @@ use crate::admin::{ConfigValues, QuorumStatus, ReplicaStatus, config_values};
 /// Fails if a key store or trust store of `config` is unusable.
 pub(super) fn wrong_chroots(quorum: &QuorumStatus, config: &ClientConfig) -> anyhow::Result<Vec<String>> {
     let voters = quorum.voters.iter().map(|voter| (voter.node_id, endpoint(voter)));
-    let values = config_values("zookeeper.connect", voters, || Ok(PeerPool::new(config)?.0))?;
+    let values = config_values(ZOOKEEPER_CONNECT, voters, || Ok(PeerPool::new(config)?.0))?;
     Ok(compare(values, quorum.leader_id))
 }
 

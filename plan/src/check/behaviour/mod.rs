@@ -5,6 +5,9 @@ mod tests;
 
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::{
+    BROKER_SESSION_TIMEOUT_MS, MIN_INSYNC_REPLICAS, PRODUCER_ID_EXPIRATION_MS, TRANSACTIONAL_ID_EXPIRATION_MS,
+};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::text::short_list;
@@ -13,9 +16,7 @@ use super::context::Context;
 use super::definitions::{LAST_SOURCE, definition};
 use super::file::File;
 use crate::Stage;
-use crate::controller_keys::{SESSION_TIMEOUT, ZOOKEEPER_SESSION_TIMEOUT};
-
-const MIN_ISR: &str = "min.insync.replicas";
+use crate::controller_keys::ZOOKEEPER_SESSION_TIMEOUT;
 
 /// Compares the final files of a plan with the source release. Reports each change once.
 pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
@@ -34,7 +35,7 @@ pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding
     let strictest = brokers
         .iter()
         .rev()
-        .max_by_key(|file| effective(file, MIN_ISR, context));
+        .max_by_key(|file| effective(file, MIN_INSYNC_REPLICAS, context));
     let min_isr = strictest.into_iter().flat_map(|file| min_isr(file, context));
     findings.into_iter().flatten().chain(min_isr).collect()
 }
@@ -50,15 +51,15 @@ fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Findi
     let was = originals
         .filter_map(|old| number(&old.properties, ZOOKEEPER_SESSION_TIMEOUT, line))
         .max()?;
-    let now = effective(controller, SESSION_TIMEOUT, context)?;
-    let problem = format!("{SESSION_TIMEOUT}={now} replaces {ZOOKEEPER_SESSION_TIMEOUT}={was}");
+    let now = effective(controller, BROKER_SESSION_TIMEOUT_MS, context)?;
+    let problem = format!("{BROKER_SESSION_TIMEOUT_MS}={now} replaces {ZOOKEEPER_SESSION_TIMEOUT}={was}");
     (now < was).then(|| {
         controller
-            .at(Code::BehaviourChanged, SESSION_TIMEOUT, problem)
+            .at(Code::BehaviourChanged, BROKER_SESSION_TIMEOUT_MS, problem)
             .with_advice(
                 "a broker loses its leaderships after a shorter pause",
                 format!(
-                    "to tolerate the same pauses, set {SESSION_TIMEOUT}={was} in each controller's files"
+                    "to tolerate the same pauses, set {BROKER_SESSION_TIMEOUT_MS}={was} in each controller's files"
                 ),
             )
     })
@@ -66,10 +67,10 @@ fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Findi
 
 /// Before Kafka 3.4, producer ids expire after the same time as transactional ids (KIP-854).
 fn earlier_producer_expiration(file: &File<'_>, context: &Context<'_>) -> Option<Finding> {
-    let key = "producer.id.expiration.ms";
+    let key = PRODUCER_ID_EXPIRATION_MS;
     let was = number(
         &file.original?.properties,
-        "transactional.id.expiration.ms",
+        TRANSACTIONAL_ID_EXPIRATION_MS,
         LAST_SOURCE,
     )?;
     let now = effective(file, key, context)?;
@@ -106,14 +107,14 @@ fn min_isr(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     if context.source >= (3, 7) || file.line() < (3, 7) {
         return Vec::new();
     }
-    let default = effective(file, MIN_ISR, context).unwrap_or(1);
+    let default = effective(file, MIN_INSYNC_REPLICAS, context).unwrap_or(1);
     let (mut delayed, mut lowered) = (Vec::new(), Vec::new());
     for (name, topic) in context.cluster.live_topics() {
         let own = context
             .cluster
             .topic_configs
             .get(name)
-            .and_then(|configs| configs.get(MIN_ISR)?.trim().parse().ok());
+            .and_then(|configs| configs.get(MIN_INSYNC_REPLICAS)?.trim().parse().ok());
         let minimum = own.unwrap_or(default);
         let replicas = || {
             topic
@@ -145,11 +146,11 @@ fn min_isr(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     changes
         .map(|(topics, change, impact, fix)| {
             let problem = format!(
-                "in Kafka {}, {MIN_ISR} {change} for {}",
+                "in Kafka {}, {MIN_INSYNC_REPLICAS} {change} for {}",
                 file.release,
                 short_list(topics)
             );
-            file.at(Code::BehaviourChanged, MIN_ISR, problem)
+            file.at(Code::BehaviourChanged, MIN_INSYNC_REPLICAS, problem)
                 .with_advice(impact, fix)
         })
         .collect()

@@ -44,7 +44,7 @@ fn shorter_session_is_reported() {
         ((2, 4), "zookeeper.session.timeout.ms=10000", 1),
     ] {
         assert_eq!(
-            problems(SESSION_TIMEOUT, source, lines, &[]).len(),
+            problems(BROKER_SESSION_TIMEOUT_MS, source, lines, &[]).len(),
             count,
             "{source:?} {lines}"
         );
@@ -81,12 +81,12 @@ fn topics_affected_by_min_insync_replicas_are_named() {
     let (line, topics) = ("min.insync.replicas=2", [("audit", 1), ("orders", 3)]);
 
     assert_eq!(
-        problems(MIN_ISR, (3, 6), line, &topics),
+        problems(MIN_INSYNC_REPLICAS, (3, 6), line, &topics),
         [
             "in Kafka 4.4, min.insync.replicas also applies to acks=0 and acks=1 for orders",
             "in Kafka 4.4, min.insync.replicas is lowered to the number of replicas for audit",
         ]
     );
-    assert_eq!(problems(MIN_ISR, (3, 6), "", &topics).len(), 0);
-    assert_eq!(problems(MIN_ISR, (3, 7), line, &topics).len(), 0);
+    assert_eq!(problems(MIN_INSYNC_REPLICAS, (3, 6), "", &topics).len(), 0);
+    assert_eq!(problems(MIN_INSYNC_REPLICAS, (3, 7), line, &topics).len(), 0);
 }

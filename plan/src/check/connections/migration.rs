@@ -1,14 +1,18 @@
 //! The requirements of a kraft-bridge controller: supported settings, and access to the brokers in migration mode.
 
+use kraft_bridge_config::keys::{
+    INTER_BROKER_LISTENER_NAME, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL, SUPER_USERS,
+};
 use kraft_bridge_config::{SaslCredentials, legacy_control_listener, listener_prefix, super_users};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 
-use super::{Client, Connections, MECHANISMS, is_unresolved};
+use super::{Client, Connections, is_unresolved};
 use crate::Stage;
 use crate::check::file::File;
-use crate::controller_keys::{POLICIES, SUPER_USERS};
+use crate::controller_keys::POLICIES;
 
 /// Reports the settings with which `kraft-bridge serve` would not start.
 pub(super) fn serve_errors(file: &File<'_>) -> Vec<Finding> {
@@ -35,7 +39,7 @@ impl Connections<'_> {
         let Some(config) = &file.config else { return };
         let name = legacy_control_listener(&file.properties);
         let settings = config.broker_client().map(|(_, settings)| settings);
-        let client = self.client(file, &name, "sasl.mechanism.inter.broker.protocol", settings);
+        let client = self.client(file, &name, SASL_MECHANISM_INTER_BROKER_PROTOCOL, settings);
         let principal = client.config.as_ref().and_then(|config| config.principal().ok());
         for broker in files
             .iter()
@@ -50,16 +54,18 @@ impl Connections<'_> {
                     format!("the controller would connect to listener {name}, but {path} expects {expected}");
                 return self.findings.push(file.at(
                     Code::CredentialsRejected,
-                    "inter.broker.listener.name",
+                    INTER_BROKER_LISTENER_NAME,
                     problem,
                 ));
             }
             let listener = broker.properties.for_listener(&name);
-            let dynamic = self
-                .context
-                .cluster
-                .broker_config(broker.id, &format!("{}{MECHANISMS}", listener_prefix(&name)));
-            if let Some(finding) = client.mismatch(broker, &name, dynamic.or(listener.get(MECHANISMS))) {
+            let dynamic = self.context.cluster.broker_config(
+                broker.id,
+                &format!("{}{SASL_ENABLED_MECHANISMS}", listener_prefix(&name)),
+            );
+            if let Some(finding) =
+                client.mismatch(broker, &name, dynamic.or(listener.get(SASL_ENABLED_MECHANISMS)))
+            {
                 return self.findings.push(finding);
             }
             if let Some(principal) = principal
@@ -88,7 +94,7 @@ impl Connections<'_> {
         let (key, user) = (&client.keys[2], &login.user);
         let is_copied = self
             .context
-            .had_value("sasl.jaas.config", file.properties.get(key).unwrap_or_default());
+            .had_value(SASL_JAAS_CONFIG, file.properties.get(key).unwrap_or_default());
         let finding = if let Some(problem) = self.missing_scram_user(user, login.mechanism) {
             client.at(Code::CredentialsRejected, key, problem)
         } else if is_copied || admin == Some(&login.password.0) {

@@ -8,6 +8,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG,
+    SASL_MECHANISM, SASL_MECHANISM_CONTROLLER_PROTOCOL, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
+};
 use kraft_bridge_config::{
     ClientAuth, ClientConfig, ConfigError, KafkaConfig, ListenerConfig, Properties, SaslCredentials,
     SaslMechanism, listener_prefix,
@@ -17,14 +21,12 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use self::certificates::certificate_problem;
 use self::migration::serve_errors;
 use self::principals::unused_logins;
-use super::addresses::{PROTOCOL_MAP, protocol};
+use super::addresses::protocol;
 use super::context::{Context, Scope};
 use super::definitions::list;
 use super::file::{File, error_finding, key_finding};
 use super::stores::{self, Store, Stores};
 use crate::Plan;
-
-const MECHANISMS: &str = "sasl.enabled.mechanisms";
 
 /// One side of a connection that a node or kraft-bridge opens.
 struct Client<'a> {
@@ -162,7 +164,7 @@ impl<'a> Connections<'a> {
                 .push(error_finding(Code::ConfigFileInvalid, path, error))
         };
         let properties = Properties::load(path).inspect_err(invalid).ok()?;
-        let keys = ["security.protocol", "sasl.mechanism", "sasl.jaas.config"];
+        let keys = [SECURITY_PROTOCOL, SASL_MECHANISM, SASL_JAAS_CONFIG];
         self.findings
             .extend(stores::references(&properties, self.context));
         let client = Client {
@@ -204,8 +206,12 @@ impl<'a> Connections<'a> {
         );
         Client {
             stores: stores::of_listener(file, listener, self.context),
-            keys: [PROTOCOL_MAP.to_owned(), mechanism_key.to_owned(), jaas_key],
-            protocol: protocol(file.properties.get(PROTOCOL_MAP), listener),
+            keys: [
+                LISTENER_SECURITY_PROTOCOL_MAP.to_owned(),
+                mechanism_key.to_owned(),
+                jaas_key,
+            ],
+            protocol: protocol(file.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), listener),
             mechanism: mechanism.to_owned(),
             config: self.parsed(&file.properties, !file.is_kraft_bridge, config),
         }
@@ -227,7 +233,7 @@ impl<'a> Connections<'a> {
             file,
             stores: stores::of_listener(file, name, self.context),
             name,
-            protocol: protocol(file.properties.get(PROTOCOL_MAP), name),
+            protocol: protocol(file.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), name),
             host: voter.or_else(|| Some(config.controller_endpoints().ok()?.into_iter().next()?.host)),
             config: listeners
                 .into_iter()
@@ -250,7 +256,7 @@ impl<'a> Connections<'a> {
             clients.push(self.client(
                 file,
                 name,
-                "sasl.mechanism.controller.protocol",
+                SASL_MECHANISM_CONTROLLER_PROTOCOL,
                 config.quorum_client(),
             ));
             if let Some(server) = servers.iter().find(|server| server.name != name) {
@@ -260,7 +266,7 @@ impl<'a> Connections<'a> {
                     server.path()
                 );
                 self.findings
-                    .push(file.at(Code::TopologyMismatch, "controller.listener.names", problem));
+                    .push(file.at(Code::TopologyMismatch, CONTROLLER_LISTENER_NAMES, problem));
             }
         }
         if self.context.scope == Scope::Plan {
@@ -283,7 +289,7 @@ impl<'a> Connections<'a> {
 
     /// Returns why a server and a client would not complete their handshake.
     fn rejection(&self, client: &Client<'_>, server: &Server<'_>) -> Option<Finding> {
-        let enabled = server.stores.properties.get(MECHANISMS);
+        let enabled = server.stores.properties.get(SASL_ENABLED_MECHANISMS);
         if let Some(finding) = client.mismatch(server.file, server.name, enabled) {
             return Some(finding);
         }
@@ -294,7 +300,7 @@ impl<'a> Connections<'a> {
                 return Some(finding);
             }
             if server_tls.client_auth == ClientAuth::Required && tls.identity.is_none() {
-                let key = server.stores.properties.effective_key("ssl.client.auth");
+                let key = server.stores.properties.effective_key(SSL_CLIENT_AUTH);
                 let problem = format!(
                     "no key store is set, but {key} in {} requires a certificate",
                     server.path()
@@ -348,17 +354,18 @@ impl Client<'_> {
     /// Compares the protocol and the mechanism with those of a listener of `server`, which has `enabled` mechanisms.
     fn mismatch(&self, server: &File<'_>, listener: &str, enabled: Option<&str>) -> Option<Finding> {
         let (path, mechanism) = (server.properties.path().display(), &self.mechanism);
-        let expected = protocol(server.properties.get(PROTOCOL_MAP), listener);
+        let expected = protocol(server.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), listener);
         if self.protocol != expected {
             let problem = format!(
-                "the protocol is {}, but {PROTOCOL_MAP} in {path} has {listener}:{expected}",
+                "the protocol is {}, but {LISTENER_SECURITY_PROTOCOL_MAP} in {path} has {listener}:{expected}",
                 self.protocol
             );
             return Some(self.at(Code::CredentialsRejected, &self.keys[0], problem));
         }
         let is_enabled = list(enabled.unwrap_or(SaslMechanism::DEFAULT.name())).any(|name| name == mechanism);
         let problem = format!(
-            "the mechanism is {mechanism}, which is not in {MECHANISMS} of listener {listener} in {path}"
+            "the mechanism is {mechanism}, which is not in {SASL_ENABLED_MECHANISMS} of listener \
+             {listener} in {path}"
         );
         (expected.starts_with("SASL") && !is_enabled)
             .then(|| self.at(Code::CredentialsRejected, &self.keys[1], problem))

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_config::keystore::{pem_certificates, subject};
 use kraft_bridge_config::{ClientAuth, SaslCredentials, listener_prefix};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
@@ -11,7 +12,6 @@ use super::{Client, Connections, Server};
 use crate::check::file::File;
 use crate::check::security::Access;
 use crate::check::stores::Store;
-use crate::controller_keys::SUPER_USERS;
 
 impl Connections<'_> {
     /// Checks that a client is a super user of a controller. ACLs do not apply until a controller has loaded them.
@@ -93,10 +93,11 @@ pub(super) fn unused_logins(server: &Server<'_>, clients: &[Client<'_>]) -> Opti
     let unused = users
         .filter(|user| !used.contains(&format!("User:{user}")))
         .join(", ");
-    let key =
-        server.file.properties.keys().find(|key| {
-            key.starts_with(&listener_prefix(server.name)) && key.ends_with("sasl.jaas.config")
-        })?;
+    let key = server
+        .file
+        .properties
+        .keys()
+        .find(|key| key.starts_with(&listener_prefix(server.name)) && key.ends_with(SASL_JAAS_CONFIG))?;
     let problem = format!("{key} accepts a login as {unused}, which no node of the plan uses");
     (!unused.is_empty()).then(|| server.file.at(Code::SettingChanged, key, problem))
 }

@@ -8,6 +8,7 @@ mod tests;
 use std::path::Path;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::{BROKER_ID, LOG_DIRS, NODE_ID};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
@@ -229,7 +230,7 @@ pub fn reverted_broker(
     };
     let mut findings = node.compare(next, release.line(), None);
     for finding in &mut findings {
-        if matches!(finding.key(), Some("broker.id" | "log.dirs")) {
+        if matches!(finding.key(), Some(BROKER_ID | LOG_DIRS)) {
             *finding = Code::RevertConfigDiffers.at(&finding.path, &finding.problem);
         }
     }
@@ -238,7 +239,7 @@ pub fn reverted_broker(
 
 /// Without an id, or with -1, a broker takes it from `meta.properties`.
 fn other_id(file: &File<'_>) -> Option<Finding> {
-    ["broker.id", "node.id"].into_iter().find_map(|key| {
+    [BROKER_ID, NODE_ID].into_iter().find_map(|key| {
         let id = NodeId(file.properties.get(key)?.parse().ok().filter(|id| *id >= 0)?);
         let problem = format!("{key} would change from {} to {id}", file.id);
         (id != file.id).then(|| file.at(Code::SettingChanged, key, problem))

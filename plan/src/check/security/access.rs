@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, super_users};
+use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, SUPER_USERS};
+use kraft_bridge_config::{Properties, super_users};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
 use kraft_bridge_migration::finding::{Code, Finding};
@@ -12,7 +13,6 @@ use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use crate::check::context::{Context, Scope};
 use crate::check::file::File;
 use crate::check::settings::not_comparable;
-use crate::controller_keys::SUPER_USERS;
 use crate::running::is_opaque;
 
 /// The access that an authorizer grants without an ACL.
@@ -24,7 +24,7 @@ pub(in crate::check) struct Access {
 impl Access {
     /// Returns `None` if there is no authorizer.
     pub(in crate::check) fn new(file: &Properties) -> Option<Access> {
-        file.non_empty(AUTHORIZER_CLASS).map(|_| Access {
+        file.non_empty(AUTHORIZER_CLASS_NAME).map(|_| Access {
             super_users: super_users(file.get(SUPER_USERS).unwrap_or_default()),
             allows_everyone: file.flag(ALLOW_EVERYONE).is_ok_and(|allows| allows),
         })
@@ -115,13 +115,13 @@ fn other_class(file: &File<'_>, old: &Properties) -> Option<Finding> {
         }
     };
     let [was, now] =
-        [old, &file.properties].map(|file| file.non_empty(AUTHORIZER_CLASS).unwrap_or("no authorizer"));
+        [old, &file.properties].map(|file| file.non_empty(AUTHORIZER_CLASS_NAME).unwrap_or("no authorizer"));
     let is_kept =
         translated(was) == translated(now) && !(file.is_zookeeper_mode() && now == STANDARD_AUTHORIZER);
     (!is_kept).then(|| {
         file.at(
             Code::SettingChanged,
-            AUTHORIZER_CLASS,
+            AUTHORIZER_CLASS_NAME,
             format!("{was} would become {now}"),
         )
     })

@@ -1,6 +1,7 @@
 //! The authorizer: its class, its default decision and its super users.
 
-use kraft_bridge_config::{AUTHORIZER_CLASS, KafkaConfig};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::keys::AUTHORIZER_CLASS_NAME;
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
 use kraft_bridge_migration::finding::{Code, Severity};
@@ -28,7 +29,7 @@ pub(super) fn check(
     findings: &mut FileFindings,
 ) {
     let evidence = access_control_evidence(cluster, old);
-    let name = config.properties.get(AUTHORIZER_CLASS);
+    let name = config.properties.get(AUTHORIZER_CLASS_NAME);
     // An empty value is the operator's explicit choice.
     if let (None, Some(evidence)) = (name, &evidence) {
         report_missing(config, evidence, findings);
@@ -43,7 +44,7 @@ pub(super) fn check(
 }
 
 fn report_missing(config: &KafkaConfig, evidence: &str, findings: &mut FileFindings) {
-    let problem = format!("{evidence}, but {AUTHORIZER_CLASS} is not set");
+    let problem = format!("{evidence}, but {AUTHORIZER_CLASS_NAME} is not set");
     if config.roles.controller {
         findings.add(Code::ControllerWithoutAuthorizer, problem);
     } else {

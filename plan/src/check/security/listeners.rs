@@ -1,5 +1,6 @@
 //! Listeners that lose their authentication or encryption.
 
+use kraft_bridge_config::keys::{INTER_BROKER_LISTENER_NAME, SECURITY_INTER_BROKER_PROTOCOL};
 use kraft_bridge_config::{KafkaConfig, Properties, ProtectedListener, Protection, legacy_listeners};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::Code;
@@ -97,7 +98,7 @@ fn lost<'a>(old: impl IntoIterator<Item = &'a ProtectedListener>, new: Protectio
 }
 
 fn inter_broker<'a>(file: &Properties, listeners: &'a [ProtectedListener]) -> Option<&'a ProtectedListener> {
-    let keys = ["inter.broker.listener.name", "security.inter.broker.protocol"];
+    let keys = [INTER_BROKER_LISTENER_NAME, SECURITY_INTER_BROKER_PROTOCOL];
     let name = keys
         .into_iter()
         .filter_map(|key| file.get(key))

@@ -1,7 +1,12 @@
 //! The settings that two configurations must share, and the listeners for which each is compared.
 
 use itertools::Itertools;
-use kraft_bridge_config::{AUTHORIZER_CLASS, Properties, listener_prefix};
+use kraft_bridge_config::keys::{
+    AUTHORIZER_CLASS_NAME, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, PRINCIPAL_BUILDER_CLASS,
+    SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SASL_MECHANISM_CONTROLLER_PROTOCOL,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL, SSL_CLIENT_AUTH, SUPER_USERS,
+};
+use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 
@@ -9,30 +14,28 @@ use crate::check::addresses;
 use crate::check::context::{Context, Scope};
 use crate::check::definitions::{self, list};
 use crate::check::file::{File, Mode};
-use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SUPER_USERS};
-use crate::generate::PROTOCOL_VERSION;
+use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES};
 
 /// Keys that the migration must change, or that another check compares. A final dot makes
 /// an entry a prefix.
 #[rustfmt::skip]
 pub(super) const NOT_COMPARED: [&str; 25] = [
     "broker.id", "broker.id.generation.enable", "node.id", "process.roles", "reserved.broker.max.id",
-    "controller.quorum.auto.join.enable", "controller.quorum.bootstrap.servers", VOTERS,
+    "controller.quorum.auto.join.enable", "controller.quorum.bootstrap.servers", CONTROLLER_QUORUM_VOTERS,
     "config.providers", "config.providers.", "zookeeper.metadata.migration.enable",
-    PROTOCOL_VERSION, "log.message.format.version", "auto.include.jmx.reporter",
+    INTER_BROKER_PROTOCOL_VERSION, "log.message.format.version", "auto.include.jmx.reporter",
     "listeners", "advertised.listeners", "listener.security.protocol.map", "log.dir", "log.dirs",
     "control.plane.listener.name", "inter.broker.listener.name", "security.inter.broker.protocol",
-    AUTHORIZER_CLASS, ALLOW_EVERYONE, SUPER_USERS,
+    AUTHORIZER_CLASS_NAME, ALLOW_EVERYONE, SUPER_USERS,
 ];
 /// The keys that set `listeners` and `advertised.listeners` before Kafka 3.0.
 const OLD_ADDRESSES: [&str; 4] = ["advertised.host.name", "advertised.port", "host.name", "port"];
-const VOTERS: &str = "controller.quorum.voters";
-const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";
 /// Keys that only matter while a node connects to KRaft controllers.
 #[rustfmt::skip]
 pub(super) const KRAFT_ONLY: [&str; 8] = [
     "broker.heartbeat.interval.ms", "broker.session.timeout.ms", "initial.broker.registration.timeout.ms",
-    "controller.listener.names", "controller.quorum.", CONTROLLER_MECHANISM, "metadata.", "early.start.listeners",
+    "controller.listener.names", "controller.quorum.", SASL_MECHANISM_CONTROLLER_PROTOCOL, "metadata.",
+    "early.start.listeners",
 ];
 /// Keys that only matter while a node connects to ZooKeeper.
 pub(super) const ZOOKEEPER_ONLY: [&str; 3] = ["authorizer.zookeeper.", "password.encoder.", "zookeeper."];
@@ -56,16 +59,16 @@ pub(super) fn is_compared(file: &File<'_>, old: &Properties, name: &str, context
     let is_controller_key = is_in(&CONTROLLERS_ONLY, name) || is_in(&POLICIES, name);
     match name {
         // A dynamic quorum has no such key.
-        VOTERS => modes.iter().all(|mode| mode.uses_controllers) && was.and(now).is_some(),
+        CONTROLLER_QUORUM_VOTERS => modes.iter().all(|mode| mode.uses_controllers) && was.and(now).is_some(),
         // The migration raises it, and it must never be lowered.
-        PROTOCOL_VERSION => now
+        INTER_BROKER_PROTOCOL_VERSION => now
             .and_then(release_line)
             .is_some_and(|now| Some(now) < was.and_then(release_line)),
         _ if is_in(&NOT_COMPARED, name) || OLD_ADDRESSES.contains(&name) => false,
         _ if is_in(&KRAFT_ONLY, name) => modes.iter().all(|mode| mode.uses_controllers),
         _ if is_in(&ZOOKEEPER_ONLY, name) => modes[0].uses_zookeeper && file.uses_zookeeper(),
         // A migrating controller also connects to the brokers, and has no plugins yet.
-        "sasl.mechanism.inter.broker.protocol" => file.is_broker,
+        SASL_MECHANISM_INTER_BROKER_PROTOCOL => file.is_broker,
         _ if !file.is_broker && modes[0].uses_zookeeper && !old.keys().any(|key| key.ends_with(name)) => {
             CONTROLLERS_ONLY.contains(&name) || BOTH_ROLES.contains(&name)
         }
@@ -79,7 +82,7 @@ pub(super) fn is_compared(file: &File<'_>, old: &Properties, name: &str, context
 }
 
 pub(super) fn is_per_listener(name: &str) -> bool {
-    name.starts_with("ssl.") || name == "principal.builder.class" || definitions::is_per_mechanism(name)
+    name.starts_with("ssl.") || name == PRINCIPAL_BUILDER_CLASS || definitions::is_per_mechanism(name)
 }
 
 /// Returns the key prefixes of a config for each listener and mechanism that uses it.
@@ -92,7 +95,7 @@ pub(super) fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<S
         let (prefix, is_sasl) = (listener_prefix(&listener), protocol.starts_with("SASL"));
         let mut prefixes = vec![prefix.clone(), String::new()];
         if definitions::is_per_mechanism(name) {
-            let key = "sasl.enabled.mechanisms";
+            let key = SASL_ENABLED_MECHANISMS;
             let enabled =
                 [&file.properties, old].map(|file| file.get(&format!("{prefix}{key}")).or(file.get(key)));
             let mechanisms = enabled
@@ -100,11 +103,11 @@ pub(super) fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<S
                 .flat_map(|enabled| list(enabled.unwrap_or("GSSAPI")))
                 .chain(
                     file.properties
-                        .get(CONTROLLER_MECHANISM)
+                        .get(SASL_MECHANISM_CONTROLLER_PROTOCOL)
                         .filter(|_| !own.contains_key(&listener)),
                 );
             // Brokers read a JAAS config only with both prefixes.
-            prefixes.retain(|_| name != "sasl.jaas.config");
+            prefixes.retain(|_| name != SASL_JAAS_CONFIG);
             for mechanism in mechanisms.filter(|_| is_sasl).dedup() {
                 scopes.push(
                     [
@@ -116,7 +119,7 @@ pub(super) fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<S
             }
         } else if protocol.ends_with("SSL") || !name.starts_with("ssl.") {
             // A SASL listener reads this key only with its own prefix.
-            prefixes.retain(|prefix| !(is_sasl && name == "ssl.client.auth" && prefix.is_empty()));
+            prefixes.retain(|prefix| !(is_sasl && name == SSL_CLIENT_AUTH && prefix.is_empty()));
             scopes.push(prefixes);
         }
     }

@@ -2,11 +2,12 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_migration::finding::{Code, Finding};
 
+use super::CONTROLLERS_ONLY;
 use super::compared::{KRAFT_ONLY, NOT_COMPARED, ZOOKEEPER_ONLY, is_in, scopes};
 use super::value::{Setting, settings_of};
-use super::{CONTROLLERS_ONLY, TIERED_STORAGE};
 use crate::Stage;
 use crate::check::context::{Context, Scope};
 use crate::check::definitions::{self, LAST_SOURCE};
@@ -68,7 +69,7 @@ fn is_unused_feature(file: &File<'_>, name: &str) -> bool {
     name.starts_with("remote.")
         && !file
             .properties
-            .flag(TIERED_STORAGE)
+            .flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
             .is_ok_and(|is_enabled| is_enabled)
 }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use kraft_bridge_config::{AUTHORIZER_CLASS, super_users};
+use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, SUPER_USERS};
+use kraft_bridge_config::super_users;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -12,9 +13,7 @@ use kraft_bridge_protocol::text::short_list;
 
 use super::value::Setting;
 use crate::check::definitions::LAST_SOURCE;
-use crate::controller_keys::{
-    AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SUPER_USERS, TIERED_LIMITS, TIERED_STORAGE,
-};
+use crate::controller_keys::{AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
 
 /// Returns a blocker for each such setting.
 pub(in crate::check) fn disagreements(
@@ -24,7 +23,7 @@ pub(in crate::check) fn disagreements(
     let mut names = [&CONTROLLERS_ONLY[..], &BOTH_ROLES, &POLICIES, &AUTHORIZATION].concat();
     if brokers.iter().any(|(_, old)| {
         old.properties
-            .flag(TIERED_STORAGE)
+            .flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
             .is_ok_and(|is_enabled| is_enabled)
     }) {
         names.extend(TIERED_LIMITS);
@@ -49,7 +48,7 @@ fn disagreement(
         let value = value.unwrap_or_else(|| setting.default(LAST_SOURCE));
         let compared = match name {
             SUPER_USERS => super_users(&value.text).iter().join(";"),
-            AUTHORIZER_CLASS => value.text.is_empty().to_string(),
+            AUTHORIZER_CLASS_NAME => value.text.is_empty().to_string(),
             _ => value.normalized.clone(),
         };
         groups

@@ -14,6 +14,9 @@ mod value;
 use std::collections::BTreeSet;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::{
+    PRODUCER_ID_EXPIRATION_MS, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, SUPER_USERS, TRANSACTIONAL_ID_EXPIRATION_MS,
+};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_migration::finding::{Code, Finding, Severity};
@@ -27,9 +30,7 @@ use super::context::{Context, Scope};
 use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, list};
 use super::file::{File, Mode};
 use super::security::of_authorizer;
-use crate::controller_keys::{
-    BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, SUPER_USERS, TIERED_LIMITS, TIERED_STORAGE,
-};
+use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
 use crate::running::is_opaque;
 
 /// The settings that limit how long messages and offsets are kept.
@@ -126,11 +127,11 @@ fn unsupported(
     context: &Context<'_>,
 ) -> Option<Finding> {
     // Before Kafka 3.4, one setting covered both expirations (KIP-854).
-    let shared = Setting::new("transactional.id.expiration.ms", vec![String::new()]);
+    let shared = Setting::new(TRANSACTIONAL_ID_EXPIRATION_MS, vec![String::new()]);
     let shared = shared
         .lookup(file.line(), |key| file.properties.get(key))
         .unwrap_or_else(|| shared.default(file.line()));
-    if setting.name() == "producer.id.expiration.ms" && was.normalized == shared.normalized {
+    if setting.name() == PRODUCER_ID_EXPIRATION_MS && was.normalized == shared.normalized {
         return None;
     }
     let is_lost = file.line() < context.source
@@ -200,7 +201,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut names = [&CONTROLLERS_ONLY[..], &BOTH_ROLES].concat();
     if file
         .properties
-        .flag(TIERED_STORAGE)
+        .flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
         .is_ok_and(|is_enabled| is_enabled)
     {
         names.extend(TIERED_LIMITS);
@@ -303,7 +304,7 @@ fn is_default(setting: &Setting<'_>, value: &Value, source: ReleaseLine, target:
         return true;
     }
     // `behaviour` compares this setting with the one that applied before.
-    if source < (3, 4) && setting.name() == "producer.id.expiration.ms" {
+    if source < (3, 4) && setting.name() == PRODUCER_ID_EXPIRATION_MS {
         return true;
     }
     let mut lines = definitions::source_lines(source);

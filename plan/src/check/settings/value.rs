@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use kraft_bridge_config::keys::PRINCIPAL_BUILDER_CLASS;
 use kraft_bridge_controller::broker_synonyms;
 use kraft_bridge_metadata::version::ReleaseLine;
 
@@ -17,8 +18,6 @@ const DEPRECATED: [(&str, &str); 5] = [
     ("metrics.jmx.include", "metrics.jmx.whitelist"),
 ];
 const TIMESTAMP_DIFFERENCE: &str = "log.message.timestamp.difference.max.ms";
-/// Some releases declare no default for this config, but apply the same one.
-const PRINCIPAL_BUILDER: &str = "principal.builder.class";
 
 /// One setting, for one listener and mechanism if it depends on them.
 pub(super) struct Setting<'a> {
@@ -96,7 +95,8 @@ impl<'a> Setting<'a> {
 
     /// Returns the default in a release; an empty value if there is none.
     pub(super) fn default(&self, line: ReleaseLine) -> Value {
-        let line = if self.name() == PRINCIPAL_BUILDER {
+        // Some releases declare no default for this config, but apply the same one.
+        let line = if self.name() == PRINCIPAL_BUILDER_CLASS {
             definitions::LAST_SOURCE
         } else {
             line

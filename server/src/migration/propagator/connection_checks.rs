@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_bridge_config::keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL;
 use kraft_bridge_config::listener_prefix;
 use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::format_ids;
@@ -101,7 +102,7 @@ impl ConnectionChecks {
         use ConnectionError as E;
         let tls_keys = || format!("the ssl.* and {}ssl.* keys", listener_prefix(&self.listener));
         let keys = match error {
-            E::UnsupportedMechanism { .. } => "sasl.mechanism.inter.broker.protocol".to_owned(),
+            E::UnsupportedMechanism { .. } => SASL_MECHANISM_INTER_BROKER_PROTOCOL.to_owned(),
             E::Tls(_) | E::TlsName(_) | E::ClosedInHandshake => tls_keys(),
             E::Closed => format!("listener.security.protocol.map and {}", tls_keys()),
             error if error.is_permanent() => self.jaas_key.clone(),

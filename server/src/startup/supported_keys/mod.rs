@@ -4,6 +4,7 @@ mod table;
 #[cfg(test)]
 mod tests;
 
+use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties, SaslMechanism};
 use kraft_bridge_controller::{group_limit_keys, inherited_keys};
 
@@ -24,7 +25,7 @@ pub(crate) fn check_roles(config: &KafkaConfig) -> Result<(), ConfigError> {
         Ok(())
     } else {
         Err(config.properties.invalid(
-            "process.roles",
+            PROCESS_ROLES,
             "combined mode is not supported; run this node with Apache Kafka, or configure a separate \
          controller with its own node.id, directory and process.roles=controller",
         ))

@@ -86,7 +86,7 @@ fn documented_defaults_change_no_setting() {
     }
 }
 
-/// Returns the string literals that look like configuration keys in the product code at or below `path`.
+/// Returns the configuration keys in the product code at or below `path`: literals, and constants of `keys`.
 fn keys_in(path: &Path) -> Vec<String> {
     if path.is_dir() {
         let entries = fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path());
@@ -96,6 +96,10 @@ fn keys_in(path: &Path) -> Vec<String> {
         return entries.flat_map(|entry| keys_in(&entry)).collect();
     }
     let text = fs::read_to_string(path).unwrap();
+    let declared = include_str!("../../../../config/src/keys.rs");
+    if text == declared {
+        return Vec::new();
+    }
     let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
     let is_word = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_alphabetic());
     let is_key =
@@ -103,8 +107,13 @@ fn keys_in(path: &Path) -> Vec<String> {
     let lines = product
         .lines()
         .filter(|line| !line.trim_start().starts_with("//"));
+    let words = Vec::from_iter(product.split(|char: char| !char.is_alphanumeric() && char != '_'));
+    let constants = declared
+        .split('"')
+        .filter(|key| words.contains(&&*key.to_uppercase().replace('.', "_")));
     lines
         .flat_map(|line| line.split('"'))
+        .chain(constants)
         .filter(is_key)
         .map(str::to_owned)
         .collect()
