@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
+use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{FetchResponse, FetchSnapshotResponse};
 use kraft_bridge_raft::observer::{
@@ -14,9 +14,9 @@ use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 use tokio::runtime::Runtime;
 use tokio::time::{Instant, sleep};
 
-use super::QuorumError;
 use super::error::{AclPrincipal, connection_loss};
 use super::uri::QuorumUri;
+use super::{Connection, QuorumError};
 
 /// A read-only client of a live quorum that tracks its position in the metadata log.
 pub(crate) struct LiveQuorum {
@@ -26,7 +26,7 @@ pub(crate) struct LiveQuorum {
     /// Whether a request failed for lack of a ticket or a token since the last response.
     lacks_credentials: bool,
     observer: Observer,
-    connection: Option<(Endpoint, ClientConnection)>,
+    connection: Option<Connection>,
     /// Origin of the monotonic times passed to the observer.
     start: Instant,
 }
@@ -166,7 +166,6 @@ impl LiveQuorum {
                 .handle_snapshot_response(now, server, &response, on_entry),
             Err(error) => {
                 tracing::debug!(%server, %error, "Request failed");
-                self.connection = None;
                 self.observer.handle_failure(now, server, connection_loss(&error));
                 Ok(())
             }
@@ -179,23 +178,13 @@ impl LiveQuorum {
         server: &Endpoint,
         query: &ObserverRequest,
     ) -> Result<ObserverResponse, ConnectionError> {
-        let limit = self.settings.request_timeout;
-        let (_, connection) = match self.connection.take() {
-            Some((endpoint, connection)) if endpoint == *server && !connection.is_expiring() => {
-                self.connection.insert((endpoint, connection))
-            }
-            _ => {
-                let limit = self.settings.setup_timeout(limit);
-                let connection = with_timeout(limit, ClientConnection::open(server, &self.settings)).await?;
-                self.connection.insert((server.clone(), connection))
-            }
-        };
+        self.connection.take_if(|connection| connection.server != *server);
+        let new = || Connection::new(server, &self.settings);
+        let connection = self.connection.get_or_insert_with(new);
         Ok(match query {
-            ObserverRequest::Fetch(request) => {
-                ObserverResponse::Fetch(with_timeout(limit, connection.send(request)).await?)
-            }
+            ObserverRequest::Fetch(request) => ObserverResponse::Fetch(connection.send(request).await?),
             ObserverRequest::FetchSnapshot(request) => {
-                ObserverResponse::FetchSnapshot(with_timeout(limit, connection.send(request)).await?)
+                ObserverResponse::FetchSnapshot(connection.send(request).await?)
             }
         })
     }

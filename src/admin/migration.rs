@@ -2,7 +2,7 @@
 
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
+use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrationResponse, Request};
 
@@ -10,7 +10,7 @@ use super::describe_quorum::describe_quorum;
 use super::error::AclPrincipal;
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
-use super::{QuorumError, reported_endpoint};
+use super::{Connection, QuorumError, reported_endpoint};
 
 /// An error sending a migration request.
 #[derive(Debug, thiserror::Error)]
@@ -109,12 +109,8 @@ pub(super) fn call<R: Request>(
     config: &ClientConfig,
     request: &R,
 ) -> Result<Result<R::Response, ConnectionError>, QuorumError> {
-    let settings = ConnectionSettings::new(config)?;
-    let limit = settings.setup_timeout(settings.request_timeout);
-    Ok(super::runtime()?.block_on(with_timeout(limit, async {
-        let mut connection = ClientConnection::open(server, &settings).await?;
-        connection.send(request).await
-    })))
+    let mut connection = Connection::new(server, &ConnectionSettings::new(config)?);
+    Ok(super::runtime()?.block_on(connection.send(request)))
 }
 
 #[cfg(test)]

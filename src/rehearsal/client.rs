@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
+use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::Request;
+
+use crate::admin;
 
 /// Timeout for a connection or a response. The JVMs are cold and share one host.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection to a port on 127.0.0.1.
-pub(super) struct Connection(ClientConnection);
+pub(super) struct Connection(admin::Connection);
 
 impl Connection {
     /// Connects and authenticates. `host` is only the name that the server's certificate must contain.
@@ -30,14 +32,14 @@ impl Connection {
             host: host.to_owned(),
             port,
         };
-        Ok(Connection(
-            with_timeout(TIMEOUT, ClientConnection::open(&server, &settings)).await?,
-        ))
+        let mut connection = admin::Connection::new(&server, &settings);
+        connection.connect().await?;
+        Ok(Connection(connection))
     }
 
     /// Sends a request and waits for the response.
     pub(super) async fn send<R: Request>(&mut self, request: &R) -> anyhow::Result<R::Response> {
-        let response = with_timeout(TIMEOUT, self.0.send(request)).await;
+        let response = self.0.send(request).await;
         response.map_err(|error| anyhow!("{} failed: the node {error}", R::NAME))
     }
 }
