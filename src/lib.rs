@@ -34,7 +34,7 @@
 //! # anyhow::Ok(())
 //! ```
 
-mod admin;
+pub mod admin;
 mod apply;
 mod broker_dir;
 pub mod cli;

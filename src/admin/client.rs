@@ -17,7 +17,7 @@ use super::QuorumError;
 /// # Errors
 ///
 /// [`QuorumError::Runtime`] if it cannot be created, for example because no file descriptor is left.
-pub(crate) fn runtime() -> Result<&'static Runtime, QuorumError> {
+pub fn runtime() -> Result<&'static Runtime, QuorumError> {
     static RUNTIME: OnceLock<Runtime> = OnceLock::new();
     if let Some(runtime) = RUNTIME.get() {
         return Ok(runtime);
@@ -28,7 +28,7 @@ pub(crate) fn runtime() -> Result<&'static Runtime, QuorumError> {
 }
 
 /// A connection to one server. It is opened on first use, after a failure, and before its SASL session expires.
-pub(crate) struct Connection {
+pub struct Connection {
     pub(super) server: Endpoint,
     settings: ConnectionSettings,
     open: Option<ClientConnection>,
@@ -36,7 +36,7 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Creates a connection without opening it.
-    pub(crate) fn new(server: &Endpoint, settings: &ConnectionSettings) -> Connection {
+    pub fn new(server: &Endpoint, settings: &ConnectionSettings) -> Connection {
         Connection {
             server: server.clone(),
             settings: settings.clone(),
@@ -49,7 +49,7 @@ impl Connection {
     /// # Errors
     ///
     /// [`ConnectionError`].
-    pub(crate) async fn connect(&mut self) -> Result<(), ConnectionError> {
+    pub async fn connect(&mut self) -> Result<(), ConnectionError> {
         self.open = Some(self.take().await?);
         Ok(())
     }
@@ -59,7 +59,7 @@ impl Connection {
     /// # Errors
     ///
     /// [`ConnectionError`]. The connection is closed, and the request is not repeated.
-    pub(crate) async fn send<R: Request>(&mut self, request: &R) -> Result<R::Response, ConnectionError> {
+    pub async fn send<R: Request>(&mut self, request: &R) -> Result<R::Response, ConnectionError> {
         let mut connection = self.take().await?;
         let response = with_timeout(self.settings.request_timeout, connection.send(request)).await?;
         self.open = Some(connection);
@@ -76,7 +76,7 @@ impl Connection {
 }
 
 /// Connections to brokers, opened on first use. Must not be used inside an asynchronous runtime.
-pub(crate) struct BrokerClient {
+pub struct BrokerClient {
     connections: BTreeMap<Endpoint, Connection>,
     settings: ConnectionSettings,
     runtime: &'static Runtime,
@@ -88,7 +88,7 @@ impl BrokerClient {
     /// # Errors
     ///
     /// [`QuorumError`] if a key store or trust store is invalid.
-    pub(crate) fn new(config: &ClientConfig) -> Result<BrokerClient, QuorumError> {
+    pub fn new(config: &ClientConfig) -> Result<BrokerClient, QuorumError> {
         let mut settings = ConnectionSettings::new(config)?;
         settings.requires_controller = false;
         Ok(BrokerClient {
@@ -103,7 +103,7 @@ impl BrokerClient {
     /// # Errors
     ///
     /// [`ConnectionError`].
-    pub(crate) fn connect(&mut self, broker: &Endpoint) -> Result<(), ConnectionError> {
+    pub fn connect(&mut self, broker: &Endpoint) -> Result<(), ConnectionError> {
         self.runtime.block_on(self.connection(broker).connect())
     }
 
@@ -112,7 +112,7 @@ impl BrokerClient {
     /// # Errors
     ///
     /// [`ConnectionError`].
-    pub(crate) fn send<R: Request>(
+    pub fn send<R: Request>(
         &mut self,
         broker: &Endpoint,
         request: &R,

@@ -20,7 +20,7 @@ use super::QuorumError;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Each node's value, or the reason it is unknown.
-pub(crate) type ConfigValues = BTreeMap<NodeId, Result<String, String>>;
+pub type ConfigValues = BTreeMap<NodeId, Result<String, String>>;
 
 /// Queries all `nodes` concurrently for the value of `key`. For a node without an endpoint, its error is
 /// returned unchanged.
@@ -30,7 +30,7 @@ pub(crate) type ConfigValues = BTreeMap<NodeId, Result<String, String>>;
 /// # Errors
 ///
 /// Fails if the runtime cannot be started or `peers` fails.
-pub(crate) fn config_values(
+pub fn config_values(
     key: &'static str,
     nodes: impl Iterator<Item = (NodeId, Result<Endpoint, String>)>,
     peers: impl FnOnce() -> Result<PeerPool, TlsError>,

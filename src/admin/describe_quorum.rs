@@ -40,10 +40,10 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 /// Upper bound on the search. An election finishes sooner if a majority is available.
 const SEARCH_TIMEOUT_MAX: Duration = Duration::from_secs(10);
 /// Maximum number of servers to query, configured or discovered.
-pub(crate) const SERVERS_MAX: usize = 64;
+pub const SERVERS_MAX: usize = 64;
 
 /// Result of querying one server.
-pub(crate) enum QueryResult {
+pub enum QueryResult {
     /// The server is the leader.
     Leader(QuorumStatus),
     /// The server is not the leader. Holds the reason and the controllers that it listed.
@@ -68,7 +68,7 @@ enum ServerState {
 /// # Errors
 ///
 /// [`QuorumError`] if no leader is found, with a reason for each server, or if authorization fails.
-pub(crate) fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<QuorumStatus, QuorumError> {
+pub fn describe_quorum(uri: &QuorumUri, config: &ClientConfig) -> Result<QuorumStatus, QuorumError> {
     let settings = ConnectionSettings::new(config)?;
     super::runtime()?.block_on(async {
         let mut search = LeaderSearch {
@@ -213,9 +213,7 @@ async fn query(server: &Endpoint, settings: &ConnectionSettings) -> Result<Query
 /// # Errors
 ///
 /// [`ConnectionError`] if the controller does not respond.
-pub(crate) async fn query_connection(
-    connection: &mut ClientConnection,
-) -> Result<QueryResult, ConnectionError> {
+pub async fn query_connection(connection: &mut ClientConnection) -> Result<QueryResult, ConnectionError> {
     let response = connection.send(&describe_quorum_request()).await?;
     let cluster = describe_controllers(connection).await;
     let mut result = interpret(&response, cluster.as_ref());

@@ -10,7 +10,7 @@ use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 
 /// An error reading from a live quorum.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum QuorumError {
+pub enum QuorumError {
     /// A key store or trust store is invalid.
     #[error(transparent)]
     Tls(#[from] TlsError),
@@ -45,7 +45,7 @@ pub(crate) enum QuorumError {
 
 /// The client's principal, for messages that suggest an ACL.
 #[derive(Clone, Debug)]
-pub(crate) enum AclPrincipal {
+pub enum AclPrincipal {
     /// The client's configuration determines it.
     Known(String),
     /// The result of the default Kerberos rule; the controllers may have other rules.
@@ -56,7 +56,7 @@ pub(crate) enum AclPrincipal {
 
 impl AclPrincipal {
     /// Returns the principal that a client with this configuration authenticates as.
-    pub(crate) fn new(config: &ClientConfig) -> AclPrincipal {
+    pub fn new(config: &ClientConfig) -> AclPrincipal {
         if let Some(SaslCredentials::Kerberos(credentials)) = &config.credentials
             && let Some(principal) = credentials.login.principal()
         {

@@ -2,26 +2,41 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, bail};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::release::MetadataVersion;
+use kraft_bridge_network::ConnectionError;
+use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, FeatureUpdate, UpdateFeaturesRequest};
 
 use super::migration::{call, leader_endpoint};
-use super::{QuorumUri, describe_quorum};
+use super::{QuorumError, QuorumUri, describe_quorum};
+
+/// An error upgrading feature levels.
+#[derive(Debug, thiserror::Error)]
+pub enum UpgradeError {
+    /// The leader was not found.
+    #[error(transparent)]
+    Quorum(#[from] QuorumError),
+    /// The request to the leader failed.
+    #[error("{0}: {1}")]
+    Leader(Endpoint, #[source] ConnectionError),
+    /// The leader rejected a level with this message.
+    #[error("{0} rejected the upgrade: {1}")]
+    Rejected(Endpoint, String),
+}
 
 /// Raises `metadata.version` and the other features in one request. Levels that are already set stay unchanged.
 ///
 /// # Errors
 ///
 /// Fails if the active controller cannot be reached, or rejects a level.
-pub(crate) fn upgrade_features(
+pub fn upgrade_features(
     uri: &QuorumUri,
     config: &ClientConfig,
     metadata_version: MetadataVersion,
     features: BTreeMap<&str, i16>,
-) -> anyhow::Result<()> {
+) -> Result<(), UpgradeError> {
     let levels = [(METADATA_VERSION, metadata_version.0)]
         .into_iter()
         .chain(features);
@@ -35,16 +50,17 @@ pub(crate) fn upgrade_features(
         ..Default::default()
     };
     let leader = leader_endpoint(&describe_quorum(uri, config)?, uri);
-    let response = call(&leader, config, &request)?.with_context(|| leader.to_string())?;
+    let response =
+        call(&leader, config, &request)?.map_err(|error| UpgradeError::Leader(leader.clone(), error))?;
     let results = response.results.into_iter();
     let mut results = results
         .map(|result| (result.error_code, result.error_message))
         .chain([(response.error_code, response.error_message)]);
     match results.find(|(code, _)| *code != ErrorCode::None) {
-        Some((code, message)) => bail!(
-            "{leader} rejected the upgrade: {}",
-            message.unwrap_or(code.to_string())
-        ),
+        Some((code, message)) => Err(UpgradeError::Rejected(
+            leader,
+            message.unwrap_or(code.to_string()),
+        )),
         None => Ok(()),
     }
 }

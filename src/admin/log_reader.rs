@@ -19,7 +19,7 @@ use super::uri::QuorumUri;
 use super::{Connection, QuorumError};
 
 /// A read-only client of a live quorum that tracks its position in the metadata log.
-pub(crate) struct LiveQuorum {
+pub struct LiveQuorum {
     runtime: &'static Runtime,
     settings: ConnectionSettings,
     principal: AclPrincipal,
@@ -33,7 +33,7 @@ pub(crate) struct LiveQuorum {
 
 /// Outcome of one [`LiveQuorum::read`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ReadOutcome {
+pub enum ReadOutcome {
     /// All records that were committed when the read began were delivered. The next read continues after
     /// them.
     UpTo(ReadProgress),
@@ -48,7 +48,7 @@ impl LiveQuorum {
     /// # Errors
     ///
     /// [`QuorumError`] if a key store or trust store is invalid.
-    pub(crate) fn connect(
+    pub fn connect(
         uri: &QuorumUri,
         config: &ClientConfig,
         cluster_id: Option<&str>,
@@ -80,7 +80,7 @@ impl LiveQuorum {
     ///
     /// [`QuorumError`] if the quorum cannot be read, or the error of `on_entry`. Do not call this again after
     /// `on_entry` fails: records could be repeated or skipped.
-    pub(crate) fn read<E: From<QuorumError>>(
+    pub fn read<E: From<QuorumError>>(
         &mut self,
         mut on_entry: impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<ReadOutcome, E> {

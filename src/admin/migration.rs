@@ -14,7 +14,7 @@ use super::{Connection, QuorumError, reported_endpoint};
 
 /// An error sending a migration request.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum MigrationRequestError {
+pub enum MigrationRequestError {
     /// The leader was not found, or authorization failed.
     #[error(transparent)]
     Quorum(#[from] QuorumError),
@@ -37,7 +37,7 @@ pub(crate) enum MigrationRequestError {
 impl MigrationRequestError {
     /// Returns whether the migration status is merely unavailable: the leader is an Apache Kafka controller,
     /// or the client is not authorized.
-    pub(crate) fn is_unavailable(&self) -> bool {
+    pub fn is_unavailable(&self) -> bool {
         matches!(
             self,
             MigrationRequestError::Quorum(QuorumError::NotAuthorized { .. })
@@ -56,7 +56,7 @@ impl MigrationRequestError {
 /// # Errors
 ///
 /// [`MigrationRequestError`] if the leader is not found or the request fails.
-pub(crate) fn send_migration_request(
+pub fn send_migration_request(
     uri: &QuorumUri,
     config: &ClientConfig,
     request: &OnlineMigrationRequest,
@@ -69,7 +69,7 @@ pub(crate) fn send_migration_request(
 /// # Errors
 ///
 /// Same as [`send_migration_request`].
-pub(crate) fn send_to_leader(
+pub fn send_to_leader(
     status: &QuorumStatus,
     uri: &QuorumUri,
     config: &ClientConfig,

@@ -26,57 +26,57 @@ const OBSERVER_SILENCE_MAX_MS: i64 = 10_000;
 /// The status of a quorum as reported by its leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct QuorumStatus {
+pub struct QuorumStatus {
     /// Cluster ID, or `None` if the release or the `metadata.version` is older than 3.7.
-    pub(crate) cluster_id: Option<String>,
+    pub cluster_id: Option<String>,
     /// Node ID of the leader.
-    pub(crate) leader_id: NodeId,
+    pub leader_id: NodeId,
     /// Current leader epoch.
-    pub(crate) leader_epoch: Epoch,
+    pub leader_epoch: Epoch,
     /// End of the committed records (exclusive), or `None` until the leader knows it.
-    pub(crate) high_watermark: Option<Offset>,
+    pub high_watermark: Option<Offset>,
     /// Largest voter lag in records, or `None` if a voter has not fetched from this leader yet.
-    pub(crate) max_follower_lag: Option<i64>,
+    pub max_follower_lag: Option<i64>,
     /// Longest time since a voter was last caught up, in milliseconds.
-    pub(crate) max_follower_lag_time_ms: Option<i64>,
+    pub max_follower_lag_time_ms: Option<i64>,
     /// The voters, including the leader, sorted by node ID.
-    pub(crate) voters: Vec<ReplicaStatus>,
+    pub voters: Vec<ReplicaStatus>,
     /// The observers that fetched recently, sorted by node ID.
-    pub(crate) observers: Vec<ReplicaStatus>,
+    pub observers: Vec<ReplicaStatus>,
     /// The finalized `metadata.version`, or `None` if the leader did not report it.
     #[serde(skip)]
-    pub(crate) metadata_version: Option<MetadataVersion>,
+    pub metadata_version: Option<MetadataVersion>,
     /// The registered controllers, running or not.
     #[serde(skip)]
-    pub(crate) registered_controllers: BTreeSet<NodeId>,
+    pub registered_controllers: BTreeSet<NodeId>,
 }
 
 /// The status of a voter or observer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplicaStatus {
+pub struct ReplicaStatus {
     /// Node ID.
-    pub(crate) node_id: NodeId,
+    pub node_id: NodeId,
     /// Directory ID, if the replica reported one.
-    pub(crate) directory_id: Option<Uuid>,
+    pub directory_id: Option<Uuid>,
     /// Role in the quorum.
-    pub(crate) role: ReplicaRole,
+    pub role: ReplicaRole,
     /// Log end offset (exclusive).
-    pub(crate) log_end_offset: Option<Offset>,
+    pub log_end_offset: Option<Offset>,
     /// Number of records behind the leader.
-    pub(crate) lag: Option<i64>,
+    pub lag: Option<i64>,
     /// Time of the last fetch on the leader's clock. For the leader itself, the current time.
-    pub(crate) last_fetch_timestamp: Option<Timestamp>,
+    pub last_fetch_timestamp: Option<Timestamp>,
     /// Time at which the replica was last caught up, on the leader's clock.
-    pub(crate) last_caught_up_timestamp: Option<Timestamp>,
+    pub last_caught_up_timestamp: Option<Timestamp>,
     /// The endpoints that the leader reported.
-    pub(crate) endpoints: Vec<ReplicaEndpoint>,
+    pub endpoints: Vec<ReplicaEndpoint>,
 }
 
 /// A replica's role in the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) enum ReplicaRole {
+pub enum ReplicaRole {
     /// The leader.
     Leader,
     /// A voter other than the leader.
@@ -88,13 +88,13 @@ pub(crate) enum ReplicaRole {
 /// One listener of a replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ReplicaEndpoint {
+pub struct ReplicaEndpoint {
     /// Listener name, if the leader reported it.
-    pub(crate) listener: Option<String>,
+    pub listener: Option<String>,
     /// Host name or IP address. IPv6 addresses have no brackets.
-    pub(crate) host: String,
+    pub host: String,
     /// Port.
-    pub(crate) port: i32,
+    pub port: i32,
 }
 
 impl QuorumStatus {
@@ -146,17 +146,17 @@ impl QuorumStatus {
     }
 
     /// Returns the leader's entry in `voters`.
-    pub(crate) fn leader(&self) -> Option<&ReplicaStatus> {
+    pub fn leader(&self) -> Option<&ReplicaStatus> {
         self.voters.iter().find(|voter| voter.node_id == self.leader_id)
     }
 
     /// Returns the time of the response on the leader's clock.
-    pub(crate) fn leader_time(&self) -> Option<Timestamp> {
+    pub fn leader_time(&self) -> Option<Timestamp> {
         self.leader()?.last_fetch_timestamp
     }
 
     /// Returns the registered controllers that are neither voters nor running observers.
-    pub(crate) fn retired_controllers(&self) -> impl Iterator<Item = NodeId> {
+    pub fn retired_controllers(&self) -> impl Iterator<Item = NodeId> {
         let is_running = |observer: &&ReplicaStatus| {
             let times = self.leader_time().zip(observer.last_fetch_timestamp);
             times.is_none_or(|(now, fetched)| now.0.saturating_sub(fetched.0) <= OBSERVER_SILENCE_MAX_MS)
@@ -170,7 +170,7 @@ impl QuorumStatus {
 
 impl ReplicaStatus {
     /// Returns the addresses of the replica's listeners.
-    pub(crate) fn addresses(&self) -> impl Iterator<Item = Endpoint> {
+    pub fn addresses(&self) -> impl Iterator<Item = Endpoint> {
         let listeners = self.endpoints.iter();
         listeners.filter_map(|listener| reported_endpoint(&listener.host, listener.port))
     }

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, ConfigError};
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings};
@@ -18,17 +17,38 @@ use kraft_bridge_protocol::rpc::{
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+use super::QuorumError;
+
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Each node's settings, or the reason why they are unknown.
-pub(crate) type RunningConfigs = BTreeMap<NodeId, Result<RunningConfig, String>>;
+pub type RunningConfigs = BTreeMap<NodeId, Result<RunningConfig, String>>;
+
+#[derive(Debug, thiserror::Error)]
+enum QueryError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    Client(#[from] QuorumError),
+    #[error(transparent)]
+    Connection(#[from] ConnectionError),
+    #[error("no response within {:?}", RESPONSE_TIMEOUT)]
+    Timeout,
+    #[error("the DescribeConfigs response is empty")]
+    Empty,
+    #[error("DescribeConfigs failed with {0}")]
+    Rejected(ErrorCode),
+}
 
 /// Queries all `nodes` concurrently. Must not be called from an async runtime.
-pub(crate) fn running_configs<'a>(
+pub fn running_configs<'a>(
     nodes: impl Iterator<Item = (NodeId, &'a Endpoint)>,
-    client: anyhow::Result<ClientConfig>,
+    client: Result<ClientConfig, ConfigError>,
 ) -> RunningConfigs {
-    let prepared = client.and_then(|client| Ok((ConnectionSettings::new(&client)?, super::runtime()?)));
+    let prepared = client.map_err(QueryError::from).and_then(|client| {
+        let settings = ConnectionSettings::new(&client).map_err(QuorumError::from)?;
+        Ok((settings, super::runtime()?))
+    });
     let (mut settings, runtime) = match prepared {
         Ok(prepared) => prepared,
         Err(error) => return nodes.map(|(id, _)| (id, Err(error.to_string()))).collect(),
@@ -40,11 +60,8 @@ pub(crate) fn running_configs<'a>(
             let (endpoint, settings) = (endpoint.clone(), settings.clone());
             requests.spawn(async move {
                 let result = timeout(RESPONSE_TIMEOUT, query(id, &endpoint, &settings)).await;
-                let result = result.with_context(|| format!("no response within {RESPONSE_TIMEOUT:?}"));
-                (
-                    id,
-                    result.flatten().map_err(|error| format!("{endpoint}: {error}")),
-                )
+                let result = result.unwrap_or(Err(QueryError::Timeout));
+                (id, result.map_err(|error| format!("{endpoint}: {error}")))
             });
         }
         requests.join_all().await.into_iter().collect()
@@ -55,7 +72,7 @@ async fn query(
     id: NodeId,
     endpoint: &Endpoint,
     settings: &ConnectionSettings,
-) -> anyhow::Result<RunningConfig> {
+) -> Result<RunningConfig, QueryError> {
     let mut connection = ClientConnection::open(endpoint, settings).await?;
     let mut config = describe_configs(&mut connection, id).await?;
     match connection.send(&DescribeLogDirsRequest::default()).await {
@@ -66,7 +83,10 @@ async fn query(
     Ok(config)
 }
 
-async fn describe_configs(connection: &mut ClientConnection, id: NodeId) -> anyhow::Result<RunningConfig> {
+async fn describe_configs(
+    connection: &mut ClientConnection,
+    id: NodeId,
+) -> Result<RunningConfig, QueryError> {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
             resource_type: ConfigResource::Broker.code(),
@@ -90,7 +110,8 @@ async fn describe_configs(connection: &mut ClientConnection, id: NodeId) -> anyh
             .pop()
             .map(|it| (it.error_code, RunningConfig::from_described(&it.configs))),
     };
-    let (error, config) = result.context("the DescribeConfigs response is empty")?;
-    ensure!(error == ErrorCode::None, "DescribeConfigs failed with {error}");
-    Ok(config)
+    match result.ok_or(QueryError::Empty)? {
+        (ErrorCode::None, config) => Ok(config),
+        (error, _) => Err(QueryError::Rejected(error)),
+    }
 }

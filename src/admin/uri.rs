@@ -7,13 +7,13 @@ use itertools::Itertools;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 /// Prefix of a quorum URI.
-pub(crate) const SCHEME: &str = "kafka://";
+pub const SCHEME: &str = "kafka://";
 
 /// The addresses of some or all controllers of a quorum, parsed from `kafka://host1:9093,host2:9093`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuorumUri {
     /// At least one address, in the order given.
-    pub(crate) servers: Vec<Endpoint>,
+    pub servers: Vec<Endpoint>,
 }
 
 /// An error parsing a quorum URI.
@@ -61,7 +61,7 @@ impl fmt::Display for QuorumUri {
 }
 
 /// Returns the endpoint that a response names; `None` if the port is out of range.
-pub(crate) fn reported_endpoint(host: &str, port: i32) -> Option<Endpoint> {
+pub fn reported_endpoint(host: &str, port: i32) -> Option<Endpoint> {
     let (host, port) = (host.to_owned(), port.try_into().ok()?);
     Some(Endpoint { host, port })
 }

@@ -233,12 +233,12 @@ fn upgrade(plan: &Plan) -> anyhow::Result<()> {
         features.insert(KRAFT_VERSION, 1);
     }
     let quorum = Quorum::for_plan(plan)?;
-    upgrade_features(
+    Ok(upgrade_features(
         &quorum.uri,
         &quorum.config()?,
         target.metadata_version(),
         features,
-    )
+    )?)
 }
 
 fn describe(blockers: &[Blocker]) -> String {

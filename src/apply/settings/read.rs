@@ -186,8 +186,8 @@ impl Driver<'_> {
             .filter_map(|node| Some((node.id, node.broker.as_ref()?)));
         let controllers = nodes.iter().filter(|node| node.broker.is_none());
         let controllers = controllers.filter_map(|node| Some((node.id, node.controller.as_ref()?)));
-        let [for_brokers, for_controllers] = [self.plan.broker_client(), self.plan.controller_client()]
-            .map(|path| ClientConfig::load(&path).map_err(anyhow::Error::from));
+        let [for_brokers, for_controllers] =
+            [self.plan.broker_client(), self.plan.controller_client()].map(|path| ClientConfig::load(&path));
         let mut described = running_configs(brokers, for_brokers);
         described.extend(running_configs(controllers, for_controllers));
         described

@@ -87,7 +87,7 @@ fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Ge
             let registered = generator
                 .endpoints()
                 .filter(|(id, _)| cluster.brokers.contains_key(id));
-            let running = running_configs(registered, ClientConfig::decode(&client).map_err(Into::into));
+            let running = running_configs(registered, ClientConfig::decode(&client));
             (
                 versions::query(&generator, &cluster, &client),
                 running,
