@@ -36,7 +36,7 @@
 
 pub mod admin;
 mod apply;
-mod broker_dir;
+pub mod broker_dir;
 pub mod cli;
 mod clock;
 mod data_check;

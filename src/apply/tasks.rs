@@ -13,7 +13,7 @@ use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 use super::console::Console;
 use super::executor::{Exchange, Executor};
 use super::{files, operations};
-use crate::data_check::offsets_file;
+use crate::broker_dir::offsets_file;
 use crate::task::{Request, Response};
 
 /// Creates a node's request.

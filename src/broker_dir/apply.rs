@@ -12,13 +12,14 @@ use kraft_bridge_raft::storage::{atomic_file, private};
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 
+use super::BrokerDirError;
 use super::journal::FILE_NAME as JOURNAL;
 use super::plan::PreparePlan;
 use super::scan::LogDir;
 use super::step::{FileChange, FileContent, FileStep};
 
 /// File operations on a log directory. They are durable on return, and atomic per file.
-pub(crate) trait FileOps {
+pub trait FileOps {
     /// Creates or replaces files.
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError>;
     /// Renames a file within a log directory.
@@ -37,15 +38,15 @@ pub(crate) trait FileOps {
     fn set_access(&mut self, path: &Path, access: Access) -> Result<(), FileError>;
     /// Creates or replaces a file with the owner, mode and modification time of `original`. Unlike the other
     /// operations, it can leave a partial file.
-    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> anyhow::Result<()>;
+    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> Result<(), BrokerDirError>;
 }
 
 /// A function that streams the content of a file.
-pub(crate) type Fill<'a> = &'a dyn Fn(&mut dyn Write) -> anyhow::Result<()>;
+pub type Fill<'a> = &'a dyn Fn(&mut dyn Write) -> Result<(), BrokerDirError>;
 
 /// The owner and the mode of a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Access {
+pub struct Access {
     uid: u32,
     gid: u32,
     mode: u32,
@@ -76,7 +77,7 @@ impl Access {
 
 /// [`FileOps`] on the real file system.
 #[derive(Debug)]
-pub(crate) struct Disk;
+pub struct Disk;
 
 impl FileOps for Disk {
     fn replace(&mut self, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
@@ -121,7 +122,7 @@ impl FileOps for Disk {
         applied.map_err(FileError::at(path, "set the owner and the mode"))
     }
 
-    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> anyhow::Result<()> {
+    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> Result<(), BrokerDirError> {
         let original = fs::metadata(original).map_err(FileError::at(original, "stat"))?;
         if_exists(fs::remove_file(path)).map_err(FileError::at(path, "remove"))?;
         let file = private::create_file(path)?;
@@ -143,11 +144,7 @@ impl FileOps for Disk {
 ///
 /// [`FileError`] if a file operation fails. The journals cover the completed steps, so a new plan can finish
 /// or undo them.
-pub(crate) fn apply(
-    plan: &PreparePlan,
-    directories: &[LogDir],
-    files: &mut dyn FileOps,
-) -> Result<(), FileError> {
+pub fn apply(plan: &PreparePlan, directories: &[LogDir], files: &mut dyn FileOps) -> Result<(), FileError> {
     if plan.is_empty() {
         return Ok(());
     }

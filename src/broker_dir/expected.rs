@@ -8,41 +8,43 @@ use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionId, Uuid};
 
 /// Expected contents of one broker's log directories.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ExpectedState {
-    pub(crate) cluster_id: String,
+pub struct ExpectedState {
+    /// Id of the cluster.
+    pub cluster_id: String,
     /// True if the source has no id. Its brokers may then be too old to write `meta.properties`.
-    pub(crate) is_cluster_id_derived: bool,
+    pub is_cluster_id_derived: bool,
     /// Topics that are migrated.
-    pub(crate) topics: BTreeMap<String, ExpectedTopic>,
+    pub topics: BTreeMap<String, ExpectedTopic>,
     /// Topics that are pending deletion and are not migrated.
-    pub(crate) pending_deletions: BTreeSet<String>,
+    pub pending_deletions: BTreeSet<String>,
     /// The ids that `migrate` derives for those topics if it keeps them. It may have read the
     /// `delete.topic.enable` of another broker.
-    pub(crate) ids_if_kept: BTreeMap<String, Uuid>,
+    pub ids_if_kept: BTreeMap<String, Uuid>,
 }
 
 /// A topic and its replicas on this broker.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct ExpectedTopic {
+pub struct ExpectedTopic {
     /// Topic id after the migration.
-    pub(crate) id: Uuid,
+    pub id: Uuid,
     /// True if the source has no id for the topic and `id` was derived.
-    pub(crate) is_id_derived: bool,
+    pub is_id_derived: bool,
     /// Partitions assigned to this broker.
-    pub(crate) replicas: BTreeMap<PartitionId, ExpectedReplica>,
+    pub replicas: BTreeMap<PartitionId, ExpectedReplica>,
 }
 
 /// A replica assigned to this broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ExpectedReplica {
-    pub(crate) sync: ReplicaSync,
+pub struct ExpectedReplica {
+    /// Whether the replica is in sync.
+    pub sync: ReplicaSync,
     /// Last leader epoch of the partition. The next leader gets a higher one.
-    pub(crate) leader_epoch: LeaderEpoch,
+    pub leader_epoch: LeaderEpoch,
 }
 
 /// Replication state of a replica when the cluster was stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ReplicaSync {
+pub enum ReplicaSync {
     /// In the ISR: it can become leader, so it must have every committed message.
     InSync,
     /// The sole replica: no other broker has its messages.
@@ -53,7 +55,7 @@ pub(crate) enum ReplicaSync {
 
 impl ExpectedState {
     /// Computes the expected state of broker `node`.
-    pub(crate) fn for_broker(node: NodeId, cluster_id: &str, cluster: &LegacyCluster) -> ExpectedState {
+    pub fn for_broker(node: NodeId, cluster_id: &str, cluster: &LegacyCluster) -> ExpectedState {
         let topics = cluster
             .live_topics()
             .map(|(name, topic)| {

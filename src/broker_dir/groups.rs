@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, PartitionId, ProducerId, Timestamp};
 
+use super::GroupOffsets;
 use super::coordinator::schemas::{OffsetCommitValue, decode, key_string};
 use super::records::{Record, RecordError};
-use crate::data_check::GroupOffsets;
 
 /// Type of a transaction marker that commits.
 const COMMIT: i16 = 1;

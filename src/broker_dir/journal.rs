@@ -16,26 +16,26 @@ use super::replica_name::NAME_BYTES_MAX;
 use super::step::{FileChange, FileStep};
 
 /// File name of the journal in a log directory.
-pub(crate) const FILE_NAME: &str = ".kraft-bridge-undo";
+pub const FILE_NAME: &str = ".kraft-bridge-undo";
 const VERSION: u32 = 1;
 
 /// The changes made to one log directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(crate) struct Journal {
+pub struct Journal {
     version: u32,
     /// True if a KRaft broker has run on the prepared directory, which makes undo impossible.
-    pub(crate) ran_in_kraft_mode: bool,
+    pub ran_in_kraft_mode: bool,
     /// Broker epoch of the shutdown after which strays were restored (-1 if unknown); `None` if none were.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) restored_after_epoch: Option<i64>,
+    pub restored_after_epoch: Option<i64>,
     /// Changes by path, relative to the log directory.
-    pub(crate) changes: BTreeMap<String, FileChange>,
+    pub changes: BTreeMap<String, FileChange>,
 }
 
 /// Failure to decode a journal.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum JournalError {
+pub enum JournalError {
     /// The file is not valid JSON or does not match the schema.
     #[error("not a valid kraft-bridge undo journal: {0}")]
     Syntax(#[from] serde_json::Error),
@@ -64,7 +64,7 @@ impl Journal {
     /// # Errors
     ///
     /// [`JournalError`] if the journal is malformed or has an unsupported version.
-    pub(crate) fn decode(content: &[u8]) -> Result<Journal, JournalError> {
+    pub fn decode(content: &[u8]) -> Result<Journal, JournalError> {
         let journal: Journal = serde_json::from_slice(content)?;
         if journal.version != VERSION {
             return Err(JournalError::Version(journal.version));
@@ -80,7 +80,7 @@ impl Journal {
     }
 
     /// Encodes the journal as JSON.
-    pub(crate) fn encode(&self) -> Vec<u8> {
+    pub fn encode(&self) -> Vec<u8> {
         let mut text = serde_json::to_vec_pretty(self)
             .expect("a journal contains only strings and maps with string keys");
         text.push(b'\n');
@@ -88,7 +88,7 @@ impl Journal {
     }
 
     /// Records steps before they are executed. Keeps the original content of each file.
-    pub(crate) fn record(&mut self, steps: &[FileStep]) {
+    pub fn record(&mut self, steps: &[FileStep]) {
         for step in steps {
             let recorded = self
                 .changes
@@ -104,7 +104,7 @@ impl Journal {
 }
 
 /// Returns a name for moving `file` aside, for which `taken` is false.
-pub(crate) fn aside_name(file: &str, taken: impl Fn(&str) -> bool) -> String {
+pub fn aside_name(file: &str, taken: impl Fn(&str) -> bool) -> String {
     let mut name = format!("{ASIDE_PREFIX}{}", file.replace('/', "."));
     // Leave room for a numeric suffix.
     if name.len() > NAME_BYTES_MAX - 10 {

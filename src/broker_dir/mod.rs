@@ -27,19 +27,21 @@
 
 mod apply;
 mod commits;
-pub(crate) mod coordinator;
+pub mod coordinator;
+mod error;
 mod expected;
 mod groups;
 mod journal;
 mod offsets;
-pub(crate) mod old_formats;
-pub(crate) mod ownership;
+mod offsets_file;
+pub mod old_formats;
+pub mod ownership;
 mod plan;
 mod producers;
 mod recording;
 mod records;
 mod replica_name;
-pub(crate) mod revert;
+pub mod revert;
 mod scan;
 mod segments;
 mod step;
@@ -51,23 +53,39 @@ mod testing;
 mod tests;
 mod transactions;
 mod undo;
+mod voter;
 
-pub(crate) use apply::{Disk, apply};
-pub(crate) use expected::ExpectedState;
-pub(crate) use journal::{FILE_NAME as JOURNAL, aside_name};
+pub use apply::{Access, Disk, FileOps, Fill, apply};
+pub use error::BrokerDirError;
+pub use expected::{ExpectedReplica, ExpectedState, ExpectedTopic, ReplicaSync};
+pub use journal::{FILE_NAME as JOURNAL, Journal, JournalError, aside_name};
 use kraft_bridge_protocol::NodeId;
-pub(crate) use offsets::epoch_end_offset;
-pub(crate) use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};
-pub(crate) use scan::{HIGH_WATERMARKS, LogDir, lock, log_dirs, probe_locks};
-pub(crate) use step::{FileChange, FileStep};
-pub(crate) use transactions::read_logs;
-pub(crate) use undo::UndoPlan;
+pub use offsets::epoch_end_offset;
+pub use offsets_file::{
+    BrokerOffsets, GroupOffsets, OFFSETS_SUFFIX, OFFSETS_VERSION, ReplicaOffsets, offsets_file,
+};
+pub use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};
+pub use recording::require_zookeeper_mode;
+pub use records::RecordError;
+pub use replica_name::{ReplicaKind, ReplicaName};
+pub use scan::{
+    HIGH_WATERMARKS, JournalState, LogDir, MetadataPartition, ReplicaDir, ScanError, lock, log_dir_paths,
+    log_dirs, probe_locks,
+};
+pub use segments::Segments;
+pub use step::{FileChange, FileContent, FileStep};
+pub use transactions::read_logs;
+pub use undo::{UndoDirectory, UndoError, UndoPlan, UndoStep};
+pub use voter::{ListedVoters, ReadVotersError, VoterMismatchError, voter_directory_id};
+
+/// The topic that stores committed offsets.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The broker that owns the log directories.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct BrokerNode {
+pub struct BrokerNode {
     /// `node.id`, formerly `broker.id`.
-    pub(crate) id: NodeId,
+    pub id: NodeId,
     /// True for a combined node, whose `__cluster_metadata-0` may have been written by `migrate`.
-    pub(crate) is_controller: bool,
+    pub is_controller: bool,
 }

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufReader, Read};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
@@ -27,48 +27,19 @@ use super::records::{self, RecordError};
 use super::replica_name::ReplicaKind;
 use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, file_names, leader_epochs, read};
 use super::segments::SegmentFile;
-use crate::data_check::{GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
+use super::{BrokerDirError, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 
 /// Offsets by topic and partition.
 type Checkpoint = BTreeMap<(String, PartitionId), Offset>;
 
-/// Failure to read the offsets in a log directory.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum OffsetsError {
-    /// A file cannot be read.
-    #[error(transparent)]
-    File(#[from] FileError),
-    /// A segment of `__transaction_state` is unreadable or corrupt.
-    #[error(transparent)]
-    Transactions(#[from] anyhow::Error),
-    /// A checkpoint file has a line that is not `topic partition offset`.
-    #[error("{}: malformed entry {line:?}; start and stop the old broker to rewrite the file", path.display())]
-    Checkpoint {
-        /// The file.
-        path: PathBuf,
-        /// The line.
-        line: String,
-    },
-    /// A batch of `__consumer_offsets` cannot be decoded.
-    #[error("{}, position {position}: {error}; inspect the segment with kafka-dump-log.sh", path.display())]
-    Batch {
-        /// The segment.
-        path: PathBuf,
-        /// Position of the batch in bytes.
-        position: u64,
-        /// The cause.
-        error: RecordError,
-    },
-}
-
 /// Returns the offsets of the current replicas in a scanned log directory.
 ///
 /// # Errors
 ///
-/// [`OffsetsError`] names the file that cannot be read or decoded.
-pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>, OffsetsError> {
+/// [`BrokerDirError`] names the file that cannot be read or decoded.
+pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>, BrokerDirError> {
     let log_starts = checkpoint(&directory.path.join(LOG_START_OFFSETS))?;
     let high_watermarks = checkpoint(&directory.path.join(HIGH_WATERMARKS))?;
     let replicas = directory.replicas.iter();
@@ -88,11 +59,7 @@ pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>,
 /// # Errors
 ///
 /// [`FileError`] if its leader epoch checkpoint cannot be read.
-pub(crate) fn epoch_end_offset(
-    directory: &LogDir,
-    name: &str,
-    epoch: LeaderEpoch,
-) -> Result<Offset, FileError> {
+pub fn epoch_end_offset(directory: &LogDir, name: &str, epoch: LeaderEpoch) -> Result<Offset, FileError> {
     let log_end = directory
         .replica(name)
         .and_then(|replica| replica.segments.end_offset);
@@ -105,7 +72,7 @@ fn offsets(
     path: &Path,
     replica: &ReplicaDir,
     [log_start, high_watermark]: [Option<Offset>; 2],
-) -> Result<ReplicaOffsets, OffsetsError> {
+) -> Result<ReplicaOffsets, BrokerDirError> {
     let files = SegmentFile::list(path, &file_names(path)?);
     let local_start = files.first().map_or(Offset(0), |first| first.base_offset);
     let log_end_offset = replica.segments.end_offset.unwrap_or(local_start);
@@ -137,11 +104,11 @@ fn offsets(
 }
 
 /// Reads a checkpoint file: a version, a count, then one entry per line. A missing file has no entries.
-fn checkpoint(path: &Path) -> Result<Checkpoint, OffsetsError> {
+fn checkpoint(path: &Path) -> Result<Checkpoint, BrokerDirError> {
     let content = read(path)?.unwrap_or_default();
     let text = String::from_utf8_lossy(&content);
     let entries = text.lines().skip(2).map(|line| {
-        checkpoint_entry(line).ok_or_else(|| OffsetsError::Checkpoint {
+        checkpoint_entry(line).ok_or_else(|| BrokerDirError::Checkpoint {
             path: path.to_owned(),
             line: line.to_owned(),
         })
@@ -163,7 +130,7 @@ fn oldest_timestamp(segment: &Path) -> io::Result<Option<Timestamp>> {
     Ok(header.timestamp.or(modified.map(Timestamp)))
 }
 
-fn group_offsets(files: &[SegmentFile]) -> Result<BTreeMap<String, GroupOffsets>, OffsetsError> {
+fn group_offsets(files: &[SegmentFile]) -> Result<BTreeMap<String, GroupOffsets>, BrokerDirError> {
     let mut replay = GroupReplay::default();
     for (index, file) in files.iter().enumerate() {
         replay_segment(&file.path, index + 1 == files.len(), &mut replay)?;
@@ -171,7 +138,7 @@ fn group_offsets(files: &[SegmentFile]) -> Result<BTreeMap<String, GroupOffsets>
     Ok(replay.finish())
 }
 
-fn replay_segment(path: &Path, is_active: bool, replay: &mut GroupReplay) -> Result<(), OffsetsError> {
+fn replay_segment(path: &Path, is_active: bool, replay: &mut GroupReplay) -> Result<(), BrokerDirError> {
     let mut file = BufReader::new(File::open(path).map_err(FileError::at(path, "open"))?);
     let (mut batch, mut position) = (Vec::new(), 0);
     loop {
@@ -182,7 +149,7 @@ fn replay_segment(path: &Path, is_active: bool, replay: &mut GroupReplay) -> Res
             false if is_active || batch.iter().all(|&byte| byte == 0) => return Ok(()),
             false => Err(RecordError::Incomplete),
         };
-        applied.map_err(|error| OffsetsError::Batch {
+        applied.map_err(|error| BrokerDirError::Batch {
             path: path.to_owned(),
             position,
             error,

@@ -7,12 +7,12 @@ use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
+use super::OFFSETS_TOPIC;
 use super::replica_name::ReplicaKind;
 use super::scan::{LogDir, ReplicaDir};
-use crate::data_check::OFFSETS_TOPIC;
 
 /// The broker config that is the default for `cleanup.policy`.
-pub(crate) const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
+pub const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
 
 /// A problem that the replicas of a topic can have.
 struct Rule {
@@ -39,7 +39,7 @@ const RULES: [Rule; 3] = [
 /// Returns the warnings for the replicas of migrated topics.
 ///
 /// `static_policy` is `log.cleanup.policy` in the configuration file of broker `node`.
-pub(crate) fn findings(
+pub fn findings(
     cluster: &LegacyCluster,
     node: NodeId,
     static_policy: Option<&str>,

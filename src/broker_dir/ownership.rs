@@ -16,7 +16,7 @@ use super::scan::LogDir;
 /// Returns a blocker for each directory without `meta.properties` that may not belong to broker `node`.
 ///
 /// `old_id` is `broker.id` in the old configuration; `None` if it is unknown.
-pub(crate) fn findings(
+pub fn findings(
     expected: &ExpectedState,
     node: NodeId,
     old_id: Option<NodeId>,

@@ -44,7 +44,7 @@ pub(super) struct ValueContext<'a> {
 
 /// Failure to decode or to rewrite a batch.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RecordError {
+pub enum RecordError {
     /// A field is malformed.
     #[error("malformed record {0}")]
     Wire(#[from] WireError),

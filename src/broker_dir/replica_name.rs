@@ -17,7 +17,7 @@ pub(crate) const NAME_BYTES_MAX: usize = 255;
 
 /// Kind of a replica directory, given by its suffix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ReplicaKind {
+pub enum ReplicaKind {
     /// The current replica.
     Current,
     /// A copy that will replace the current replica.
@@ -30,15 +30,18 @@ pub(crate) enum ReplicaKind {
 
 /// Parsed name of a replica directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct ReplicaName {
-    pub(crate) topic: String,
-    pub(crate) partition: PartitionId,
-    pub(crate) kind: ReplicaKind,
+pub struct ReplicaName {
+    /// Name of the topic.
+    pub topic: String,
+    /// Index of the partition.
+    pub partition: PartitionId,
+    /// The state that the suffix of the name indicates.
+    pub kind: ReplicaKind,
 }
 
 impl ReplicaName {
     /// Parses a name as Kafka does. Returns `None` if it is not the name of a replica directory.
-    pub(crate) fn parse(name: &str) -> Option<ReplicaName> {
+    pub fn parse(name: &str) -> Option<ReplicaName> {
         let suffixed = [
             ("-future", ReplicaKind::Future),
             ("-delete", ReplicaKind::Deleted),

@@ -20,64 +20,64 @@ use super::journal::{FILE_NAME as JOURNAL, Journal, JournalError};
 use super::replica_name::{ReplicaKind, ReplicaName};
 use super::segments::{SegmentFile, Segments};
 use super::step::FileChange;
-use crate::data_check::OFFSETS_TOPIC;
-use crate::offline::{ListedVoters, log_dir_paths};
+use super::{ListedVoters, OFFSETS_TOPIC};
 
 /// The clean shutdown marker file.
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 /// Checkpoint file with the high watermarks of a log directory's replicas.
-pub(crate) const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+pub const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 /// Index cache of tiered storage: the only non-replica directory that Kafka accepts.
 pub(super) const REMOTE_INDEX_CACHE: &str = "remote-log-index-cache";
 
 /// Scan result for one log directory.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LogDir {
-    pub(crate) path: PathBuf,
+pub struct LogDir {
+    /// Path of the log directory.
+    pub path: PathBuf,
     /// True for the metadata log directory, which may contain `__cluster_metadata-0`.
-    pub(crate) is_metadata: bool,
+    pub is_metadata: bool,
     /// True if a running Kafka process holds its lock.
-    pub(crate) in_use: bool,
+    pub in_use: bool,
     /// Content of `meta.properties`.
-    pub(crate) meta_properties: Option<Vec<u8>>,
+    pub meta_properties: Option<Vec<u8>>,
     /// Content of `.kafka_cleanshutdown`.
-    pub(crate) clean_shutdown: Option<Vec<u8>>,
+    pub clean_shutdown: Option<Vec<u8>>,
     /// Content of `replication-offset-checkpoint`.
-    pub(crate) high_watermarks: Option<Vec<u8>>,
+    pub high_watermarks: Option<Vec<u8>>,
     /// Replica directories, sorted by name.
-    pub(crate) replicas: Vec<ReplicaDir>,
+    pub replicas: Vec<ReplicaDir>,
     /// `__cluster_metadata-0`, if it exists.
-    pub(crate) metadata_partition: Option<MetadataPartition>,
+    pub metadata_partition: Option<MetadataPartition>,
     /// Voters in the metadata log; `None` unless this is the metadata log directory of a controller with
     /// dynamic voters.
-    pub(crate) voters: Option<ListedVoters>,
+    pub voters: Option<ListedVoters>,
     /// Subdirectories whose names Kafka cannot parse as replicas.
-    pub(crate) other_directories: Vec<String>,
+    pub other_directories: Vec<String>,
     /// Names of the top-level files.
-    pub(crate) files: BTreeSet<String>,
+    pub files: BTreeSet<String>,
     /// The journal of an earlier `--apply`.
-    pub(crate) journal: Option<JournalState>,
+    pub journal: Option<JournalState>,
 }
 
 /// A replica directory.
 #[derive(Clone, Debug)]
-pub(crate) struct ReplicaDir {
+pub struct ReplicaDir {
     /// Name of the directory.
-    pub(crate) directory: String,
+    pub directory: String,
     /// The parsed directory name.
-    pub(crate) name: ReplicaName,
+    pub name: ReplicaName,
     /// Content of its `partition.metadata`.
-    pub(crate) metadata: Option<Vec<u8>>,
+    pub metadata: Option<Vec<u8>>,
     /// True if it has a `leader-epoch-checkpoint`.
-    pub(crate) has_leader_epochs: bool,
+    pub has_leader_epochs: bool,
     /// Last leader epoch in that file, or in the one that an earlier `--apply` set aside; `None` if there is
     /// no entry.
-    pub(crate) last_leader_epoch: Option<LeaderEpoch>,
+    pub last_leader_epoch: Option<LeaderEpoch>,
     /// Summary of its segments; the default for a deleted replica.
-    pub(crate) segments: Segments,
+    pub segments: Segments,
     /// Groups whose committed offsets expire at a fixed time, with the earliest one. Empty except in
     /// `__consumer_offsets`.
-    pub(crate) expiring_groups: BTreeMap<String, Timestamp>,
+    pub expiring_groups: BTreeMap<String, Timestamp>,
 }
 
 /// Content of `.kafka_cleanshutdown` from 3.7 on; it was empty before.
@@ -89,31 +89,32 @@ struct CleanShutdown {
 
 /// Contents of a `__cluster_metadata-0` directory.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct MetadataPartition {
+pub struct MetadataPartition {
     /// Names of its entries.
-    pub(crate) files: Vec<String>,
+    pub files: Vec<String>,
     /// True if it has a subdirectory, which Kafka never creates.
-    pub(crate) has_subdirectory: bool,
+    pub has_subdirectory: bool,
     /// True if a segment contains records, so a node has run on it. `migrate` writes only a snapshot and an
     /// empty segment.
-    pub(crate) has_records: bool,
+    pub has_records: bool,
 }
 
 /// A journal and the current state of the files that it lists.
 #[derive(Clone, Debug)]
-pub(crate) struct JournalState {
-    pub(crate) journal: Journal,
+pub struct JournalState {
+    /// The decoded journal.
+    pub journal: Journal,
     /// Current content of each written file that still exists.
-    pub(crate) current: BTreeMap<String, Vec<u8>>,
+    pub current: BTreeMap<String, Vec<u8>>,
     /// Files that were to be moved aside but still exist under their original name.
-    pub(crate) in_place: BTreeSet<String>,
+    pub in_place: BTreeSet<String>,
     /// Temporary files left by an interrupted write.
-    pub(crate) temporaries: Vec<String>,
+    pub temporaries: Vec<String>,
 }
 
 /// Failure to scan the log directories.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ScanError {
+pub enum ScanError {
     /// A configured directory does not exist.
     #[error("{key}: {} is not a directory; create it or mount its disk", path.display())]
     Missing {
@@ -135,12 +136,21 @@ pub(crate) enum ScanError {
     File(#[from] FileError),
 }
 
+/// Returns all log directories, including the metadata log directory.
+pub fn log_dir_paths(config: &KafkaConfig) -> Vec<PathBuf> {
+    let mut paths = config.log_dirs.clone();
+    if !paths.contains(&config.metadata_log_dir) {
+        paths.push(config.metadata_log_dir.clone());
+    }
+    paths
+}
+
 /// Returns the configured log directories, unscanned: `log.dirs` and `metadata.log.dir`.
 ///
 /// # Errors
 ///
 /// [`ScanError::Missing`] if one of them does not exist.
-pub(crate) fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
+pub fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
     let directory = |path: PathBuf| {
         if path.is_dir() {
             return Ok(LogDir {
@@ -164,7 +174,7 @@ pub(crate) fn log_dirs(config: &KafkaConfig) -> Result<Vec<LogDir>, ScanError> {
 /// # Errors
 ///
 /// [`FileError`] if a lock file cannot be created.
-pub(crate) fn lock(directories: &mut [LogDir]) -> Result<Vec<DirLock>, FileError> {
+pub fn lock(directories: &mut [LogDir]) -> Result<Vec<DirLock>, FileError> {
     let mut locks = Vec::new();
     for directory in directories {
         match DirLock::try_acquire(&directory.path)? {
@@ -180,7 +190,7 @@ pub(crate) fn lock(directories: &mut [LogDir]) -> Result<Vec<DirLock>, FileError
 /// # Errors
 ///
 /// [`FileError`] if a lock file cannot be read.
-pub(crate) fn probe_locks(directories: &mut [LogDir]) -> Result<(), FileError> {
+pub fn probe_locks(directories: &mut [LogDir]) -> Result<(), FileError> {
     for directory in directories {
         directory.in_use = DirLock::is_held(&directory.path)?;
     }
@@ -193,7 +203,7 @@ impl LogDir {
     /// # Errors
     ///
     /// [`ScanError`] if a relevant file cannot be read.
-    pub(crate) fn scan(&mut self) -> Result<(), ScanError> {
+    pub fn scan(&mut self) -> Result<(), ScanError> {
         self.meta_properties = read(&self.path.join(META_PROPERTIES))?;
         self.clean_shutdown = read(&self.path.join(CLEAN_SHUTDOWN))?;
         self.high_watermarks = read(&self.path.join(HIGH_WATERMARKS))?;
@@ -221,13 +231,13 @@ impl LogDir {
 
     /// Returns the broker epoch of the last clean shutdown. Like Kafka, returns -1 if there is none or it is
     /// unreadable.
-    pub(crate) fn broker_epoch(&self) -> i64 {
+    pub fn broker_epoch(&self) -> i64 {
         let content = self.clean_shutdown.as_deref().unwrap_or_default();
         serde_json::from_slice::<CleanShutdown>(content).map_or(-1, |marker| marker.broker_epoch)
     }
 
     /// Returns true if an `--apply` has begun to restore strays since the broker last stopped.
-    pub(crate) fn is_restoring(&self) -> bool {
+    pub fn is_restoring(&self) -> bool {
         let state = self.journal.as_ref();
         state.is_some_and(|state| state.journal.restored_after_epoch == Some(self.broker_epoch()))
     }
@@ -235,7 +245,7 @@ impl LogDir {
     /// Returns the high watermarks that the broker last checkpointed, by replica directory name.
     ///
     /// Only partitions that the controller had assigned to the broker have one; leftover directories do not.
-    pub(crate) fn checkpointed_high_watermarks(&self) -> BTreeMap<String, Offset> {
+    pub fn checkpointed_high_watermarks(&self) -> BTreeMap<String, Offset> {
         let text = String::from_utf8_lossy(self.high_watermarks.as_deref().unwrap_or_default());
         let entries = text.lines().filter_map(checkpoint_entry);
         entries
@@ -244,7 +254,7 @@ impl LogDir {
     }
 
     /// Returns the replica with this directory name.
-    pub(crate) fn replica(&self, directory: &str) -> Option<&ReplicaDir> {
+    pub fn replica(&self, directory: &str) -> Option<&ReplicaDir> {
         let found = self
             .replicas
             .binary_search_by(|replica| replica.directory.as_str().cmp(directory));

@@ -23,21 +23,21 @@ const TIME_INDEX_ENTRY_BYTES: u64 = 12;
 
 /// Summary of a replica's segments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Segments {
+pub struct Segments {
     /// Log end offset (exclusive); `None` if there is no segment.
-    pub(crate) end_offset: Option<Offset>,
+    pub end_offset: Option<Offset>,
     /// True unless every segment is an empty file at offset 0.
-    pub(crate) was_written: bool,
+    pub was_written: bool,
     /// Format of the last complete batch; `None` if there is none.
-    pub(crate) last_format: Option<Format>,
+    pub last_format: Option<Format>,
     /// True if a sampled batch is older than v2.
-    pub(crate) has_old_format: bool,
+    pub has_old_format: bool,
     /// True if a sampled batch has no timestamp in a time index.
-    pub(crate) has_untimed: bool,
+    pub has_untimed: bool,
     /// True if that applies to the last batch, and the batch is in the active segment.
-    pub(crate) is_active_untimed: bool,
+    pub is_active_untimed: bool,
     /// Names of the active segment's index files if one of them is still preallocated; otherwise empty.
-    pub(crate) untrimmed_indexes: Vec<String>,
+    pub untrimmed_indexes: Vec<String>,
 }
 
 /// A segment's log file.
@@ -70,7 +70,7 @@ impl Segments {
     }
 
     /// Returns true if the last batch carries no leader epoch.
-    pub(crate) fn ends_in_old_format(&self) -> bool {
+    pub fn ends_in_old_format(&self) -> bool {
         self.last_format.is_some_and(|format| format < Format::V2)
     }
 

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// File content, stored in JSON as text if possible.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub(crate) enum FileContent {
+pub enum FileContent {
     /// UTF-8.
     Text(String),
     /// Binary content.
@@ -21,7 +21,7 @@ pub(crate) enum FileContent {
 
 impl FileContent {
     /// Returns the content as bytes, or `None` if it is invalid base64.
-    pub(crate) fn bytes(&self) -> Option<Vec<u8>> {
+    pub fn bytes(&self) -> Option<Vec<u8>> {
         match self {
             FileContent::Text(text) => Some(text.clone().into_bytes()),
             FileContent::Bytes { base64 } => STANDARD.decode(base64).ok(),
@@ -52,18 +52,18 @@ impl fmt::Display for FileContent {
 
 /// A change to one file in a log directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct FileStep {
+pub struct FileStep {
     /// Path inside the log directory: `meta.properties`, `orders-3/partition.metadata`.
-    pub(crate) file: String,
+    pub file: String,
     /// The change to make.
     #[serde(flatten)]
-    pub(crate) change: FileChange,
+    pub change: FileChange,
 }
 
 /// An operation on a file or directory.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) enum FileChange {
+pub enum FileChange {
     /// Writes the file.
     Write {
         /// Previous content; `None` if the file did not exist.
@@ -95,7 +95,7 @@ pub(crate) enum FileChange {
 
 impl FileStep {
     /// Creates a step that writes a file.
-    pub(crate) fn write(file: impl Into<String>, before: Option<&[u8]>, after: impl AsRef<[u8]>) -> FileStep {
+    pub fn write(file: impl Into<String>, before: Option<&[u8]>, after: impl AsRef<[u8]>) -> FileStep {
         FileStep {
             file: file.into(),
             change: FileChange::Write {

@@ -6,6 +6,7 @@ use std::{fs, io};
 
 use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
 
+use super::BrokerDirError;
 use super::apply::{Access, Disk, FileOps, Fill};
 
 /// Snapshot of a directory tree: files map to their content, directories to `None`.
@@ -59,7 +60,7 @@ impl FileOps for CrashingDisk {
         self.tick(path)?.set_access(path, access)
     }
 
-    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> anyhow::Result<()> {
+    fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> Result<(), BrokerDirError> {
         fs::write(path, "partial").unwrap();
         self.tick(path)?.write_like(path, original, fill)
     }

@@ -10,6 +10,7 @@ use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_raft::storage::DirLock;
 use rayon::prelude::*;
 
+use super::BrokerDirError;
 use super::coordinator::read_transactions;
 use super::producers::open_transactions;
 use super::replica_name::{ReplicaKind, ReplicaName};
@@ -24,7 +25,7 @@ const ACTIVE_MS: i64 = 10_000;
 /// # Errors
 ///
 /// Fails if a directory cannot be read, or a coordinator's segment is corrupt.
-pub(crate) fn read_logs(log_dirs: &[PathBuf], with_producers: bool) -> anyhow::Result<BrokerLogs> {
+pub fn read_logs(log_dirs: &[PathBuf], with_producers: bool) -> Result<BrokerLogs, BrokerDirError> {
     let logs = read_once(log_dirs, with_producers)?;
     let mut transactions = logs
         .replicas
@@ -38,7 +39,7 @@ pub(crate) fn read_logs(log_dirs: &[PathBuf], with_producers: bool) -> anyhow::R
     Ok(logs)
 }
 
-fn read_once(log_dirs: &[PathBuf], with_producers: bool) -> anyhow::Result<BrokerLogs> {
+fn read_once(log_dirs: &[PathBuf], with_producers: bool) -> Result<BrokerLogs, BrokerDirError> {
     let active_after = Timestamp(wall().0.saturating_sub(ACTIVE_MS));
     let mut logs = BrokerLogs::default();
     for directory in log_dirs {
@@ -52,7 +53,7 @@ fn read_once(log_dirs: &[PathBuf], with_producers: bool) -> anyhow::Result<Broke
                 Some(replica.map(|replica| (name, replica)))
             });
         logs.replicas
-            .extend(replicas.collect::<anyhow::Result<BTreeMap<_, _>>>()?);
+            .extend(replicas.collect::<Result<BTreeMap<_, _>, _>>()?);
     }
     Ok(logs)
 }
@@ -62,7 +63,7 @@ fn read_replica(
     name: &ReplicaName,
     active_after: Timestamp,
     with_producers: bool,
-) -> anyhow::Result<ReplicaLog> {
+) -> Result<ReplicaLog, BrokerDirError> {
     let mut replica = ReplicaLog::default();
     if name.topic == TRANSACTIONS_TOPIC {
         replica.transactions = read_transactions(path)?.transactions(active_after);

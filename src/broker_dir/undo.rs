@@ -15,40 +15,60 @@ use super::step::{FileChange, FileContent};
 
 /// The steps that restore one broker's log directories.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(crate) struct UndoPlan {
+pub struct UndoPlan {
     /// The log directories that have something to restore.
-    pub(crate) directories: Vec<UndoDirectory>,
+    pub directories: Vec<UndoDirectory>,
     /// Metadata logs written by `migrate`. Undo leaves them in place.
-    pub(crate) kept: Vec<PathBuf>,
+    pub kept: Vec<PathBuf>,
 }
 
 /// The steps that restore one log directory.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct UndoDirectory {
-    pub(crate) path: PathBuf,
+pub struct UndoDirectory {
+    /// Path of the log directory.
+    pub path: PathBuf,
     /// Steps in execution order. The journal is removed last.
-    pub(crate) steps: Vec<UndoStep>,
+    pub steps: Vec<UndoStep>,
 }
 
 /// One undo step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "action", rename_all = "kebab-case")]
-pub(crate) enum UndoStep {
+pub enum UndoStep {
     /// Recreates a removed directory.
-    CreateDirectory { directory: String },
+    CreateDirectory {
+        /// Name of the directory.
+        directory: String,
+    },
     /// Moves a file back to its original name.
-    Rename { from: String, file: String },
+    Rename {
+        /// Current path, relative to the log directory.
+        from: String,
+        /// Path of the file, relative to the log directory.
+        file: String,
+    },
     /// Restores the original content of a file.
-    Write { file: String, content: FileContent },
+    Write {
+        /// Path of the file, relative to the log directory.
+        file: String,
+        /// The original content.
+        content: FileContent,
+    },
     /// Removes a file that `--apply` created.
-    Remove { file: String },
+    Remove {
+        /// Path of the file, relative to the log directory.
+        file: String,
+    },
     /// Removes the journal.
-    RemoveJournal { file: String },
+    RemoveJournal {
+        /// Path of the file, relative to the log directory.
+        file: String,
+    },
 }
 
 /// Reason why undo is impossible or unnecessary.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum UndoError {
+pub enum UndoError {
     /// No log directory has a journal.
     #[error("nothing to undo: no log directory contains {JOURNAL}")]
     NoJournal,
@@ -80,7 +100,7 @@ impl UndoPlan {
     /// # Errors
     ///
     /// [`UndoError`] if there is nothing to undo, or undo is unsafe.
-    pub(crate) fn new(node: BrokerNode, directories: &[LogDir]) -> Result<UndoPlan, UndoError> {
+    pub fn new(node: BrokerNode, directories: &[LogDir]) -> Result<UndoPlan, UndoError> {
         let mut undo = UndoPlan::default();
         for directory in directories {
             if ran_in_kraft_mode(directory, node) {
@@ -110,7 +130,7 @@ impl UndoPlan {
     /// # Errors
     ///
     /// [`FileError`] if a file operation fails. The journals remain, so undo can be retried.
-    pub(crate) fn apply(&self, files: &mut dyn FileOps) -> Result<(), FileError> {
+    pub fn apply(&self, files: &mut dyn FileOps) -> Result<(), FileError> {
         for directory in &self.directories {
             let both_remove = |a: &UndoStep, b: &UndoStep| a.removed().is_some() && b.removed().is_some();
             for steps in directory.steps.chunk_by(both_remove) {

@@ -7,8 +7,8 @@ use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
-use super::OFFSETS_TOPIC;
-use super::recording::{BrokerOffsets, GroupOffsets, Recordings, ReplicaOffsets};
+use super::recording::Recordings;
+use crate::broker_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
 /// A topic and a partition number.
 pub(crate) type TopicPartition = (String, PartitionId);

@@ -18,8 +18,8 @@ use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
 
 use super::baseline::{Baseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
-use super::recording::GroupOffsets;
 use crate::admin::{BrokerClient, reported_endpoint};
+use crate::broker_dir::GroupOffsets;
 
 /// Maximum number of topics, partitions or groups per request, so that responses stay small.
 const BATCH_SIZE: usize = 500;

@@ -4,7 +4,7 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::text::counted;
 
 use super::compare::{Observation, Rule};
-use super::recording::GroupOffsets;
+use crate::broker_dir::GroupOffsets;
 
 /// Reports the group's missing and lower offsets. A higher offset means that the group has made progress.
 pub(super) fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Observation> {

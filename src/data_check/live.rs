@@ -7,7 +7,7 @@ use kraft_bridge_protocol::{NodeId, Offset};
 
 use super::baseline::TopicPartition;
 use super::hanging::OpenTransactions;
-use super::recording::GroupOffsets;
+use crate::broker_dir::GroupOffsets;
 
 /// A value from a broker, or the reason why it is unknown.
 pub(super) type Fetched<T> = Result<T, FetchError>;

@@ -41,14 +41,11 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
-pub(crate) use recording::{BrokerOffsets, FORMAT_VERSION, GroupOffsets, ReplicaOffsets, offsets_file};
 pub(crate) use revert::{check_reverted, reverted_topics};
 
 use crate::admin::BrokerClient;
 use crate::clock;
 
-/// The topic that stores committed offsets.
-pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 

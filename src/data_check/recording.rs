@@ -1,83 +1,15 @@
-//! The file that `record-offsets` writes for one broker.
+//! Reads the files that `record-offsets` wrote.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_migration::parity::Recording;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::storage::atomic_file;
-use serde::{Deserialize, Serialize};
+use kraft_bridge_protocol::NodeId;
 use sha2::{Digest, Sha256};
 
-/// Version of the file format.
-pub(crate) const FORMAT_VERSION: u32 = 1;
-/// Suffix of the file name.
-const SUFFIX: &str = ".offsets.json";
-
-/// Committed offsets of one consumer group, by topic and partition.
-pub(crate) type GroupOffsets = BTreeMap<String, BTreeMap<PartitionId, Offset>>;
-
-/// Offsets in the log directories of one stopped broker.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct BrokerOffsets {
-    /// [`FORMAT_VERSION`].
-    pub(crate) version: u32,
-    /// `None` if `meta.properties` does not contain it.
-    pub(crate) cluster_id: Option<String>,
-    pub(crate) broker_id: NodeId,
-    /// Time of the recording, RFC 3339.
-    pub(crate) time: String,
-    pub(crate) replicas: Vec<ReplicaOffsets>,
-}
-
-/// Offsets of one replica.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct ReplicaOffsets {
-    pub(crate) topic: String,
-    pub(crate) partition: PartitionId,
-    /// Id in `partition.metadata`; `None` if the file is missing or malformed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) topic_id: Option<String>,
-    pub(crate) log_start_offset: Offset,
-    /// Exclusive. It can lag on a follower and after an unclean shutdown, and exceeds the log end if segments
-    /// are missing.
-    pub(crate) high_watermark: Offset,
-    /// Exclusive.
-    pub(crate) log_end_offset: Offset,
-    /// Last leader epoch in the replica's checkpoint; `None` if it has none.
-    pub(crate) leader_epoch: Option<LeaderEpoch>,
-    /// Timestamp of the first batch; `None` if the log is empty or starts in tiered storage.
-    pub(crate) oldest_timestamp: Option<Timestamp>,
-    /// Committed offsets by group; empty except in `__consumer_offsets`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) groups: BTreeMap<String, GroupOffsets>,
-    /// Partitions of the ongoing and prepared transactions; empty except in `__transaction_state`.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) pending_markers: BTreeSet<String>,
-}
-
-impl BrokerOffsets {
-    /// Writes the file atomically into `directory`, which is created if necessary, and returns its path.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the directory or the file cannot be written.
-    pub(crate) fn write_into(&self, directory: &Path) -> anyhow::Result<PathBuf> {
-        fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
-        let path = offsets_file(directory, self.broker_id);
-        atomic_file::replace(&path, &serde_json::to_vec_pretty(self)?)?;
-        Ok(path)
-    }
-}
-
-/// Returns the path of a broker's file in `directory`.
-pub(crate) fn offsets_file(directory: &Path, broker: NodeId) -> PathBuf {
-    directory.join(format!("broker-{broker}{SUFFIX}"))
-}
+use crate::broker_dir::{BrokerOffsets, OFFSETS_SUFFIX, OFFSETS_VERSION};
 
 /// The files of all brokers.
 #[derive(Debug, Default)]
@@ -112,7 +44,7 @@ impl Recordings {
             serde_json::from_slice(&bytes).context("not a file written by `kraft-bridge record-offsets`")?;
         let (version, broker_id) = (offsets.version, offsets.broker_id);
         ensure!(
-            version == FORMAT_VERSION,
+            version == OFFSETS_VERSION,
             "unsupported format version {version}; use the release of kraft-bridge that wrote the file"
         );
         self.evidence.push(Recording {
@@ -151,10 +83,11 @@ fn files(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     }
     let entries = fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
     let mut files = entries.collect::<anyhow::Result<Vec<_>>>()?;
-    files.retain(|file| file.to_string_lossy().ends_with(SUFFIX));
+    files.retain(|file| file.to_string_lossy().ends_with(OFFSETS_SUFFIX));
     ensure!(
         !files.is_empty(),
-        "the directory contains no *{SUFFIX}; copy the files from `kraft-bridge record-offsets` into it"
+        "the directory contains no *{OFFSETS_SUFFIX}; copy the files from \
+         `kraft-bridge record-offsets` into it"
     );
     Ok(files)
 }

@@ -13,7 +13,8 @@ use kraft_bridge_migration::revert::usable_isr;
 use kraft_bridge_migration::translate::project;
 use kraft_bridge_protocol::NodeId;
 
-use super::{Baseline, BrokerOffsets, DataCheckOptions};
+use super::{Baseline, DataCheckOptions};
+use crate::broker_dir::BrokerOffsets;
 
 /// Time for the brokers to elect leaders and load the committed offsets.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(120);

@@ -15,7 +15,7 @@ use kraft_bridge_protocol::{
 use super::baseline::{Baseline, TopicPartition};
 use super::compare::{Comparison, compare};
 use super::live::{FetchError, LiveCluster, LivePartition, Retention};
-use super::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
+use crate::broker_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
 const BROKERS: [NodeId; 2] = [NodeId(1), NodeId(2)];
 const TOPICS: [&str; 2] = ["orders", OFFSETS_TOPIC];

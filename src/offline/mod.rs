@@ -12,14 +12,10 @@ mod pipeline;
 mod read_back;
 mod tally;
 mod verify;
-mod voter;
 
 pub(crate) use generated::OutputDir;
-pub(crate) use nodes::{
-    add_voters, bootstrap_records, check_dynamic_voters, controllers, log_dir_paths, voter_record,
-};
+pub(crate) use nodes::{add_voters, bootstrap_records, check_dynamic_voters, controllers, voter_record};
 pub(crate) use pipeline::pipeline;
 pub(crate) use read_back::read_back;
 pub(crate) use tally::RecordTally;
 pub(crate) use verify::{problems, verify_written};
-pub(crate) use voter::{ListedVoters, VoterMismatchError, voter_directory_id};

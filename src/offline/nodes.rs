@@ -14,7 +14,7 @@ use kraft_bridge_raft::format::{NodeFormat, VoterSet};
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
-use super::voter_directory_id;
+use crate::broker_dir::{log_dir_paths, voter_directory_id};
 
 /// Reason why the configuration files do not describe a valid quorum.
 #[derive(Debug, thiserror::Error)]
@@ -219,15 +219,6 @@ fn check_consistent(configs: &[KafkaConfig]) -> Result<(), NodeConfigError> {
         }
     }
     Ok(())
-}
-
-/// Returns all log directories, including the metadata log directory.
-pub(crate) fn log_dir_paths(config: &KafkaConfig) -> Vec<PathBuf> {
-    let mut paths = config.log_dirs.clone();
-    if !paths.contains(&config.metadata_log_dir) {
-        paths.push(config.metadata_log_dir.clone());
-    }
-    paths
 }
 
 /// Returns all log directories with their ids.

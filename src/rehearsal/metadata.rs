@@ -13,7 +13,8 @@ use kraft_bridge_protocol::text::grouped;
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty, format_with_snapshot};
 
-use crate::offline::{bootstrap_records, controllers, log_dir_paths};
+use crate::broker_dir::log_dir_paths;
+use crate::offline::{bootstrap_records, controllers};
 use crate::workflows::min_insync_replicas;
 use crate::workflows::source::CapturedCluster;
 

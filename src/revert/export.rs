@@ -22,8 +22,8 @@ use kraft_bridge_raft::storage::file_names::{META_PROPERTIES, parse_segment};
 use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::{Deserialize, Serialize};
 
+use crate::broker_dir::ListedVoters;
 use crate::clock;
-use crate::offline::ListedVoters;
 use crate::verify::{KraftReadError, ReplayedLog};
 
 const FORMAT_VERSION: u32 = 1;

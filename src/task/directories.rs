@@ -15,8 +15,7 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::{DirLock, private};
 use rustix::fs::Access;
 
-use crate::broker_dir::{LogDir, aside_name, log_dirs, ran_in_kraft_mode};
-use crate::offline::log_dir_paths;
+use crate::broker_dir::{LogDir, aside_name, log_dir_paths, log_dirs, ran_in_kraft_mode};
 use crate::workflows::broker::broker_node;
 
 /// Fails unless a controller's directories are absent or empty.

@@ -13,7 +13,7 @@ use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
 use rustix::fs::{major, minor};
 
-use crate::offline::log_dir_paths;
+use crate::broker_dir::log_dir_paths;
 use crate::output::error_message;
 
 /// The result of looking for a node's process.

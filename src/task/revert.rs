@@ -21,8 +21,8 @@ use serde::{Deserialize, Serialize};
 
 use super::directories;
 use super::runner::{Runner, read};
-use crate::data_check::BrokerOffsets;
-use crate::offline::log_dir_paths;
+use crate::broker_dir::{BrokerOffsets, log_dir_paths};
+use crate::clock::report_time;
 use crate::revert::MetadataExport;
 use crate::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 
@@ -74,7 +74,7 @@ impl Runner<'_> {
             RevertTask::CheckFinal => {
                 self.check_broker(task, input)?;
                 // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
-                let offsets = BrokerOffsets::record(&self.config(input.stage), |_| Ok(()))?;
+                let offsets = BrokerOffsets::record(&self.config(input.stage), report_time()?, |_| Ok(()))?;
                 let file = offsets.write_into(&self.plan.path.join("offsets"))?;
                 self.response.offsets = Some(read(&file)?);
             }

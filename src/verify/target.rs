@@ -16,7 +16,7 @@ use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError, for_each_state_re
 
 use super::kraft::ReplayedLog;
 use crate::admin::QuorumError;
-use crate::offline::{ListedVoters, VoterMismatchError};
+use crate::broker_dir::{ListedVoters, VoterMismatchError};
 use crate::output::progress;
 
 /// The configuration file that `migrate --output` writes next to the log directory.

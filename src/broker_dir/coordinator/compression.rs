@@ -8,6 +8,7 @@ use kraft_bridge_protocol::batch::codec;
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::CoordinatorTopic;
+use crate::broker_dir::BrokerDirError;
 use crate::broker_dir::replica_name::ReplicaName;
 use crate::broker_dir::scan::file_names;
 use crate::broker_dir::segments::{SegmentFile, open, walk};
@@ -28,7 +29,7 @@ pub(super) fn is_supported(codec: u8, release: ZkRelease) -> bool {
 pub(crate) fn unsupported_compression(
     directory: &Path,
     release: ZkRelease,
-) -> anyhow::Result<Option<Finding>> {
+) -> Result<Option<Finding>, BrokerDirError> {
     let name = directory
         .file_name()
         .and_then(|name| ReplicaName::parse(name.to_str()?));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::Context;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::batch::Header;
 use kraft_bridge_protocol::text::counted;
@@ -12,9 +11,9 @@ use super::group_state::GroupState;
 use super::segment::SegmentReader;
 use super::transaction_state::TransactionState;
 use super::{Conversion, CoordinatorTopic, batches, segment};
-use crate::broker_dir::records;
 use crate::broker_dir::scan::file_names;
 use crate::broker_dir::segments::SegmentFile;
+use crate::broker_dir::{BrokerDirError, records};
 
 /// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
 const LIVE_ATTEMPTS: usize = 5;
@@ -43,7 +42,11 @@ impl Inspection {
     /// # Errors
     ///
     /// Fails if a segment is unreadable or corrupt.
-    pub(crate) fn add_replica(&mut self, topic: CoordinatorTopic, directory: &Path) -> anyhow::Result<()> {
+    pub(crate) fn add_replica(
+        &mut self,
+        topic: CoordinatorTopic,
+        directory: &Path,
+    ) -> Result<(), BrokerDirError> {
         let attempts = if self.is_live { LIVE_ATTEMPTS } else { 1 };
         let findings = retry(attempts, directory, || {
             inspect(topic, directory, &self.conversion)
@@ -65,7 +68,7 @@ fn inspect(
     topic: CoordinatorTopic,
     directory: &Path,
     conversion: &Conversion,
-) -> anyhow::Result<Vec<Finding>> {
+) -> Result<Vec<Finding>, BrokerDirError> {
     let (mut groups, mut transactions) = (GroupState::default(), TransactionState::default());
     let (mut failures, mut first_failure) = (0_u64, None);
     for_each_batch(directory, |reader| {
@@ -103,18 +106,22 @@ fn inspect(
 /// # Errors
 ///
 /// Fails if a segment is unreadable or corrupt.
-pub(in crate::broker_dir) fn read_transactions(directory: &Path) -> anyhow::Result<TransactionState> {
+pub(in crate::broker_dir) fn read_transactions(directory: &Path) -> Result<TransactionState, BrokerDirError> {
     retry(LIVE_ATTEMPTS, directory, || {
         let mut state = TransactionState::default();
         for_each_batch(directory, |reader| {
             records::for_each(reader.batch(), &mut |record| state.apply(record))
-                .with_context(|| reader.location())
+                .map_err(|error| BrokerDirError::Transactions(reader.location(), error))
         })?;
         Ok(state)
     })
 }
 
-fn retry<T>(attempts: usize, directory: &Path, read: impl Fn() -> anyhow::Result<T>) -> anyhow::Result<T> {
+fn retry<T>(
+    attempts: usize,
+    directory: &Path,
+    read: impl Fn() -> Result<T, BrokerDirError>,
+) -> Result<T, BrokerDirError> {
     for _ in 1..attempts {
         match read() {
             Err(error) => {
@@ -128,8 +135,8 @@ fn retry<T>(attempts: usize, directory: &Path, read: impl Fn() -> anyhow::Result
 
 fn for_each_batch(
     directory: &Path,
-    mut visit: impl FnMut(&SegmentReader<'_>) -> anyhow::Result<()>,
-) -> anyhow::Result<()> {
+    mut visit: impl FnMut(&SegmentReader<'_>) -> Result<(), BrokerDirError>,
+) -> Result<(), BrokerDirError> {
     let files = SegmentFile::list(directory, &file_names(directory)?);
     for (index, file) in files.iter().enumerate() {
         let may_be_torn = index + 1 == files.len() && segment::may_be_torn(&file.path)?;

@@ -30,7 +30,6 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::Context;
 pub(crate) use compression::unsupported_compression;
 pub(crate) use inspection::Inspection;
 pub(super) use inspection::read_transactions;
@@ -41,7 +40,7 @@ use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::Timestamp;
 
 use self::segment::SegmentReader;
-use crate::data_check::OFFSETS_TOPIC;
+use crate::broker_dir::{BrokerDirError, OFFSETS_TOPIC};
 
 /// An internal topic in which a coordinator stores its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,13 +64,13 @@ impl CoordinatorTopic {
 
 /// The parameters of a conversion. Equal parameters produce equal bytes on every broker.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Conversion {
+pub struct Conversion {
     /// The release that will read the records.
-    pub(crate) release: ZkRelease,
+    pub release: ZkRelease,
     /// Time of the revert.
-    pub(crate) now: Timestamp,
+    pub now: Timestamp,
     /// `offsets.retention.minutes` of the old broker.
-    pub(crate) offsets_retention: Duration,
+    pub offsets_retention: Duration,
 }
 
 impl Conversion {
@@ -80,7 +79,7 @@ impl Conversion {
     /// # Errors
     ///
     /// [`ConfigError`] if `offsets.retention.minutes` is invalid.
-    pub(crate) fn new(
+    pub fn new(
         release: ZkRelease,
         now: Timestamp,
         config: &ZkBrokerConfig,
@@ -124,22 +123,17 @@ pub(crate) fn convert_segment(
     segment: &Path,
     conversion: &Conversion,
     out: &mut dyn Write,
-) -> anyhow::Result<bool> {
-    let write_failed = || format!("cannot write the converted copy of {}", segment.display());
+) -> Result<bool, BrokerDirError> {
+    let write_failed = |error| BrokerDirError::WriteCopy(segment.to_owned(), error);
     let mut reader = SegmentReader::open(segment, segment::may_be_torn(segment)?)?;
     let mut is_changed = false;
     while reader.advance()? {
-        let converted = batches::convert(topic, reader.batch(), conversion).with_context(|| {
-            format!(
-                "cannot convert {} for Kafka {}",
-                reader.location(),
-                conversion.release
-            )
-        })?;
+        let converted = batches::convert(topic, reader.batch(), conversion)
+            .map_err(|error| BrokerDirError::Convert(reader.location(), conversion.release, error))?;
         is_changed |= converted.is_some();
         out.write_all(converted.as_deref().unwrap_or(reader.batch()))
-            .with_context(write_failed)?;
+            .map_err(write_failed)?;
     }
-    reader.copy_tail(out).with_context(write_failed)?;
+    reader.copy_tail(out).map_err(write_failed)?;
     Ok(is_changed)
 }

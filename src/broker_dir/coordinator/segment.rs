@@ -9,6 +9,7 @@ use std::path::Path;
 use kraft_bridge_protocol::batch::{Format, Header, validate_checksum};
 use kraft_bridge_raft::storage::atomic_file::FileError;
 
+use crate::broker_dir::BrokerDirError;
 use crate::broker_dir::records::{RecordError, read_batch};
 use crate::broker_dir::scan::file_names;
 use crate::broker_dir::segments::SegmentFile;
@@ -44,7 +45,7 @@ impl<'a> SegmentReader<'a> {
     /// # Errors
     ///
     /// Fails if the file cannot be read or is corrupt.
-    pub(super) fn advance(&mut self) -> anyhow::Result<bool> {
+    pub(super) fn advance(&mut self) -> Result<bool, BrokerDirError> {
         self.position += self.batch.len() as u64;
         let is_complete =
             read_batch(&mut self.file, &mut self.batch).map_err(FileError::at(self.path, "read"))?;
@@ -57,13 +58,10 @@ impl<'a> SegmentReader<'a> {
             Some(_) => RecordError::Checksum,
         };
         let is_last = is_zeros(&mut self.file).map_err(FileError::at(self.path, "read"))?;
-        anyhow::ensure!(
-            is_last && (self.may_be_torn || self.batch.iter().all(|byte| *byte == 0)),
-            "{} is corrupt: {problem}. If another broker has an in-sync replica, move this replica out of the log \
-             directory, and let the broker replicate it again in KRaft mode",
-            self.location()
-        );
-        Ok(false)
+        if is_last && (self.may_be_torn || self.batch.iter().all(|byte| *byte == 0)) {
+            return Ok(false);
+        }
+        Err(BrokerDirError::CorruptBatch(self.location(), problem))
     }
 
     /// Returns the current batch.

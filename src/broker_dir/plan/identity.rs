@@ -11,8 +11,8 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use super::Findings;
 use crate::broker_dir::scan::LogDir;
 use crate::broker_dir::step::FileStep;
+use crate::broker_dir::voter_directory_id;
 use crate::broker_dir::{BrokerNode, ExpectedState};
-use crate::offline::voter_directory_id;
 
 /// The code and the problem of a blocker that prevents rewriting `meta.properties`.
 type IdentityError = (Code, String);
@@ -143,9 +143,9 @@ mod tests {
     use kraft_bridge_raft::storage::batch_reader::Entry;
 
     use super::*;
+    use crate::broker_dir::ListedVoters;
     use crate::broker_dir::step::{FileChange, FileContent};
     use crate::broker_dir::testing::{BROKER, codes, log_dir, plan, with_replica};
-    use crate::offline::ListedVoters;
 
     fn with_meta_properties(text: &str) -> LogDir {
         LogDir {

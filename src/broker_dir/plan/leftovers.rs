@@ -128,7 +128,7 @@ pub(super) fn aside(directory: &LogDir, file: String) -> FileStep {
 
 /// Returns true if a KRaft node has run here since an `--apply`: Kafka has recreated the metadata log, or
 /// appended to the one that `migrate` wrote.
-pub(crate) fn ran_in_kraft_mode(directory: &LogDir, node: BrokerNode) -> bool {
+pub fn ran_in_kraft_mode(directory: &LogDir, node: BrokerNode) -> bool {
     let Some(state) = &directory.journal else {
         return false;
     };

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 pub(super) use identity::check_owner;
 use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity, count_blockers};
-pub(crate) use leftovers::ran_in_kraft_mode;
+pub use leftovers::ran_in_kraft_mode;
 pub(super) use replicas::topic_id;
 use serde::Serialize;
 use strays::Restorations;
@@ -23,32 +23,33 @@ use super::{BrokerNode, ExpectedState};
 /// The changes that one broker's log directories need.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct PreparePlan {
+pub struct PreparePlan {
     /// One plan per log directory, in configuration order.
-    pub(crate) directories: Vec<DirectoryPlan>,
+    pub directories: Vec<DirectoryPlan>,
     /// Findings, most severe first.
-    pub(crate) findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
     /// True if the broker has run in KRaft mode since an earlier `--apply`, so `--undo` is impossible.
-    pub(crate) ran_in_kraft_mode: bool,
+    pub ran_in_kraft_mode: bool,
     /// True if the broker started in KRaft mode without being prepared, and its strays are being or have been
     /// restored.
-    pub(crate) restores_strays: bool,
+    pub restores_strays: bool,
 }
 
 /// The changes that one log directory needs.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct DirectoryPlan {
-    pub(crate) path: PathBuf,
+pub struct DirectoryPlan {
+    /// Path of the log directory.
+    pub path: PathBuf,
     /// Number of replica directories, including deleted and stray ones.
-    pub(crate) replicas: usize,
+    pub replicas: usize,
     /// Steps in execution order.
-    pub(crate) steps: Vec<FileStep>,
+    pub steps: Vec<FileStep>,
 }
 
 impl PreparePlan {
     /// Computes the plan that brings the directories of broker `node` to the `expected` state.
-    pub(crate) fn new(expected: &ExpectedState, node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
+    pub fn new(expected: &ExpectedState, node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
         let mut findings = Findings::default();
         let restorations = Restorations::new(expected, directories, &mut findings);
         let restores_strays = !restorations.is_empty() || directories.iter().any(LogDir::is_restoring);
@@ -95,7 +96,7 @@ impl PreparePlan {
     }
 
     /// Downgrades blockers to warnings if they can be overridden and `accepts` returns true for their code.
-    pub(crate) fn with_accepted(mut self, accepts: impl Fn(Code) -> bool) -> PreparePlan {
+    pub fn with_accepted(mut self, accepts: impl Fn(Code) -> bool) -> PreparePlan {
         for finding in &mut self.findings {
             if finding.code.info().class == Class::Blocker(Accept::ByCode) && accepts(finding.code) {
                 finding.severity = Severity::Warning;
@@ -105,7 +106,7 @@ impl PreparePlan {
     }
 
     /// Adds findings, such as those about the znodes that the plan depends on.
-    pub(crate) fn with_findings(self, more: impl IntoIterator<Item = Finding>) -> PreparePlan {
+    pub fn with_findings(self, more: impl IntoIterator<Item = Finding>) -> PreparePlan {
         let mut findings = Findings(self.findings);
         findings.0.extend(more);
         PreparePlan {
@@ -115,12 +116,12 @@ impl PreparePlan {
     }
 
     /// Returns true if any finding is a blocker.
-    pub(crate) fn is_blocked(&self) -> bool {
+    pub fn is_blocked(&self) -> bool {
         count_blockers(&self.findings) > 0
     }
 
     /// Returns true if the plan has no steps.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.directories
             .iter()
             .all(|directory| directory.steps.is_empty())

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::RevertPlan;
 use super::journal::FILE_NAME as JOURNAL;
 use super::state::{DirectoryState, FileState, IN_PROGRESS, Stage, exists, reverted_identity};
+use crate::broker_dir::BrokerDirError;
 use crate::broker_dir::apply::FileOps;
 use crate::broker_dir::coordinator::{CoordinatorTopic, convert_segment};
 use crate::broker_dir::replica_name::ReplicaName;
@@ -18,7 +19,7 @@ impl RevertPlan<'_> {
     ///
     /// Fails if a file operation fails, after which a new plan can finish or undo the revert. Fails before it
     /// writes if the files of an interrupted run were changed.
-    pub(crate) fn apply(&self, files: &mut dyn FileOps) -> anyhow::Result<()> {
+    pub fn apply(&self, files: &mut dyn FileOps) -> Result<(), BrokerDirError> {
         let mut remaining = Vec::new();
         for state in self.states.iter().filter(|state| state.stage != Stage::Reverted) {
             remaining.push((state, pending_files(state)?));
@@ -31,7 +32,9 @@ impl RevertPlan<'_> {
         for state in untouched() {
             let content = state.kraft_identity().unwrap_or_default();
             files.write_like(&state.identity_backup(), &state.identity_path(), &|out| {
-                Ok(out.write_all(&content)?)
+                Ok(out
+                    .write_all(&content)
+                    .map_err(FileError::at(&state.identity_backup(), "write"))?)
             })?;
             files.replace(&[(state.identity_path(), IN_PROGRESS.into())])?;
         }
@@ -52,7 +55,7 @@ impl RevertPlan<'_> {
         state: &DirectoryState<'_>,
         pending: &[FileState],
         files: &mut dyn FileOps,
-    ) -> anyhow::Result<()> {
+    ) -> Result<(), BrokerDirError> {
         let in_place = || pending.iter().filter(|file| file.is_in_place);
         for file in in_place().filter(|file| file.converted.is_some()) {
             let topic = coordinator_topic(&file.path)?;
@@ -77,7 +80,7 @@ impl RevertPlan<'_> {
 }
 
 /// Returns the files that are not in their final places yet.
-fn pending_files(state: &DirectoryState<'_>) -> anyhow::Result<Vec<FileState>> {
+fn pending_files(state: &DirectoryState<'_>) -> Result<Vec<FileState>, BrokerDirError> {
     let mut pending = Vec::new();
     for file in state.files()? {
         match (file.is_in_place, file.is_aside, file.converted.is_some()) {
@@ -90,14 +93,9 @@ fn pending_files(state: &DirectoryState<'_>) -> anyhow::Result<Vec<FileState>> {
     Ok(pending)
 }
 
-fn coordinator_topic(segment: &Path) -> anyhow::Result<CoordinatorTopic> {
+fn coordinator_topic(segment: &Path) -> Result<CoordinatorTopic, BrokerDirError> {
     let replica = segment.parent().and_then(Path::file_name);
     let replica = replica.and_then(|name| ReplicaName::parse(name.to_str()?));
     let topic = replica.and_then(|replica| CoordinatorTopic::from_name(&replica.topic));
-    topic.with_context(|| {
-        format!(
-            "{JOURNAL} is corrupt: {} is not a coordinator's segment",
-            segment.display()
-        )
-    })
+    topic.ok_or_else(|| BrokerDirError::CorruptJournal(JOURNAL, segment.to_owned()))
 }

@@ -15,11 +15,11 @@ use super::journal::{RevertJournal, RevertRun, VERSION};
 use super::replicas::SortedReplicas;
 use super::state::{fingerprint, reverted_identity};
 use super::{BrokerRevert, finding};
-use crate::broker_dir::JOURNAL as PREPARE_JOURNAL;
 use crate::broker_dir::coordinator::{CoordinatorTopic, convert_segment};
 use crate::broker_dir::journal::aside_name;
 use crate::broker_dir::scan::{LogDir, REMOTE_INDEX_CACHE, entries, file_names};
 use crate::broker_dir::segments::SegmentFile;
+use crate::broker_dir::{BrokerDirError, JOURNAL as PREPARE_JOURNAL};
 
 /// The journal of one directory while it is computed.
 pub(super) struct Changes<'a> {
@@ -40,7 +40,7 @@ impl<'a> Changes<'a> {
         (directory, replicas): &(&'a LogDir, SortedReplicas<'a>),
         reads_segments: bool,
         findings: &mut Vec<Finding>,
-    ) -> anyhow::Result<RevertJournal> {
+    ) -> Result<RevertJournal, BrokerDirError> {
         let original = directory.meta_properties.as_deref().unwrap_or_default();
         let identity = reverted_identity(revert, original);
         let mut changes = Changes {
@@ -122,7 +122,7 @@ impl<'a> Changes<'a> {
         topic: CoordinatorTopic,
         replica: &str,
         reads_segments: bool,
-    ) -> anyhow::Result<()> {
+    ) -> Result<(), BrokerDirError> {
         let path = self.directory.path.join(replica);
         let names = file_names(&path)?;
         for segment in SegmentFile::list(&path, &names) {

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use anyhow::Context;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::batch::BatchError;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
@@ -11,14 +10,14 @@ use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, parse_segment, 
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::{BrokerRevert, finding};
-use crate::broker_dir::LogDir;
+use crate::broker_dir::{BrokerDirError, LogDir};
 
 /// Returns a finding if the broker's log is ahead of a final export, or if the broker has none.
 pub(super) fn check(
     revert: &BrokerRevert<'_>,
     directory: &LogDir,
     identities: &[MetaProperties],
-) -> anyhow::Result<Option<Finding>> {
+) -> Result<Option<Finding>, BrokerDirError> {
     let path = directory.path.join(METADATA_PARTITION);
     let Some(log) = &directory.metadata_partition else {
         let is_zookeeper_mode = identities.iter().any(|identity| identity.version == 0);
@@ -32,10 +31,7 @@ pub(super) fn check(
     if revert.is_export_live {
         return Ok(None);
     }
-    let end = log_end(&path, &log.files).context(
-        "cannot compare the export with the broker's metadata log; start and stop the broker in KRaft mode, \
-         which repairs the log",
-    )?;
+    let end = log_end(&path, &log.files).map_err(BrokerDirError::MetadataLog)?;
     let exported = revert.end;
     Ok((end > exported).then(|| {
         let problem = format!(

@@ -41,29 +41,33 @@ use kraft_bridge_migration::finding::{Acceptance, Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::OffsetAndEpoch;
 
-pub(crate) use self::plan::{DirectorySummary, RevertPlan};
-pub(crate) use self::space::{Backups, size_text};
-pub(crate) use self::state::Stage;
-pub(crate) use self::undo::RevertUndo;
+pub use self::plan::{DirectorySummary, RevertPlan};
+pub use self::space::{Backups, size_text};
+pub use self::state::Stage;
+pub use self::undo::RevertUndo;
 use super::BrokerNode;
 use super::coordinator::Conversion;
 
 /// The inputs of one broker's revert.
-pub(crate) struct BrokerRevert<'a> {
-    pub(crate) node: BrokerNode,
-    pub(crate) cluster_id: &'a str,
+pub struct BrokerRevert<'a> {
+    /// The broker to revert.
+    pub node: BrokerNode,
+    /// Id of the cluster.
+    pub cluster_id: &'a str,
     /// The exported metadata.
-    pub(crate) image: &'a MetadataImage,
+    pub image: &'a MetadataImage,
     /// The end of the exported log.
-    pub(crate) end: OffsetAndEpoch,
+    pub end: OffsetAndEpoch,
     /// True if a controller was running during its export.
-    pub(crate) is_export_live: bool,
+    pub is_export_live: bool,
     /// The release that the broker will run.
-    pub(crate) release: ZkRelease,
-    pub(crate) conversion: Conversion,
-    pub(crate) accepted: &'a [Acceptance],
+    pub release: ZkRelease,
+    /// The conversion of the coordinators' records.
+    pub conversion: Conversion,
+    /// The operator's overrides of blockers.
+    pub accepted: &'a [Acceptance],
     /// True if the plan will not be applied, so that the cluster may be running.
-    pub(crate) is_dry_run: bool,
+    pub is_dry_run: bool,
 }
 
 /// Returns a finding about a file or directory.

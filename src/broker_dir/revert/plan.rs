@@ -11,33 +11,34 @@ use super::journal::{RevertJournal, RevertRun};
 use super::replicas::{self, SortedReplicas};
 use super::state::{self, DirectoryState, Stage};
 use super::{BrokerRevert, finding, identity, metadata_log, space};
-use crate::broker_dir::LogDir;
 use crate::broker_dir::coordinator::{CoordinatorTopic, Inspection, unsupported_compression};
+use crate::broker_dir::{BrokerDirError, LogDir};
 
 /// The revert of one broker's log directories.
-pub(crate) struct RevertPlan<'a> {
+pub struct RevertPlan<'a> {
     pub(super) revert: &'a BrokerRevert<'a>,
     /// The directories with the journals to execute, the metadata log directory first.
     pub(super) states: Vec<DirectoryState<'a>>,
     /// Findings, most severe first.
-    pub(crate) findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
 }
 
 /// The changes to one log directory.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct DirectorySummary {
-    pub(crate) path: PathBuf,
+pub struct DirectorySummary {
+    /// Path of the log directory.
+    pub path: PathBuf,
     /// The stage before this command.
-    pub(crate) stage: Stage,
+    pub stage: Stage,
     /// The subdirectories that are removed.
-    pub(crate) removed_directories: Vec<String>,
+    pub removed_directories: Vec<String>,
     /// The number of files that are set aside, including the originals of converted segments.
-    pub(crate) files_set_aside: usize,
+    pub files_set_aside: usize,
     /// An upper bound if the broker is running or there are blockers.
-    pub(crate) converted_segments: usize,
+    pub converted_segments: usize,
     /// The size of the converted segments; an estimate in the same cases.
-    pub(crate) converted_bytes: u64,
+    pub converted_bytes: u64,
 }
 
 impl<'a> RevertPlan<'a> {
@@ -46,11 +47,11 @@ impl<'a> RevertPlan<'a> {
     /// # Errors
     ///
     /// Fails if a file cannot be read, or if a segment cannot be converted.
-    pub(crate) fn new(
+    pub fn new(
         revert: &'a BrokerRevert<'a>,
         directories: &'a [LogDir],
         findings: Vec<Finding>,
-    ) -> anyhow::Result<RevertPlan<'a>> {
+    ) -> Result<RevertPlan<'a>, BrokerDirError> {
         let states = DirectoryState::read_all(directories)?;
         let mut plan = RevertPlan {
             revert,
@@ -78,17 +79,17 @@ impl<'a> RevertPlan<'a> {
     }
 
     /// Returns true if any finding is a blocker.
-    pub(crate) fn is_blocked(&self) -> bool {
+    pub fn is_blocked(&self) -> bool {
         count_blockers(&self.findings) > 0
     }
 
     /// Returns true if an earlier `--apply` has completed.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         !self.states.is_empty() && self.states.iter().all(|state| state.stage == Stage::Reverted)
     }
 
     /// Summarizes the changes to each directory.
-    pub(crate) fn summaries(&self) -> Vec<DirectorySummary> {
+    pub fn summaries(&self) -> Vec<DirectorySummary> {
         let summary = |state: &DirectoryState<'_>| {
             state.journal.as_ref().map(|journal| DirectorySummary {
                 path: state.scan.path.clone(),
@@ -141,7 +142,7 @@ impl<'a> RevertPlan<'a> {
         }
     }
 
-    fn compute_journals(&mut self) -> anyhow::Result<()> {
+    fn compute_journals(&mut self) -> Result<(), BrokerDirError> {
         let revert = self.revert;
         self.states.retain(|state| state.scan.meta_properties.is_some());
         let sorted: Vec<(&LogDir, SortedReplicas<'_>)> = (self.states.iter())
@@ -177,7 +178,7 @@ fn inspect(
     revert: &BrokerRevert<'_>,
     directories: &[(&LogDir, SortedReplicas<'_>)],
     is_running: bool,
-) -> anyhow::Result<Vec<Finding>> {
+) -> Result<Vec<Finding>, BrokerDirError> {
     let mut inspection = Inspection::new(revert.conversion, is_running);
     let mut findings = Vec::new();
     for (directory, replicas) in directories {

@@ -64,7 +64,7 @@ fn size_of_file(path: &Path) -> Result<u64, FileError> {
 }
 
 /// Formats a size, rounded up to KiB or, from 10 MiB on, to MiB.
-pub(crate) fn size_text(bytes: u64) -> String {
+pub fn size_text(bytes: u64) -> String {
     if bytes < 10 << 20 {
         format!("{} KiB", grouped(bytes.div_ceil(1 << 10)))
     } else {
@@ -75,11 +75,13 @@ pub(crate) fn size_text(bytes: u64) -> String {
 /// The files that are set aside in a broker's log directories, including those of its migration.
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Backups {
-    pub(crate) files: u64,
-    pub(crate) bytes: u64,
+pub struct Backups {
+    /// Number of files.
+    pub files: u64,
+    /// Total size in bytes.
+    pub bytes: u64,
     /// The shell command that removes exactly these files.
-    pub(crate) remove_command: String,
+    pub remove_command: String,
 }
 
 impl Backups {
@@ -88,7 +90,7 @@ impl Backups {
     /// # Errors
     ///
     /// [`FileError`] if a directory cannot be listed.
-    pub(crate) fn read(directories: &[LogDir]) -> Result<Backups, FileError> {
+    pub fn read(directories: &[LogDir]) -> Result<Backups, FileError> {
         let (mut backups, mut paths) = (Backups::default(), Vec::new());
         for LogDir { path, .. } in directories {
             for (name, is_directory) in entries(path)? {

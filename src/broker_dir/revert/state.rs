@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists, sibling};
 use kraft_bridge_raft::storage::file_names::{ASIDE_PREFIX, META_PROPERTIES};
@@ -16,6 +15,7 @@ use crate::broker_dir::coordinator::CoordinatorTopic;
 use crate::broker_dir::replica_name::ReplicaKind;
 use crate::broker_dir::scan::{LogDir, ReplicaDir, read};
 use crate::broker_dir::step::FileContent;
+use crate::broker_dir::{BrokerDirError, ScanError};
 
 /// The content of `meta.properties` during a revert. Every release logs the value of a version that is not a
 /// number.
@@ -25,7 +25,7 @@ pub(super) const IN_PROGRESS: &str =
 /// The progress of a revert in one log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Stage {
+pub enum Stage {
     /// Ready for KRaft mode. A journal is that of an earlier revert, or of one that changed nothing.
     Untouched,
     /// Unusable for every release.
@@ -55,9 +55,9 @@ pub(super) struct FileState {
 
 impl<'a> DirectoryState<'a> {
     /// Reads the state of scanned directories. Returns the metadata log directory first.
-    pub(super) fn read_all(directories: &'a [LogDir]) -> anyhow::Result<Vec<DirectoryState<'a>>> {
+    pub(super) fn read_all(directories: &'a [LogDir]) -> Result<Vec<DirectoryState<'a>>, BrokerDirError> {
         let states = directories.iter().map(DirectoryState::read);
-        let mut states = states.collect::<anyhow::Result<Vec<_>>>()?;
+        let mut states = states.collect::<Result<Vec<_>, _>>()?;
         // An online migration keeps version 0, so only the new metadata log shows that it has followed a revert.
         let mut logs = directories.iter().filter_map(|it| it.metadata_partition.as_ref());
         if logs.any(|log| log.has_records) && states.iter().all(|it| it.stage != Stage::InProgress) {
@@ -67,18 +67,18 @@ impl<'a> DirectoryState<'a> {
         Ok(states)
     }
 
-    fn read(scan: &'a LogDir) -> anyhow::Result<DirectoryState<'a>> {
+    fn read(scan: &'a LogDir) -> Result<DirectoryState<'a>, BrokerDirError> {
         let path = scan.path.join(FILE_NAME);
         let journal = read(&path)?.map(|content| RevertJournal::decode(&content));
-        let journal = journal.transpose().with_context(|| path.display().to_string())?;
+        let journal = journal.transpose().map_err(|error| ScanError::Journal {
+            path: path.clone(),
+            error,
+        })?;
         let current = scan.meta_properties.as_deref().unwrap_or_default();
         let is_version_1 = MetaProperties::decode(current).is_ok_and(|identity| identity.version == 1);
         let stage = match (&journal, current == IN_PROGRESS.as_bytes()) {
             (Some(_), true) => Stage::InProgress,
-            (None, true) => bail!(
-                "{} is missing, so the incomplete revert can be neither finished nor undone; restore the file",
-                path.display()
-            ),
+            (None, true) => return Err(BrokerDirError::MissingJournal(path)),
             (Some(journal), _) if !is_version_1 && journal.meta_properties != FileContent::from(current) => {
                 Stage::Reverted
             }
@@ -148,14 +148,11 @@ impl FileState {
     }
 
     /// Returns the error for a file that is in neither place, or in both although it is not converted.
-    pub(super) fn unexpected(&self) -> anyhow::Error {
-        let (path, aside) = (self.path.display(), self.aside.display());
+    pub(super) fn unexpected(&self) -> BrokerDirError {
         if self.is_in_place && self.is_aside {
-            anyhow::anyhow!("{path} was created after the original was set aside; move it elsewhere")
+            BrokerDirError::Recreated(self.path.clone())
         } else {
-            anyhow::anyhow!(
-                "{path} cannot be restored or converted, because a backup such as {aside} was removed"
-            )
+            BrokerDirError::MissingBackup(self.path.clone(), self.aside.clone())
         }
     }
 }

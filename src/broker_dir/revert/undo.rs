@@ -2,21 +2,20 @@
 
 use std::path::PathBuf;
 
-use anyhow::ensure;
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
 
 use super::journal::FILE_NAME as JOURNAL;
 use super::state::{self, DirectoryState, FileState, IN_PROGRESS, Stage, exists};
-use crate::broker_dir::LogDir;
 use crate::broker_dir::apply::FileOps;
+use crate::broker_dir::{BrokerDirError, LogDir};
 
 /// The return of one broker's log directories to KRaft mode.
-pub(crate) struct RevertUndo<'a> {
+pub struct RevertUndo<'a> {
     /// The directories, the metadata log directory first.
     states: Vec<DirectoryState<'a>>,
     /// The reasons that the revert cannot be undone.
-    pub(crate) blockers: Vec<Finding>,
+    pub blockers: Vec<Finding>,
 }
 
 impl<'a> RevertUndo<'a> {
@@ -25,7 +24,7 @@ impl<'a> RevertUndo<'a> {
     /// # Errors
     ///
     /// Fails if a journal cannot be read.
-    pub(crate) fn new(directories: &'a [LogDir]) -> anyhow::Result<RevertUndo<'a>> {
+    pub fn new(directories: &'a [LogDir]) -> Result<RevertUndo<'a>, BrokerDirError> {
         let states = DirectoryState::read_all(directories)?;
         let mut blockers = state::check_stopped(directories);
         blockers.extend(state::check_complete(&states));
@@ -39,7 +38,7 @@ impl<'a> RevertUndo<'a> {
     ///
     /// Fails if a file operation fails, after which it can be repeated. Fails before it writes if a backup is
     /// missing, or if another file has taken its place.
-    pub(crate) fn apply(&self, files: &mut dyn FileOps) -> anyhow::Result<Vec<PathBuf>> {
+    pub fn apply(&self, files: &mut dyn FileOps) -> Result<Vec<PathBuf>, BrokerDirError> {
         let mut started = Vec::new();
         for state in self.states.iter().filter(|state| state.stage != Stage::Untouched) {
             started.push((state, restorable_files(state)?));
@@ -63,13 +62,11 @@ impl<'a> RevertUndo<'a> {
 }
 
 /// Returns the files of the journal, if the original of each still exists.
-fn restorable_files(state: &DirectoryState<'_>) -> anyhow::Result<Vec<FileState>> {
+fn restorable_files(state: &DirectoryState<'_>) -> Result<Vec<FileState>, BrokerDirError> {
     let backup = state.identity_backup();
-    ensure!(
-        exists(&backup)?,
-        "the revert cannot be undone, because backups such as {} were removed; continue in ZooKeeper mode",
-        backup.display()
-    );
+    if !exists(&backup)? {
+        return Err(BrokerDirError::BackupsRemoved(backup));
+    }
     let files = state.files()?;
     let is_restorable = |file: &&FileState| match (file.is_in_place, file.is_aside) {
         (true, true) => file.converted.is_some(),

@@ -5,8 +5,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 
-use crate::broker_dir::LogDir;
-use crate::offline::ListedVoters;
+use crate::broker_dir::{ListedVoters, LogDir};
 
 /// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter
 /// record to check against.

@@ -14,6 +14,7 @@ use tempfile::TempDir;
 use super::CoordinatorTopic::{Offsets, Transactions};
 use super::schemas::*;
 use super::*;
+use crate::broker_dir::BrokerDirError;
 
 const KAFKA_OFFSETS: &[u8] = include_bytes!("../../../../fixtures/coordinators/consumer-offsets.segment");
 const KAFKA_TRANSACTIONS: &[u8] =
@@ -58,14 +59,14 @@ impl Replica {
     }
 
     /// Converts the first segment.
-    fn convert(&self, topic: CoordinatorTopic, release: &str) -> anyhow::Result<Vec<u8>> {
+    fn convert(&self, topic: CoordinatorTopic, release: &str) -> Result<Vec<u8>, BrokerDirError> {
         let mut out = Vec::new();
         let is_changed = convert_segment(topic, &self.segment(0), &to(release), &mut out)?;
         assert_eq!(is_changed, out != fs::read(self.segment(0)).unwrap());
         Ok(out)
     }
 
-    fn inspect(&self, topic: CoordinatorTopic, release: &str) -> anyhow::Result<Vec<Finding>> {
+    fn inspect(&self, topic: CoordinatorTopic, release: &str) -> Result<Vec<Finding>, BrokerDirError> {
         let mut inspection = Inspection::new(to(release), false);
         inspection.add_replica(topic, &self.path)?;
         Ok(inspection.finish())

@@ -127,7 +127,7 @@ fn undo_changes_nothing_if_one_original_is_missing_or_replaced() {
 #[test]
 fn missing_or_corrupt_journal_is_an_error() {
     let broker = reverted("2.7");
-    let error = || format!("{:#}", RevertUndo::new(&broker.scan()).err().unwrap());
+    let error = || RevertUndo::new(&broker.scan()).err().unwrap().to_string();
     let journal = String::from_utf8(broker.read("b/.kraft-bridge-revert")).unwrap();
     broker.write(
         "b/.kraft-bridge-revert",

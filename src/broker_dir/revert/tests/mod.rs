@@ -19,7 +19,7 @@ use super::*;
 use crate::broker_dir::apply::FileOps;
 use crate::broker_dir::test_disk::{Tree, tree};
 use crate::broker_dir::testing::{BROKER, batch, batch_with};
-use crate::broker_dir::{Disk, LogDir};
+use crate::broker_dir::{BrokerDirError, Disk, LogDir};
 
 const ORDERS: Uuid = Uuid::from_u128(1_001);
 const OFFSETS: Uuid = Uuid::from_u128(1_002);
@@ -213,14 +213,14 @@ impl Broker {
         )
     }
 
-    fn apply(&self, files: &mut dyn FileOps) -> anyhow::Result<()> {
+    fn apply(&self, files: &mut dyn FileOps) -> Result<(), BrokerDirError> {
         self.with_plan(|plan| {
             assert!(!plan.is_blocked(), "{:#?}", plan.findings);
             plan.apply(files)
         })
     }
 
-    fn undo(&self, files: &mut dyn FileOps) -> anyhow::Result<Vec<PathBuf>> {
+    fn undo(&self, files: &mut dyn FileOps) -> Result<Vec<PathBuf>, BrokerDirError> {
         let directories = self.scan();
         let undo = RevertUndo::new(&directories).unwrap();
         assert_eq!(undo.blockers, []);

@@ -24,7 +24,7 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
     "meta.properties has directory.id={found}, but the metadata log lists voter {node} with \
      directory.id={listed}, so the node would not join the quorum"
 )]
-pub(crate) struct VoterMismatchError {
+pub struct VoterMismatchError {
     node: NodeId,
     found: Uuid,
     listed: Uuid,
@@ -32,16 +32,18 @@ pub(crate) struct VoterMismatchError {
 
 /// A metadata log whose voters cannot be read.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum ReadVotersError {
+pub enum ReadVotersError {
+    /// The files of the log cannot be listed, or do not form a log.
     #[error(transparent)]
     Directory(#[from] LogDirError),
+    /// A segment or snapshot is unreadable or corrupt.
     #[error(transparent)]
     Read(#[from] ReadError),
 }
 
 /// The latest voter set in a metadata log; empty if the log has none.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ListedVoters(Vec<Voter>);
+pub struct ListedVoters(Vec<Voter>);
 
 impl ListedVoters {
     /// Reads the voters from the metadata log in `log_dir`.
@@ -49,7 +51,7 @@ impl ListedVoters {
     /// # Errors
     ///
     /// [`ReadVotersError`] if the log is missing or corrupt.
-    pub(crate) fn read(log_dir: &Path) -> Result<ListedVoters, ReadVotersError> {
+    pub fn read(log_dir: &Path) -> Result<ListedVoters, ReadVotersError> {
         let mut voters = ListedVoters::default();
         LogDir::open(&log_dir.join(METADATA_PARTITION))?.for_each::<ReadError>(|_, entry| {
             voters.replay(&entry);
@@ -59,19 +61,19 @@ impl ListedVoters {
     }
 
     /// Applies the next entry of the log.
-    pub(crate) fn replay(&mut self, entry: &Entry<'_>) {
+    pub fn replay(&mut self, entry: &Entry<'_>) {
         if let Entry::Control(ControlRecord::Voters(record)) = entry {
             self.0.clone_from(&record.voters);
         }
     }
 
     /// Returns the node ids.
-    pub(crate) fn ids(&self) -> Vec<NodeId> {
+    pub fn ids(&self) -> Vec<NodeId> {
         self.0.iter().map(|voter| voter.voter_id).collect()
     }
 
     /// Returns the directory id of a voter; `None` if the node is not listed, or is listed without one.
-    pub(crate) fn directory_id(&self, node: NodeId) -> Option<Uuid> {
+    pub fn directory_id(&self, node: NodeId) -> Option<Uuid> {
         let voter = self.0.iter().find(|voter| voter.voter_id == node)?;
         Some(voter.voter_directory_id).filter(|id| *id != Uuid::ZERO)
     }
@@ -82,7 +84,7 @@ impl ListedVoters {
     /// # Errors
     ///
     /// [`VoterMismatchError`] if the directory ids differ.
-    pub(crate) fn check(&self, identity: &MetaProperties) -> Result<(), VoterMismatchError> {
+    pub fn check(&self, identity: &MetaProperties) -> Result<(), VoterMismatchError> {
         if let (Some(node), Some(found)) = (identity.node_id, kraft_directory_id(identity))
             && let Some(listed) = self.directory_id(node).filter(|listed| *listed != found)
         {
@@ -93,7 +95,7 @@ impl ListedVoters {
 }
 
 /// Returns the directory id for a new voter record of a node whose metadata log directory has this identity.
-pub(crate) fn voter_directory_id(cluster_id: &str, node: NodeId, identity: Option<&MetaProperties>) -> Uuid {
+pub fn voter_directory_id(cluster_id: &str, node: NodeId, identity: Option<&MetaProperties>) -> Uuid {
     let existing = identity.and_then(kraft_directory_id);
     existing.unwrap_or_else(|| ids::voter_directory_id(cluster_id, node))
 }
