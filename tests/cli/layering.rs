@@ -85,11 +85,11 @@ fn cycles(mut imports: Imports) -> Imports {
 fn top_level_modules_form_no_cycle() {
     for dir in [
         "src",
-        "server/src",
-        "network/src",
-        "raft/src",
+        "crates/server/src",
+        "crates/network/src",
+        "crates/raft/src",
         "migration/src",
-        "config/src",
+        "crates/config/src",
     ] {
         let imports = imports(&product_code(dir));
         assert!(imports.values().any(|used| !used.is_empty()), "{dir}");

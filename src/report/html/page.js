@@ -10,7 +10,7 @@
   const list = byId("entities");
   if (!list) return;
 
-  // Keep in sync with `Escaped` in protocol/src/text.rs.
+  // Keep in sync with `Escaped` in crates/protocol/src/text.rs.
   const hidden = /[\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/gu;
   const short = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
   const escaped = (text) => text.replace(hidden, (c) => short[c] ?? `\\u{${c.codePointAt(0).toString(16)}}`);

@@ -1,6 +1,6 @@
 //! Kafka's `KafkaConfig` accepts the files of random brokers, and every file that is generated from them.
 
-#[path = "../../../plan/tests/own_output/random/mod.rs"]
+#[path = "../../../crates/plan/tests/own_output/random/mod.rs"]
 #[expect(dead_code, reason = "the fast tier checks the findings")]
 mod random;
 

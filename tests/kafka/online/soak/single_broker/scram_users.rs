@@ -1,4 +1,4 @@
-//! SCRAM users on a broker that replays a log with deleted users. See `controller/src/delta_boundary.rs`.
+//! SCRAM users on a broker that replays a log with deleted users. See `crates/controller/src/delta_boundary.rs`.
 
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{Call, Properties, Tool};
