@@ -42,15 +42,15 @@ jobs:
       # Each run continues from the corpus of the previous one.
       - uses: actions/cache@v4
         with:
-          path: fuzz/corpus
+          path: tests/fuzz/corpus
           key: fuzz-corpus-${{ github.run_id }}
           restore-keys: fuzz-corpus-
-      - run: fuzz/run 180
+      - run: tests/fuzz/run 180
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: fuzz-artifacts
-          path: fuzz/artifacts
+          path: tests/fuzz/artifacts
 
   deny:
     runs-on: ubuntu-24.04

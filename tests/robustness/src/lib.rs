@@ -1,7 +1,7 @@
 //! Feeds arbitrary bytes to every parser of external input.
 //!
 //! ```text
-//!  fuzz/fuzz_targets/*    arbitrary bytes       ─┐
+//!  tests/fuzz/fuzz_targets/*    arbitrary bytes       ─┐
 //!  tests/any_bytes        arbitrary bytes        ├─ KINDS ─▶ feed: succeed, or fail with a location
 //!  tests/any_bytes        corrupted real files   ┤
 //!  tests/any_bytes        known worst cases     ─┘

@@ -11,7 +11,7 @@ use crate::plot;
 use crate::process::Cost;
 use crate::row::Row;
 
-const RESULTS: &str = "benches/commands/results.json";
+const RESULTS: &str = "tests/benches/commands/results.json";
 const PAGE: &str = "docs/benchmarks.md";
 const PLOT: &str = "docs/benchmarks.svg";
 /// The markers around the generated part of the page.

@@ -16,7 +16,7 @@ use crate::process::run;
 pub(crate) const BASELINE_COMMIT: &str = "f32121a";
 /// Number of brokers in `Generate.java`.
 pub(crate) const BROKERS: i32 = 100;
-const GENERATOR: &str = "benches/commands/Generate.java";
+const GENERATOR: &str = "tests/benches/commands/Generate.java";
 
 /// The cache directory and the baseline binary.
 pub(crate) struct Inputs {
