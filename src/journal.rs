@@ -6,10 +6,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
+use kraft_bridge_files::atomic_file::{if_exists, sync_parent};
+use kraft_bridge_files::private;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::Entry;
-use kraft_bridge_raft::storage::atomic_file::{if_exists, sync_parent};
-use kraft_bridge_raft::storage::private;
 
 /// The open journal of a plan. Only one process can hold it.
 #[derive(Debug)]

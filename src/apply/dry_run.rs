@@ -7,10 +7,10 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use anyhow::Context;
+use kraft_bridge_files::atomic_file::{self, FileError, list_names};
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, list_names};
 use serde::Serialize;
 
 use super::{ApplyOptions, Driver, RevertChanges, files, plain_text};

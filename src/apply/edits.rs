@@ -4,11 +4,11 @@ use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::sequencer::{Launch, Scope, position};
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
-use kraft_bridge_raft::storage::private::FILE_MODE;
 
 use super::executor::quoted;
 use super::{Findings, files, operations};

@@ -5,10 +5,10 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use sha2::{Digest, Sha256};
 
 use crate::journal::open_for_append;

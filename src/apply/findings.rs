@@ -5,10 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 /// A finding and the node that reported it; `None` for this host.
 type Reported = (Finding, Option<NodeId>);

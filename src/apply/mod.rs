@@ -29,6 +29,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation,
@@ -37,7 +38,6 @@ use kraft_bridge_plan::sequencer::{
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use self::console::{Console, Event};
 pub(crate) use self::dry_run::{DryRun, dry_run};

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::finding::{Blocker, Finding};
 use kraft_bridge_migration::online::status::MigrationStatus;
@@ -15,7 +16,6 @@ use kraft_bridge_plan::sequencer::Operation;
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use super::{Findings, files};
 use crate::admin::upgrade_features;

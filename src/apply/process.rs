@@ -14,9 +14,9 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
-use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::journal::open_for_append;

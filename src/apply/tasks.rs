@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{self, FileError};
 use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError};
 
 use super::console::Console;
 use super::executor::{Exchange, Executor};

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read};
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::groups::GroupReplay;
 use super::records;

@@ -4,9 +4,9 @@ use std::io;
 use std::path::PathBuf;
 
 use kraft_bridge_config::ConfigError;
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::meta_properties::MetaPropertiesError;
 

@@ -14,10 +14,10 @@ use std::io::{self, BufReader, Read};
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::batch::{HEADER_LENGTH, Header};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::coordinator::read_transactions;

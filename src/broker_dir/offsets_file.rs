@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::storage::atomic_file;
 use serde::{Deserialize, Serialize};
 
 use super::BrokerDirError;

@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::{Format, Header};
 use kraft_bridge_protocol::{Offset, ProducerId};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::scan::{file_names, read};
 use super::segments::{SegmentFile, Segments, walk};

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use kraft_bridge_config::keys::{BROKER_ID, NODE_ID};
 use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_files::DirLock;
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_protocol::{NodeId, Timestamp};
-use kraft_bridge_raft::storage::DirLock;
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 

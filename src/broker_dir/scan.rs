@@ -6,9 +6,9 @@ use std::{fs, io};
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
+use kraft_bridge_files::DirLock;
+use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
-use kraft_bridge_raft::storage::DirLock;
-use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists};
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
 };

@@ -9,9 +9,9 @@ use std::io::{self, BufReader, Read, Seek, SeekFrom};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::{Format, HEADER_LENGTH, Header};
-use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists};
 use kraft_bridge_raft::storage::file_names::parse_segment;
 
 /// Batches that start within this many bytes of the start of a segment are sampled.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
+use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
 
 use super::BrokerDirError;
 use super::apply::{Access, Disk, FileOps, Fill};

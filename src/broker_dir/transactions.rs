@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use kraft_bridge_files::DirLock;
 use kraft_bridge_network::clock::{pause, wall};
 use kraft_bridge_plan::restart::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC};
 use kraft_bridge_protocol::Timestamp;
-use kraft_bridge_raft::storage::DirLock;
 use rayon::prelude::*;
 
 use super::BrokerDirError;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_raft::storage::atomic_file::{FileError, TEMPORARY_SUFFIX};
+use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::Serialize;
 

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use itertools::Itertools;
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
-use kraft_bridge_raft::storage::atomic_file;
 
 /// A plan, and blockers to add to those that it accepts.
 #[derive(Debug, Args)]

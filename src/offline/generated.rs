@@ -13,16 +13,16 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
+use kraft_bridge_files::atomic_file::{
+    FileError, copy_owner_recursive, if_exists, rename, sibling, write_new,
+};
+use kraft_bridge_files::private;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::check::{access_control_evidence, known_brokers};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::escape;
 use kraft_bridge_raft::format::NodeFormat;
-use kraft_bridge_raft::storage::atomic_file::{
-    FileError, copy_owner_recursive, if_exists, rename, sibling, write_new,
-};
-use kraft_bridge_raft::storage::private;
 
 /// Node id of the controller, unless a broker has this id or a higher one.
 const NODE_ID: i32 = 3000;

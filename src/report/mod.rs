@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 pub(crate) use document::{ParsedReport, ReportDocument};
 pub(crate) use html::{embedded_json, is_page, page};
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_migration::parity::ParityReport;
-use kraft_bridge_raft::storage::atomic_file;
 pub(crate) use signature::{PrivateKey, PublicKey};
 pub(crate) use text::ReportSummary;
 

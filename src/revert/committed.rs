@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{FileError, list_names};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_protocol::{NodeId, OffsetAndEpoch, Timestamp};
-use kraft_bridge_raft::storage::atomic_file::{FileError, list_names};
 
 use super::export::{MetadataExport, SUFFIX, invalid};
 

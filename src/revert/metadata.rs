@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::capture::{Capture, CaptureFile};
@@ -17,7 +18,6 @@ use kraft_bridge_migration::zk::{
     ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble, WriteError,
 };
 use kraft_bridge_network::random_bytes;
-use kraft_bridge_raft::storage::atomic_file;
 
 use super::CommittedMetadata;
 use super::last_election::LastElection;

@@ -7,8 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use super::CommittedMetadata;
 

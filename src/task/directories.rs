@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_files::DirLock;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
+use kraft_bridge_files::private;
 use kraft_bridge_raft::format::is_ignored_entry;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
 use kraft_bridge_raft::storage::file_names::{
     ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
 };
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
-use kraft_bridge_raft::storage::{DirLock, private};
 use rustix::fs::Access;
 
 use crate::broker_dir::{LogDir, aside_name, log_dir_paths, log_dirs, ran_in_kraft_mode};

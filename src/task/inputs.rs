@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_config::keys::{CONFIG_PROVIDERS, SASL_JAAS_CONFIG};
 use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::capture::redact::is_secret_config;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::properties::escape;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 /// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
 const REQUIRED_KEYS: [&str; 5] = [

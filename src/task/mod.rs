@@ -22,12 +22,12 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_files::atomic_file::write_new;
 use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Manifest, Node, Plan};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::atomic_file::write_new;
 use serde::{Deserialize, Serialize};
 
 use self::revert::{DirectoryChanges, RevertInput, Stamp};

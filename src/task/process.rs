@@ -9,8 +9,8 @@ use std::{fs, io};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties, log_dirs};
-use kraft_bridge_raft::storage::DirLock;
-use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_files::DirLock;
+use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use rustix::fs::{major, minor};
 
 use crate::broker_dir::log_dir_paths;

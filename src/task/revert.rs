@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_files::DirLock;
+use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
 use kraft_bridge_plan::{Plan, Stage};
-use kraft_bridge_raft::storage::DirLock;
-use kraft_bridge_raft::storage::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::{Deserialize, Serialize};
 

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_files::DirLock;
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::finding::{Code, Finding, InPlan, Severity, accept};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
-use kraft_bridge_raft::storage::DirLock;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::inputs::{migration_broker_config, voter_configs};
 use super::process::{self, Lookup};

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context, bail};
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::{RunningConfig, Stage};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 use serde::{Deserialize, Serialize};
 
 use super::inputs::unresolved;

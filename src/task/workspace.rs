@@ -7,7 +7,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 use std::{env, io};
 
-use kraft_bridge_raft::storage::atomic_file::{if_exists, list_names};
+use kraft_bridge_files::atomic_file::{if_exists, list_names};
 use tempfile::TempDir;
 
 const PREFIX: &str = "kraft-bridge-task-";

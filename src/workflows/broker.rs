@@ -1,7 +1,7 @@
 //! The first steps of the workflows on a broker's log directories.
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_raft::storage::DirLock;
+use kraft_bridge_files::DirLock;
 
 use crate::broker_dir::{BrokerNode, LogDir, lock, probe_locks};
 

@@ -4,9 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::DirLock;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
-use kraft_bridge_raft::storage::{DirLock, file_names};
+use kraft_bridge_raft::storage::file_names;
 use serde_json::Value;
 
 use crate::support::{capture, kraft_bridge};

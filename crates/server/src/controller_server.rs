@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_files::DirLock;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::health::Phase;
 use kraft_bridge_network::listener::SocketServer;
 use kraft_bridge_protocol::{Epoch, NodeId};
 use kraft_bridge_raft::node::NodeError;
-use kraft_bridge_raft::storage::DirLock;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use kraft_bridge_config::ConfigError;
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_network::listener::ListenerError;
 use kraft_bridge_network::oauth::EndpointError;
@@ -15,7 +16,6 @@ use kraft_bridge_protocol::features::UnsupportedLevelError;
 use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::log::LogError;
 use kraft_bridge_raft::node::NodeError;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
 use kraft_bridge_raft::storage::meta_properties::MetaPropertiesError;
 

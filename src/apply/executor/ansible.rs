@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::ensure;
 use itertools::Itertools;
-use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_files::atomic_file::FileError;
 use serde_json::{Value, json};
 
 use super::{CONCURRENCY_MAX, Exchange, Executor, Service, Services, Transport, Verb};

@@ -5,8 +5,8 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::{Node, Plan};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::{CONCURRENCY_MAX, Exchange, Executor, Service, Services, Transport, Verb};
 use crate::apply::console::Console;

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_plan::{Node, Plan, Program};
 use kraft_bridge_protocol::text::shell_quoted;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 use serde::{Deserialize, Serialize};
 
 use super::console::Console;

@@ -7,10 +7,10 @@ use std::time::SystemTime;
 use anyhow::{bail, ensure};
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::AUTHORIZER_CLASS_NAME;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::generate::{BrokerFile, revert_config};
 use kraft_bridge_plan::{Node, Plan, Stage};
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
-use kraft_bridge_raft::storage::private::FILE_MODE;
 
 use super::Revert;
 use crate::task::revert::exports;

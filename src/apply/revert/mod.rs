@@ -15,13 +15,13 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_files::atomic_file::{self, sync_parent};
 use kraft_bridge_migration::finding::accept;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
-use kraft_bridge_raft::storage::atomic_file::{self, sync_parent};
 use serde::Serialize;
 
 use super::console::Console;

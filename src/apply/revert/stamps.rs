@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_plan::Node;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
 
 use crate::task::Response;
 use crate::task::revert::Stamp;

@@ -10,12 +10,12 @@ use std::fs;
 
 use anyhow::Context;
 use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_plan::sequencer::{Launch, Restart, Task};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_raft::storage::atomic_file::{self, FileError, if_exists};
-use kraft_bridge_raft::storage::private::FILE_MODE;
 use serde::{Deserialize, Serialize};
 
 use super::not_checked;

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::batch::codec;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use super::CoordinatorTopic;
 use crate::broker_dir::BrokerDirError;

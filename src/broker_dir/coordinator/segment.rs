@@ -6,8 +6,8 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Take, Write};
 use std::path::Path;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::{Format, Header, validate_checksum};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 use crate::broker_dir::BrokerDirError;
 use crate::broker_dir::records::{RecordError, read_batch};

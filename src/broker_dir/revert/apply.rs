@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_raft::storage::atomic_file::FileError;
+use kraft_bridge_files::atomic_file::FileError;
 
 use super::RevertPlan;
 use super::journal::FILE_NAME as JOURNAL;

@@ -6,9 +6,9 @@ mod strays;
 use std::fs;
 use std::path::Path;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::PartitionId;
-use kraft_bridge_raft::storage::atomic_file::FileError;
 use proptest::prelude::*;
 use tempfile::TempDir;
 

@@ -21,15 +21,15 @@ mod staging;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file::{FileError, write_new};
+use kraft_bridge_files::private::{create_directory, create_file};
 use kraft_bridge_protocol::control::Voter;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp, Uuid};
 use staging::StagedDirectory;
 
-use crate::storage::atomic_file::{FileError, write_new};
 use crate::storage::file_names;
 use crate::storage::log_dir::partition_metadata;
 use crate::storage::meta_properties::MetaPropertiesError;
-use crate::storage::private::{create_directory, create_file};
 use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
@@ -245,7 +245,7 @@ fn write_initial_snapshot(
         offset,
         epoch: initial_epoch(node.timestamp),
     };
-    crate::storage::atomic_file::rename(&temporary, &partition.join(file_names::snapshot(id)))?;
+    kraft_bridge_files::atomic_file::rename(&temporary, &partition.join(file_names::snapshot(id)))?;
     Ok(InitialSnapshot { id, records })
 }
 

@@ -12,16 +12,16 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_protocol::Uuid;
-
-use super::{FormatError, NodeFormat};
-use crate::storage::atomic_file::{
+use kraft_bridge_files::atomic_file::{
     FileError, copy_owner_recursive, if_exists, list_names, parent, rename, sibling, sync_directory,
     write_new,
 };
+use kraft_bridge_files::private;
+use kraft_bridge_protocol::Uuid;
+
+use super::{FormatError, NodeFormat};
 use crate::storage::file_names::{BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION};
 use crate::storage::meta_properties::MetaProperties;
-use crate::storage::private;
 
 const STAGING_NAME: &str = ".kraft-bridge-partial";
 /// Temporary name of `meta.properties`. Its presence marks an unfinished attempt.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::{BATCH_BYTES_MAX, Batch, BatchBuilder, BatchError, BatchHeader};
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 
@@ -9,7 +10,6 @@ use super::error::{CorruptionError, LogError};
 use super::io::DiskFile;
 use super::segment::{Segment, decode_next_batch};
 use super::{EpochHistory, Log};
-use crate::storage::atomic_file::FileError;
 
 /// The result of an append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -23,10 +23,10 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::{Epoch, Offset};
 
 use super::io::{self, Disk, DiskFile};
-use crate::storage::atomic_file::FileError;
 
 /// Name of the file. Apache Kafka ignores it.
 pub(super) const FILE_NAME: &str = "durable-end";

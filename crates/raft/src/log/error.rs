@@ -2,10 +2,10 @@
 
 use std::path::PathBuf;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::BatchError;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
 
-use crate::storage::atomic_file::FileError;
 use crate::storage::quorum_state::QuorumStateError;
 
 /// An error from a log operation.

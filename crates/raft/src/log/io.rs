@@ -10,11 +10,10 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::{FileError, list_names, sync_directory};
+use kraft_bridge_files::private;
 use rustix::buffer::spare_capacity;
 use rustix::io::Errno;
-
-use crate::storage::atomic_file::{FileError, list_names, sync_directory};
-use crate::storage::private;
 
 /// A directory that contains files but no subdirectories.
 pub trait Disk: Debug + Send + Sync {
@@ -154,7 +153,7 @@ impl Directory {
         if !path.is_dir() {
             private::create_directory(path)?;
             private::give_to_parent_owner(path)?;
-            crate::storage::atomic_file::sync_parent(path)?;
+            kraft_bridge_files::atomic_file::sync_parent(path)?;
         }
         Ok(Directory {
             path: path.to_owned(),

@@ -9,10 +9,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use parking_lot::{Mutex, MutexGuard};
 
 use super::io::{Disk, DiskFile};
-use crate::storage::atomic_file::FileError;
 
 /// A fault to inject at a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -53,6 +53,7 @@ use durable_end::DurableEndFile;
 pub use epochs::EpochHistory;
 pub use error::{CorruptionError, LogError};
 pub use io::{Directory, Disk, DiskFile};
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
 pub use memory::{CrashOutcome, DiskFault, MemoryDisk};
 pub use outline::{FetchPosition, LogOutline};
@@ -61,7 +62,6 @@ use snapshots::Snapshots;
 pub(crate) use snapshots::log_corrupt_snapshot;
 pub use snapshots::{PartialSnapshot, SnapshotInfo};
 
-use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
 use crate::storage::quorum_state::QuorumState;
 

@@ -16,6 +16,7 @@
 
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Uuid};
 
 use super::append::is_ahead;
@@ -26,7 +27,6 @@ use super::io::{self, Disk};
 use super::segment::Segment;
 use super::snapshots::Snapshots;
 use super::{Log, LogConfig};
-use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
 use crate::storage::log_dir::partition_metadata;
 use crate::storage::quorum_state::{QuorumState, QuorumStateError};

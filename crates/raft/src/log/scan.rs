@@ -1,11 +1,11 @@
 //! Reads the start of the latest snapshot and the log after it, to recover state at startup.
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::Batch;
 
 use super::snapshot_stream::SnapshotStream;
 use super::{Log, LogError};
-use crate::storage::atomic_file::FileError;
 use crate::storage::batch_reader::{Entry, ReadError, RecordLocation};
 use crate::storage::file_names;
 

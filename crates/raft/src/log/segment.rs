@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::{Batch, BatchError, HEADER_LENGTH, LENGTH_OVERHEAD, batch_length};
 use kraft_bridge_protocol::{Epoch, Offset, Timestamp};
 
@@ -12,7 +13,6 @@ use super::index::Index;
 use super::io::{self, Disk, DiskFile};
 use super::synced::StickySyncFile;
 use super::window::ReadWindow;
-use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
 
 /// Read buffer size for scanning an entire segment.

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::{Batch, BatchError};
 
 use super::DiskFile;
-use crate::storage::atomic_file::FileError;
 use crate::storage::batch_reader::{
     Entry, ReadError, RecordLocation, SnapshotValidator, corrupt_batch, for_each_in_batch,
 };

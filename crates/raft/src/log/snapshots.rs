@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::{fmt, io};
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
@@ -17,7 +18,6 @@ use super::Log;
 use super::error::LogError;
 use super::io::{Disk, DiskFile};
 use super::window::ReadWindow;
-use crate::storage::atomic_file::FileError;
 use crate::storage::file_names;
 
 /// Maximum number of unsynced snapshot bytes. The file system may write them all before it completes a sync

@@ -8,10 +8,10 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use parking_lot::Mutex;
 
 use super::io::DiskFile;
-use crate::storage::atomic_file::FileError;
 
 /// A file that remembers a failed sync.
 #[derive(Debug)]

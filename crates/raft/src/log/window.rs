@@ -1,10 +1,10 @@
 //! A sliding read buffer over a file. Reads are bounded by the file length, not by lengths found in its
 //! content.
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::batch::{LENGTH_OVERHEAD, batch_length};
 
 use super::io::DiskFile;
-use crate::storage::atomic_file::FileError;
 
 /// A buffered range of a file.
 #[derive(Debug)]

@@ -14,6 +14,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::sync::Arc;
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::features::{UnsupportedLevelError, check_kraft_version};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, FetchResponse, FetchSnapshotResponse};
@@ -26,7 +27,6 @@ use crate::quorum::{
     AppendError, AppendId, CallId, Effect, FatalError, Input, LeaderAndEpoch, Raft, RaftConfig, RaftResponse,
     RecordRange, RecoveredState, RequestId, UpgradeError, VoterHistory,
 };
-use crate::storage::atomic_file::FileError;
 use crate::storage::batch_reader::ReadError;
 use crate::storage::file_names;
 

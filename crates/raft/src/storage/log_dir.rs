@@ -11,9 +11,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file::if_exists;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Uuid};
 
-use super::atomic_file::if_exists;
 use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
 use super::file_names;
 use super::meta_properties::{MetaProperties, MetaPropertiesError};

@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_raft::log::{Directory, Disk, DiskFile};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 
 /// The point within a step at which the process is killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

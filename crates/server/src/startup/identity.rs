@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::{fs, io};
 
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::{NodeId, Uuid};
-use kraft_bridge_raft::storage::atomic_file::FileError;
 use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 

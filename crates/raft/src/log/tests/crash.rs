@@ -129,7 +129,7 @@ fn create_snapshot(
     let mut file = log.create_snapshot(id)?;
     let written = write_snapshot(&mut file, time);
     written.map_err(|error| {
-        LogError::File(crate::storage::atomic_file::FileError::at(
+        LogError::File(kraft_bridge_files::atomic_file::FileError::at(
             "checkpoint".as_ref(),
             "write",
         )(error))
@@ -151,7 +151,7 @@ fn install_snapshot(log: &mut Log, ledger: &mut Ledger, id: OffsetAndEpoch) -> R
     ledger.pending = Some((id.offset, Vec::new()));
     let written = write_snapshot(&mut file, 0);
     written.map_err(|error| {
-        LogError::File(crate::storage::atomic_file::FileError::at(
+        LogError::File(kraft_bridge_files::atomic_file::FileError::at(
             "checkpoint".as_ref(),
             "write",
         )(error))
