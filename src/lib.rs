@@ -54,8 +54,8 @@ mod workflows;
 
 pub use admin::{QuorumUri, QuorumUriError};
 pub use data_check::DataCheckOptions;
+pub use kraft_bridge_diagnostics::{Acceptance, AcceptanceError};
 pub use kraft_bridge_metadata::release::Release;
-pub use kraft_bridge_migration::finding::{Acceptance, AcceptanceError};
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};
 pub use workflows::{
     Destination, MigrateOptions, MigrateOutput, MigrationMethod, PreflightOutput, RecordSummary,

@@ -16,7 +16,7 @@
 //! | [`zk`] | the live ensemble: reads, watches and fenced writes (sessions need the feature `live`) |
 //! | [`translate`] | from the model to records, and from an image back to the model |
 //! | [`diff`], [`parity`] | differences between ZooKeeper and KRaft, and the parity report |
-//! | [`preflight`], [`finding`] | checks before a migration, and their results |
+//! | [`preflight`] | checks before a migration |
 //! | [`online`] | the online migration: driver, dual write, control requests, rollback preview and status |
 //! | [`config`] | the ZooKeeper keys of broker and controller configuration files |
 //!
@@ -57,7 +57,6 @@ extern crate kraft_bridge_protocol;
 pub mod capture;
 pub mod config;
 pub mod diff;
-pub mod finding;
 pub mod health;
 pub mod legacy;
 #[cfg(feature = "mutants")]

@@ -4,7 +4,7 @@ use std::fmt;
 use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::span;

@@ -7,8 +7,8 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 
 use anyhow::Context;
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::{self, FileError, list_names};
-use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
 use serde::Serialize;

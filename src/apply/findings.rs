@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
-use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 
@@ -128,7 +128,7 @@ fn merge(reported: Vec<Reported>) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use itertools::Itertools;
-    use kraft_bridge_migration::finding::Code;
+    use kraft_bridge_diagnostics::Code;
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::anyhow;
 use itertools::Itertools;
-use kraft_bridge_migration::finding::{Code, Finding, accept};
+use kraft_bridge_diagnostics::{Code, Finding, accept};
 use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::sequencer::{Launch, Programs};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding, Severity, accept};
 use kraft_bridge_migration::health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_plan::Node;
 use kraft_bridge_plan::restart::{

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 

@@ -1,6 +1,6 @@
 //! Test builders for log directories and expected state.
 
-use kraft_bridge_migration::finding::Severity;
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 

@@ -46,7 +46,7 @@ use std::io;
 use std::process::ExitCode;
 
 use clap::{FromArgMatches, Parser, Subcommand};
-use kraft_bridge_migration::finding::Blocker;
+use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_migration::znode::SpawnError;
 
 use crate::output::{Output, Terminal};

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 use itertools::Itertools;
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_files::atomic_file;
-use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
 

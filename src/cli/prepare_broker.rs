@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::Context;
 use clap::Args;
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::Acceptance;
 
 use super::Outcome;
 use super::source::SourceArgs;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use kraft_bridge_migration::finding::{Acceptance, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, count_blockers};
 use kraft_bridge_migration::revert::ZkRelease;
 
 use super::Outcome;

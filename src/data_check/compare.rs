@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::parity::{DataCheck, IgnoreList, IgnoreSubject, Notice};
 use kraft_bridge_plan::restart::hanging_problem;
 use kraft_bridge_protocol::Timestamp;

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::IgnoreList;
 use kraft_bridge_migration::revert::usable_isr;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::online::status::MigrationStatus;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::legacy::{Decoder, DeleteTopicEnable, LegacyCluster};
 use kraft_bridge_migration::zk::{ConnectOptions, HealthReader};
 use kraft_bridge_plan::sequencer::Scope;

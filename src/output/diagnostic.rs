@@ -10,7 +10,7 @@
 use std::fmt::{self, Display};
 
 use anstyle::{AnsiColor, Style};
-use kraft_bridge_migration::finding::Severity;
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_protocol::text::Escaped;
 
 use super::Terminal;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use kraft_bridge_migration::finding::{Acceptance, Code, Finding, Notice, Severity};
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Notice, Severity};
 use kraft_bridge_migration::parity::summary::LINE_MAX;
 use kraft_bridge_protocol::text::{Escaped, counted, shell_quoted, short_list};
 

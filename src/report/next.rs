@@ -4,8 +4,8 @@
 //! in KRaft mode. During dual write, the controller applies changes from Kafka's tools to both ZooKeeper and
 //! KRaft.
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::diff::{CIDR_DECISION, Difference, DifferenceKind, Kind, Relation};
-use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::parity::{DataCheck, IgnoreList, KraftProgress, Notice, ParityReport, Verdict};
 use kraft_bridge_protocol::text::{Escaped, counted};
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_migration::diff::{Difference, DifferenceKind, Kind, Relation};
-use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::legacy::MigrationZnode;
 use kraft_bridge_migration::parity::{
     DataCheck, KraftProgress, KraftSide, Notice, ParityReport, Recording, RuleUse, SCHEMA_VERSION, Settling,

@@ -2,7 +2,7 @@
 //!
 //! Leader epochs do not always show that: they are lower than the export's if the tree came from an older export.
 
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink, rfc3339};
 use kraft_bridge_protocol::Timestamp;

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::capture::{Capture, CaptureFile};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::diff::Relation;
-use kraft_bridge_migration::finding::{Acceptance, Code, Finding, accept};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::online::rollback_preview::ZooKeeper;
 use kraft_bridge_migration::parity::{self, CompareOptions, KraftInput, ParityCheck, Verdict};

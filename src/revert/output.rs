@@ -4,9 +4,9 @@ use std::fmt;
 use std::path::PathBuf;
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::{Finding, count_blockers};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ConfigResource;
-use kraft_bridge_migration::finding::{Finding, count_blockers};
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
-use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;

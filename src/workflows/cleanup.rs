@@ -3,9 +3,9 @@
 use std::fmt;
 
 use anyhow::{Context, bail};
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::online::status::Assessment;

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
-use kraft_bridge_migration::finding::{Acceptance, Code, Finding, accept, count_blockers};
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, KraftInput, ZookeeperInput};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{Translation, ids};

@@ -6,7 +6,7 @@ use std::fmt;
 use std::net::UdpSocket;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::{
+use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
 };
 use kraft_bridge_migration::translate::target::Target;

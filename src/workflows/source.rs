@@ -15,11 +15,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::zookeeper_credentials;
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::capture::{
     Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
 };
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::ZookeeperInput;
 use kraft_bridge_migration::zk::{ConnectOptions, EnsembleUri, JUTE_MAXBUFFER, LiveEnsemble, SCHEME};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use regex::Regex;
 
 /// Returns the lines of test code in the Rust files below `dir`, without comments.

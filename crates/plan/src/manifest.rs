@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;

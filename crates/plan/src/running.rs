@@ -6,7 +6,7 @@ use std::path::Path;
 use kraft_bridge_config::keys::{INTER_BROKER_PROTOCOL_VERSION, LOG_DIR, LOG_DIRS};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV0};
 use serde::{Deserialize, Serialize};

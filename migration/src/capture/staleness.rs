@@ -3,10 +3,10 @@
 //! The reason is recorded in [`CaptureSummary::source`], so that a capture file created from such a source
 //! keeps it.
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::Timestamp;
 
 use super::CaptureSummary;
-use crate::finding::{Code, Finding};
 use crate::znode::{Zxid, rfc3339};
 
 const HOUR_MILLIS: i64 = 3_600_000;

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::Code;
 pub use kraft_bridge_metadata::acls::{Acl, AclSet, ResourcePattern};
 pub use kraft_bridge_metadata::records::{AclOperation, AclPermission, PatternType, ResourceType};
 use serde_json::{Map, Value, json};
 
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
-use crate::finding::Code;
 
 /// Parses the resource type in a path segment, and reports a blocker if it is unknown.
 ///

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_config::protocol_for_listener_name;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::BrokerEpoch;
 use serde_json::{Map, Value};
 
 use super::finding_sink::FindingSink;
 use super::json::{self, int, required};
-use crate::finding::Code;
 use crate::znode::Stat;
 
 /// One advertised listener of a broker.

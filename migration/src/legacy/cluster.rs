@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, PartitionId, Secret, Timestamp};
 use serde_json::Value;
 
@@ -13,7 +14,6 @@ use super::{
     Broker, ConfigMap, ConsumerOffset, DelegationToken, DeleteTopicEnable, Origin, ProducerIdBlock,
     QuotaEntity, ScramCredential, ScramMechanism, Topic,
 };
-use crate::finding::{Code, Finding};
 
 /// A ZooKeeper-mode cluster. Znodes that cannot be decoded are omitted and reported as findings.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::image::normalize_config_value;
 use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
 use super::finding_sink::FindingSink;
 use super::json;
-use crate::finding::Code;
 
 /// Config overrides of one entity: name to value, both as stored.
 pub type ConfigMap = BTreeMap<String, String>;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::{Offset, PartitionId};
 
 use super::finding_sink::FindingSink;
 use super::{json, topics};
-use crate::finding::Code;
 
 /// A consumer offset stored in ZooKeeper. KRaft has no equivalent.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]

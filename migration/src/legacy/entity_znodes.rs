@@ -16,10 +16,11 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::{Code, Finding};
+
 use super::finding_sink::FindingSink;
 use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
-use crate::finding::{Code, Finding};
 use crate::znode::descendant_range;
 
 /// The decoded znodes, by path. Keeps the quotas, credentials and aliases of a [`LegacyCluster`] up to date.
@@ -220,7 +221,8 @@ fn conflicts<T: PartialEq>(entity: &QuotaEntity, noun: &str, values: &[(&str, T)
 
 #[cfg(test)]
 mod tests {
-    use crate::finding::Severity::{self, Blocker, Warning};
+    use kraft_bridge_diagnostics::Severity::{self, Blocker, Warning};
+
     use crate::legacy::{Decoder, LegacyCluster};
     use crate::znode::{Stat, Znode, ZnodeSink};
 

@@ -1,8 +1,7 @@
 //! Collects the findings for one znode while it is decoded.
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::text::counted;
-
-use crate::finding::{Code, Finding};
 
 /// Maximum number of findings listed per znode. Further findings are only counted.
 const FINDINGS_MAX: usize = 100;
@@ -68,8 +67,9 @@ impl<'a> FindingSink<'a> {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_diagnostics::Severity;
+
     use super::*;
-    use crate::finding::Severity;
 
     #[test]
     fn findings_beyond_limit_are_summarized() {

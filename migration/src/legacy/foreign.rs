@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::text::counted;
 
-use crate::finding::{Code, Finding};
 use crate::znode::descendant_range;
 
 /// The set of known non-Kafka znodes.

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use kraft_bridge_diagnostics::Code;
+
 use super::configs::DEFAULT_ENTITY;
 use super::finding_sink::FindingSink;
 use super::{ConfigMap, scram};
-use crate::finding::Code;
 use crate::znode::sanitizer;
 
 /// The name in one component of a quota entity.

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_diagnostics::Code;
 pub use kraft_bridge_metadata::records::ScramMechanism;
 use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::text::counted;
 
 use super::ConfigMap;
 use super::finding_sink::FindingSink;
-use crate::finding::Code;
 use crate::znode::redacted::REDACTED_SECRET;
 
 /// Minimum iteration count that Kafka accepts for a new credential.

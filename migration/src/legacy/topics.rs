@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::pack_fields;
 use kraft_bridge_metadata::partition_map::PartitionMap;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
@@ -11,7 +12,6 @@ use rayon::prelude::*;
 
 use super::finding_sink::FindingSink;
 use super::json;
-use crate::finding::Code;
 use crate::znode::{Stat, Zxid};
 
 /// A topic with its id and partitions.

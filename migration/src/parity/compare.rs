@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_protocol::{OffsetAndEpoch, Timestamp};
 
@@ -20,7 +21,6 @@ use super::{
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
 use crate::diff::{Diff, DiffItem, Difference, Kind, Relation, Rule, Scope, relation};
-use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
 use crate::translate::ids;
 use crate::translate::project::Projection;

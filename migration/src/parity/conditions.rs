@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::authorizer::HostMatching;
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 use kraft_bridge_protocol::text::counted;
@@ -11,7 +12,6 @@ use super::Notice;
 use super::compare::{KraftInput, ZookeeperInput};
 use super::tally::UnreadableData;
 use crate::diff::{DiffItem, Difference, Entity, Kind, Relation, is_shadow, kraft_host_matching};
-use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::translate::ids;
 use crate::translate::project::Projection;

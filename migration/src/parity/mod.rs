@@ -33,4 +33,4 @@ pub use verification::{KraftSource, PassError, Verification};
 #[cfg(feature = "live")]
 pub use zk_side::ZkMetadata;
 
-pub use crate::finding::Notice;
+pub use kraft_bridge_diagnostics::Notice;

@@ -17,12 +17,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use kraft_bridge_diagnostics::Notice;
 use kraft_bridge_protocol::{Epoch, Offset};
 use serde::{Deserialize, Serialize};
 
 use super::DataCheck;
 use crate::diff::{Difference, Kind, Relation};
-use crate::finding::Notice;
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::Timestamp;
 
 use super::ZookeeperInput;
 use crate::capture::{AclFilterSink, Capture, CaptureError, CaptureSummary};
 use crate::diff::{Scope, ScopeTracker};
-use crate::finding::{Code, Finding, Severity};
 use crate::legacy::Decoder;
 use crate::zk::{ConnectOptions, WatchedEnsemble};
 use crate::znode::{ZnodeSink, piped};

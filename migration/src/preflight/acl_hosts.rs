@@ -1,11 +1,11 @@
 //! ACLs whose host contains a slash. ZooKeeper-mode brokers never match them; Kafka 4.4 does (KIP-1276).
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::cidr::CidrRange;
 use kraft_bridge_protocol::text::shell_quoted;
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::{Code, Finding};
 use crate::legacy::paths::acl_path;
 use crate::legacy::{Acl, AclPermission, ResourcePattern, ResourceType};
 

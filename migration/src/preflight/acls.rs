@@ -1,12 +1,12 @@
 //! ACL checks: whether an authorizer enforces the ACLs, and whether all of them were captured.
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::acls::{CLUSTER_NAME, WILDCARD};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_protocol::text::short_list;
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::Code;
 use crate::legacy::paths::acl_path;
 use crate::legacy::{PatternType, ResourcePattern, ResourceType};
 

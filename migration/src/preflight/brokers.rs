@@ -3,13 +3,13 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::findings::Findings;
 use super::{BrokerFacts, Preflight};
-use crate::finding::Code;
 use crate::legacy::collect_brokers;
 use crate::legacy::paths::broker_config_path;
 use crate::translate::target::Target;

@@ -1,10 +1,10 @@
 //! Cluster checks: the cluster id, running brokers, the controller, and consistency of the capture.
 
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::translate::ids;
 

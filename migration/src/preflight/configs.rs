@@ -2,10 +2,10 @@
 
 use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
 use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::findings::Findings;
-use crate::finding::Code;
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 use crate::translate::target::Target;

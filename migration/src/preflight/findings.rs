@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::finding::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 
 /// Collector of preflight findings.
 #[derive(Debug)]

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};
 use super::findings::Findings;
-use crate::finding::Code;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let release = preflight.target.release;

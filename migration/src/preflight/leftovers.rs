@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::Code;
 use crate::legacy::PendingReassignment;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {

@@ -1,7 +1,8 @@
 //! Checks for values that are too long for a record. Kafka cannot read strings over 32,767 bytes.
 
+use kraft_bridge_diagnostics::Code;
+
 use super::findings::Findings;
-use crate::finding::Code;
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 

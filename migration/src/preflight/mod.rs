@@ -32,13 +32,13 @@ use std::cmp::Reverse;
 pub use acls::ZOOKEEPER_AUTHORIZERS;
 pub use cluster::missing_cluster_id;
 use findings::Findings;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::{NodeId, Secret, Timestamp};
 pub use required_brokers::RequiredBroker;
 pub use topics::deletion_markers;
 pub use totals::{ClusterTotals, NotMigratedCounts};
 
 use crate::capture::CaptureSummary;
-use crate::finding::{Code, Finding, Severity};
 use crate::legacy::{ConfigMap, LegacyCluster, Topic};
 use crate::translate::target::Target;
 

@@ -1,12 +1,12 @@
 //! Partition checks: a table of rules for inconsistent assignments and states.
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
 use super::findings::Findings;
 use super::remaining_topics;
-use crate::finding::Code;
 use crate::legacy::paths::topic_path;
 use crate::legacy::{LegacyCluster, Partition};
 

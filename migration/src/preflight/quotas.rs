@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use kraft_bridge_diagnostics::Code;
+
 use super::findings::Findings;
-use crate::finding::Code;
 use crate::legacy::paths::quota_path;
 use crate::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 use crate::znode::sanitizer;

@@ -1,10 +1,10 @@
 //! Delegation token checks: the secret key, and expired tokens.
 
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_protocol::text::counted;
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::{Code, Severity};
 
 const ROOT: &str = "/delegation_token/tokens";
 

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_config::keys::UNCLEAN_LEADER_ELECTION_ENABLE;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
 use super::findings::Findings;
-use crate::finding::{Code, Finding, Severity};
 use crate::legacy::paths::{broker_config_path, topic_config_path, topic_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
 

@@ -4,12 +4,12 @@
 //! Findings never contain the value of such a key, which may be a secret.
 
 use kraft_bridge_controller::{is_broker_config, is_topic_config};
+use kraft_bridge_diagnostics::{Code, Severity};
 
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};
 use super::configs::is_ignored_by_brokers;
 use super::findings::Findings;
-use crate::finding::{Code, Severity};
 use crate::legacy::paths::topic_path;
 use crate::translate::target::Target;
 

@@ -1,5 +1,6 @@
 //! The ACLs that an old release cannot represent.
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::acls::{Acl, ResourcePattern};
 use kraft_bridge_metadata::authorizer::HostMatching;
 use kraft_bridge_metadata::records::{AccessControlEntryRecord, AclOperation, PatternType, ResourceType};
@@ -7,7 +8,6 @@ use kraft_bridge_metadata::zookeeper::is_znode_name;
 
 use super::Revert;
 use crate::diff::kraft_host_matching;
-use crate::finding::{Code, Finding};
 use crate::legacy::paths::acl_path;
 
 impl Revert<'_> {

@@ -1,9 +1,9 @@
 //! Checks that the chroot is empty, or holds only an outdated tree of this cluster.
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding};
 
 use super::Revert;
-use crate::finding::{Code, Finding};
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::topic_path;
 use crate::online::dual_write::ZnodeInventory;

@@ -1,12 +1,12 @@
 //! The dynamic configs that an old release rejects or ignores.
 
 use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
 use kraft_bridge_metadata::version::ReleaseLine;
 
 use super::Revert;
 use super::old_configs::is_before_record_batches;
-use crate::finding::{Code, Finding};
 use crate::legacy::password_encoder::{PasswordEncoder, is_password};
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 

@@ -1,5 +1,6 @@
 //! Restricts the metadata to what ZooKeeper mode can represent in the old release.
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::image::{Replay, ReplayError};
 use kraft_bridge_metadata::records::{
     ClientQuotaRecord, DelegationTokenRecord, MetadataRecord, UserScramCredentialRecord,
@@ -9,7 +10,6 @@ use kraft_bridge_metadata::zookeeper::is_znode_name;
 use kraft_bridge_protocol::Offset;
 
 use super::Revert;
-use crate::finding::{Code, Finding};
 use crate::legacy::QuotaName;
 use crate::legacy::paths::{token_path, user_path};
 use crate::znode::sanitizer;

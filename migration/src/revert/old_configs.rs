@@ -7,6 +7,7 @@ use kraft_bridge_config::keys::{
     DELEGATION_TOKEN_SECRET_KEY, INTER_BROKER_PROTOCOL_VERSION, MIN_INSYNC_REPLICAS,
     UNCLEAN_LEADER_ELECTION_ENABLE, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{ConfigResource, ZkMigrationState};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_protocol::NodeId;
@@ -14,7 +15,6 @@ use kraft_bridge_protocol::text::counted;
 
 use super::Revert;
 use crate::config::ZkBrokerConfig;
-use crate::finding::{Code, Finding};
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 
 impl Revert<'_> {

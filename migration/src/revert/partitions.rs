@@ -1,10 +1,10 @@
 //! The state of a partition from which a ZooKeeper-mode controller elects the right leader.
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{LeaderRecovery, PartitionRecord};
 use kraft_bridge_protocol::{NodeIds, PartitionEpoch};
 
 use super::Revert;
-use crate::finding::{Code, Finding};
 use crate::legacy::paths::topic_path;
 
 impl Revert<'_> {

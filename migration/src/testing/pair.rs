@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::records::{
     MetadataRecord, PartitionRecord, RegisterBrokerRecord, ZkMigrationState, ZkMigrationStateRecord,
@@ -14,7 +15,6 @@ use super::Znodes;
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
 use crate::diff::{Kind, Scope};
-use crate::finding::Finding;
 use crate::legacy::LegacyCluster;
 use crate::parity::{
     CompareOptions, DifferenceTracker, KraftInput, ParityReport, ParitySummary, ZookeeperInput, compare,

@@ -11,7 +11,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::finding::Finding;
+use kraft_bridge_diagnostics::Finding;
+
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::online::rollback_preview::ZooKeeper;
 use crate::znode::{Stat, Znode, ZnodeSink, Zxid};

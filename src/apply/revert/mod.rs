@@ -15,8 +15,8 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_diagnostics::accept;
 use kraft_bridge_files::atomic_file::{self, sync_parent};
-use kraft_bridge_migration::finding::accept;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};

@@ -6,9 +6,9 @@ use std::fs;
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
+use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_files::atomic_file::{self, FileError};
 use kraft_bridge_files::private::FILE_MODE;
-use kraft_bridge_migration::finding::{Code, Finding, Severity, accept};
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};

@@ -10,9 +10,9 @@ use std::fs;
 
 use anyhow::Context;
 use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_files::private::FILE_MODE;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_plan::sequencer::{Launch, Restart, Task};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::batch::codec;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_protocol::wire::Reader;

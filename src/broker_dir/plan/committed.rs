@@ -1,6 +1,6 @@
 //! Detects committed records, per the high watermark checkpoint, that the migration would lose.
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::Offset;
 
 use super::Findings;
@@ -58,7 +58,7 @@ pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_migration::finding::Severity;
+    use kraft_bridge_diagnostics::Severity;
     use kraft_bridge_protocol::PartitionId;
 
     use super::*;

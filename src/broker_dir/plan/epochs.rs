@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::Findings;

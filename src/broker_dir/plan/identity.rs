@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
@@ -138,7 +138,7 @@ pub(crate) fn check_owner(
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_migration::finding::Severity;
+    use kraft_bridge_diagnostics::Severity;
     use kraft_bridge_protocol::control::{ControlRecord, Voter, Voters};
     use kraft_bridge_raft::storage::batch_reader::Entry;
 

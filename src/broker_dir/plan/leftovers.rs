@@ -1,6 +1,6 @@
 //! State left by earlier runs: the clean shutdown marker and metadata logs of earlier attempts.
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
 
 use super::Findings;
@@ -147,7 +147,7 @@ pub fn ran_in_kraft_mode(directory: &LogDir, node: BrokerNode) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_migration::finding::Severity;
+    use kraft_bridge_diagnostics::Severity;
 
     use super::*;
     use crate::broker_dir::PreparePlan;

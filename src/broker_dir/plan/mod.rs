@@ -10,7 +10,7 @@ mod strays;
 use std::path::{Path, PathBuf};
 
 pub(super) use identity::check_owner;
-use kraft_bridge_migration::finding::{Accept, Class, Code, Finding, Severity, count_blockers};
+use kraft_bridge_diagnostics::{Accept, Class, Code, Finding, Severity, count_blockers};
 pub use leftovers::ran_in_kraft_mode;
 pub(super) use replicas::topic_id;
 use serde::Serialize;

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::{PartitionId, Uuid};
 use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
 use kraft_bridge_raft::storage::log_dir::partition_metadata;
@@ -219,7 +219,7 @@ fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Findings) {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_migration::finding::Severity;
+    use kraft_bridge_diagnostics::Severity;
     use kraft_bridge_protocol::LeaderEpoch;
 
     use super::*;

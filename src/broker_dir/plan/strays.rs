@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::Code;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METADATA};

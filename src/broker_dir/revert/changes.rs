@@ -5,8 +5,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::{fs, io};
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_raft::storage::file_names::{
     self, BOOTSTRAP_CHECKPOINT, METADATA_PARTITION, PARTITION_METADATA,
 };

@@ -1,6 +1,6 @@
 //! Checks that the log directories are those of one broker, and that none is missing.
 
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::state::DirectoryState;

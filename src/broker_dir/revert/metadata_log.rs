@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::batch::BatchError;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError};

@@ -36,8 +36,8 @@ mod undo;
 
 use std::path::Path;
 
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding};
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_migration::finding::{Acceptance, Code, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::OffsetAndEpoch;
 

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::{Code, Finding, Severity, accept, count_blockers};
+use kraft_bridge_diagnostics::{Code, Finding, Severity, accept, count_blockers};
 use serde::Serialize;
 
 use super::changes::Changes;

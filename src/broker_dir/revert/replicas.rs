@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::image::Partition;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
 

@@ -5,8 +5,8 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::text::{grouped, shell_quoted};
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 use serde::Serialize;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists, sibling};
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_raft::storage::file_names::{ASIDE_PREFIX, META_PROPERTIES};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use serde::Serialize;

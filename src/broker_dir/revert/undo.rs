@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, sibling};
-use kraft_bridge_migration::finding::Finding;
 
 use super::journal::FILE_NAME as JOURNAL;
 use super::state::{self, DirectoryState, FileState, IN_PROGRESS, Stage, exists};

@@ -6,8 +6,8 @@ mod strays;
 use std::fs;
 use std::path::Path;
 
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::PartitionId;
 use proptest::prelude::*;
 use tempfile::TempDir;

@@ -1,7 +1,7 @@
 //! The page's sections other than the list: header, totals, sources, explanations, notices and evidence.
 
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_migration::diff::{Kind, Relation};
-use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_migration::parity::summary::verdict;
 use kraft_bridge_migration::parity::{DataCheck, Notice, ParityReport, Totals, Verdict, summary};
 use kraft_bridge_protocol::text::{Escaped, counted, grouped};

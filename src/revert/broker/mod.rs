@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Acceptance, Finding};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::{RunningConfig, check};
 use kraft_bridge_protocol::NodeId;

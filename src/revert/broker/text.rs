@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kraft_bridge_migration::finding::count_blockers;
+use kraft_bridge_diagnostics::count_blockers;
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 

@@ -10,9 +10,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::Acceptance;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions};
 

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{self, Path};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_files::atomic_file::{if_exists, rename, sync_directory, write_new};
 use kraft_bridge_files::private::create_directory;
-use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_plan::generate::Generated;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 

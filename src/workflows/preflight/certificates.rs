@@ -13,8 +13,8 @@ use kraft_bridge_config::keystore::{
     pem_certificates, presented_chain,
 };
 use kraft_bridge_config::{ClientTls, Properties, legacy_control_listener};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::records::SecurityProtocol;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::{Broker, Endpoint};
 use kraft_bridge_protocol::NodeId;
 

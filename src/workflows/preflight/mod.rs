@@ -9,9 +9,9 @@ use std::cmp::Reverse;
 use std::path::PathBuf;
 
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_diagnostics::{Acceptance, accept, count_blockers};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
-use kraft_bridge_migration::finding::{Acceptance, accept, count_blockers};
 use kraft_bridge_migration::preflight::{Preflight as PreflightCheck, PreflightReport};
 use kraft_bridge_migration::translate::target::Target;
 use serde::Serialize;

@@ -3,8 +3,8 @@
 
 use anyhow::{Context, bail};
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::Blocker;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_migration::parity::KraftSource;

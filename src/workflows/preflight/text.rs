@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
 use kraft_bridge_protocol::text::{counted, grouped};
 

@@ -9,9 +9,9 @@ use std::path::Path;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::finding::{Acceptance, Code, Finding, Severity, accept};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::{deletion_markers, missing_cluster_id, persistent_znodes};
 use kraft_bridge_migration::translate::ids;

@@ -1,7 +1,7 @@
 //! The phase of the migration in which the command runs, which decides what is expected and what is a
 //! blocker.
 
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 

@@ -2,7 +2,7 @@
 
 use anyhow::Context;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 
 use crate::broker_dir::{ListedVoters, LogDir};

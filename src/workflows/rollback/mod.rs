@@ -3,8 +3,8 @@
 mod output;
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::BlockerCode;
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::finding::BlockerCode;
 use kraft_bridge_migration::online::rollback_preview::{RollbackPreview, ZooKeeper};
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;

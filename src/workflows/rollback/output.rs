@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_migration::diff::Difference;
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::rollback_preview::ZnodeChanges;
 use kraft_bridge_migration::online::status::{MigrationStatus, format_ids};
 use kraft_bridge_migration::parity::summary::one_line_summary;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_migration::finding::BlockerCode;
+use kraft_bridge_diagnostics::BlockerCode;
 use kraft_bridge_migration::health::Phase;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_plan::sequencer::Scope;

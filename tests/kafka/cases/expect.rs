@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
-use kraft_bridge_migration::finding::Severity;
+use kraft_bridge_diagnostics::Severity;
 use regex::Regex;
 use serde::Deserialize;
 use serde_json::{Map, Value};

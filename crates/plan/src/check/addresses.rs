@@ -8,7 +8,7 @@ use kraft_bridge_config::keys::{
     CONTROLLER_LISTENER_NAMES, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
 use kraft_bridge_config::{Properties, log_dirs, protocol_for_listener_name};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;

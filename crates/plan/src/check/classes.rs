@@ -2,8 +2,8 @@
 
 use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, SASL_JAAS_CONFIG};
 use kraft_bridge_config::{Properties, login_module_class};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_protocol::text::short_list;
 

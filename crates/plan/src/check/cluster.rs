@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_migration::translate::ids;
 

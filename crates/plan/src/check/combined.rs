@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::addresses;

@@ -2,8 +2,8 @@
 
 use kraft_bridge_config::keys::SASL_MECHANISM_CONTROLLER_PROTOCOL;
 use kraft_bridge_config::{KafkaConfig, SaslMechanism, listener_prefix};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::SecurityProtocol::{SaslPlaintext, SaslSsl};
-use kraft_bridge_migration::finding::{Code, Finding};
 
 use super::config_finding;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_config::{KafkaConfig, SaslMechanism};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_protocol::NodeId;
 

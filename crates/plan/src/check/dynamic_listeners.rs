@@ -6,7 +6,7 @@
 //! soon as the update contains a listener-related key such as `max.connections`.
 
 use kraft_bridge_config::{KafkaConfig, listener_prefix};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::config_finding;

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use kraft_bridge_config::keys::{PROCESS_ROLES, ZOOKEEPER_METADATA_MIGRATION_ENABLE};
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 
 use crate::{Node, Plan, Stage};

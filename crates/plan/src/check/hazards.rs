@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 
 use super::context::Context;
 use super::definitions::{definition, list};

@@ -11,8 +11,8 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;

@@ -41,10 +41,10 @@ mod topology;
 use std::collections::BTreeSet;
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 pub use self::classes::named as named_classes;

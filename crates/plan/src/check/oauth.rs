@@ -2,8 +2,8 @@
 //! not detect them, so in an offline migration they would show only when all brokers are down.
 
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding};
 
 use super::config_finding;
 

@@ -2,7 +2,7 @@
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;

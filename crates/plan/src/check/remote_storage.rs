@@ -2,7 +2,7 @@
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::config_finding;

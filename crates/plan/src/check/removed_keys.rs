@@ -4,7 +4,7 @@ use kraft_bridge_config::keys::{
     ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, HOST_NAME, LISTENERS,
 };
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 
 use super::config_finding;

@@ -13,7 +13,7 @@ use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };
 use kraft_bridge_config::{ClientTls, ConfigError, Properties, legacy_control_listener};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 
 use super::addresses;
 use super::context::{Context, Scope};

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 const LISTENER: &str = "listeners=INTERNAL://b1:9092\ninter.broker.listener.name=INTERNAL\n\

@@ -5,8 +5,8 @@
 //! startup.
 
 use kraft_bridge_config::{KafkaConfig, Properties, listener_prefix};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 use super::{config_finding, definitions};

@@ -10,9 +10,9 @@ use kraft_bridge_config::keys::{
     CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, LISTENERS, LOG_DIRS, METADATA_LOG_DIR, NODE_ID,
     PROCESS_ROLES, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::addresses;

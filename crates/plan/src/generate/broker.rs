@@ -10,8 +10,8 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
 use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, legacy_control_listener};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::records::SecurityProtocol;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::{self, LegacyCluster};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 use kraft_bridge_config::keys::{PRINCIPAL_BUILDER_CLASS, SASL_JAAS_CONFIG};
 use kraft_bridge_config::legacy_control_listener;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_config::environment::{BITNAMI_JAAS_FILE, Image};
 use kraft_bridge_config::keys::SASL_JAAS_CONFIG;
 use kraft_bridge_config::listener_prefix;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 

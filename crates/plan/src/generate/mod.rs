@@ -25,8 +25,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use kraft_bridge_config::{ConfigError, Properties};
+use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
-use kraft_bridge_migration::finding::{Acceptance, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::NodeId;

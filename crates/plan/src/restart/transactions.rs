@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use itertools::{Itertools, iproduct};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::health::PartitionHealth;
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};

@@ -9,8 +9,8 @@ mod random;
 use std::collections::BTreeSet;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::finding::{Finding, Severity};
 use kraft_bridge_plan::check::{self, RunningNode};
 use kraft_bridge_plan::sequencer::Launch;
 use kraft_bridge_plan::{Plan, Program, RunningConfig, Stage};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_metadata::image::{BrokerRegistration, Features};
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::driver;
 use kraft_bridge_migration::online::driver::event;
 use kraft_bridge_migration::online::status::MigrationStatus;

@@ -1,10 +1,10 @@
 //! Checks in the shadow phase that the controller would authorize the brokers. A broker whose registration is
 //! denied shuts down.
 
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_metadata::acls::{CLUSTER_NAME, WILDCARD};
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer};
 use kraft_bridge_metadata::records::{AclOperation, ResourceType};
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
 
 use crate::loader::LoadedImage;
 

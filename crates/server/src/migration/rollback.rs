@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use tokio::time::timeout;

@@ -2,11 +2,11 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use base64::Engine;
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_protocol::Timestamp;
 use proptest::prelude::*;
 
 use super::*;
-use crate::finding::{Finding, Severity};
 use crate::znode::{SinkError, Stat, Znode};
 
 const FIXTURES: [&str; 6] = ["3.4.14", "3.5.9", "3.8.4", "3.9.4", "3.9.4-gz", "3.9.4-snappy"];

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::entity_znodes::EntityZnodes;
@@ -16,7 +17,6 @@ use super::{
     ConfigMap, DeleteTopicEnable, LegacyCluster, Partition, PatternType, QuotaEntity, ResourcePattern, Topic,
     acls, brokers, cluster, configs, consumers, producer_ids, quotas, tokens, topics,
 };
-use crate::finding::{Code, Finding};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
 
 /// A [`ZnodeSink`] that builds a [`LegacyCluster`].

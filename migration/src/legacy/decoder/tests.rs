@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, ProducerId, Uuid};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
 use super::*;
-use crate::finding::Severity;
 use crate::legacy::{AclOperation, QuotaName, ScramMechanism};
 use crate::testing::{Znodes, any_legacy_cluster};
 use crate::znode::Zxid;

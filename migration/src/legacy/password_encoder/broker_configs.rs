@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{PasswordEncoder, PasswordError, is_encoded};
-use crate::finding::{Code, Finding};
 use crate::legacy::ConfigMap;
 use crate::legacy::paths::broker_config_path;
 use crate::znode::redacted::REDACTED_SECRET;

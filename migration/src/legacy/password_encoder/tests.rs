@@ -1,8 +1,8 @@
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_protocol::NodeId;
 use proptest::prelude::*;
 
 use super::*;
-use crate::finding::{Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::znode::redacted::REDACTED_SECRET;
 

@@ -2,10 +2,10 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::InterBrokerListener;
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::NodeId;
 
-use crate::finding::{Blocker, BlockerCode};
 use crate::legacy::Broker;
 
 /// Describes why the controller cannot reach a broker on this listener; `None` if name and protocol match.

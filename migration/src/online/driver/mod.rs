@@ -34,13 +34,13 @@ use std::time::Duration;
 pub use command::ControllerCommand;
 pub use error::MigrationStepError;
 pub use host::{DriverConfig, MigrationHost, Overrides};
+use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 use leadership::LeadershipState;
 use next_step::NextStep;
 pub use state::{DriverState, DriverStep, UnsafeStateError, WaitingFor};
 
-use crate::finding::Blocker;
 use crate::legacy::LegacyCluster;
 
 /// Interval between polls of ZooKeeper while the driver is waiting or in sync.

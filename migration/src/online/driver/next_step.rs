@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_diagnostics::{Blocker, join_messages};
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, NodeId};
@@ -10,7 +11,6 @@ use super::event;
 use super::host::MigrationHost;
 use super::leadership::LeadershipState;
 use super::state::{DriverState, DriverStep, UnsafeStateError};
-use crate::finding::{Blocker, join_messages};
 
 /// The next step and its unmet preconditions.
 #[derive(Default, PartialEq)]

@@ -1,10 +1,10 @@
 //! Maps the driver's errors to blockers.
 
 use kraft_bridge_controller::ReadinessError;
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 
 use super::error::DriverError;
 use super::state::UnsafeStateError;
-use crate::finding::{Blocker, BlockerCode};
 
 impl From<&DriverError> for Blocker {
     fn from(error: &DriverError) -> Blocker {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_protocol::OffsetAndEpoch;
 
 use super::background::BackgroundReader;
 use crate::capture::{CaptureError, IncrementalCapture};
 use crate::diff::{Scope, ScopeTracker};
-use crate::finding::{Finding, Severity};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::online::dual_write::SeenZnodes;

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::image::MetadataImage;
 
 use super::seen::ancestors;
 use super::unmigrated::unmigrated;
 use crate::capture::chroot;
-use crate::finding::Finding;
 use crate::legacy::{Decoder, LegacyCluster};
 use crate::znode::layout::{CONTROL, TOP_LEVEL};
 use crate::znode::{SinkError, Stat, ZkTransaction, Znode, ZnodeOp, ZnodeSink, descendant_range};

@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::Timestamp;
 
 use crate::diff::acl_matrix::DecisionOptions;
 use crate::diff::{Diff, DiffItem, DiffSink, Entity, Kind, Relation};
-use crate::finding::{Code, Severity};
 use crate::legacy::Decoder;
 use crate::legacy::paths::topic_path;
 use crate::translate::project::Projection;

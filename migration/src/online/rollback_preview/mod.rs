@@ -19,6 +19,7 @@ use std::rc::Rc;
 
 pub use changes::ZnodeChanges;
 use host::PreviewHost;
+use kraft_bridge_diagnostics::{Blocker, BlockerCode, Finding};
 use kraft_bridge_metadata::image::{Features, MetadataImage};
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch, Timestamp};
 use leaders::without_leader;
@@ -27,7 +28,6 @@ pub use zookeeper::{MultiError, ZooKeeper};
 
 use super::driver::{DriverConfig, MigrationDriver, Overrides};
 use crate::capture::CaptureSummary;
-use crate::finding::{Blocker, BlockerCode, Finding};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::legacy::{ControllerZnode, Decoder, LegacyCluster, MigrationZnode};
 use crate::parity::ZookeeperInput;

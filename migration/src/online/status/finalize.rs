@@ -1,10 +1,10 @@
 //! Blockers and next steps for finalizing a migration.
 
+use kraft_bridge_diagnostics::{Blocker, BlockerCode, name_brokers};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 
 use super::{Assessment, fenced, not_migrating, reported_blockers};
-use crate::finding::{Blocker, BlockerCode, name_brokers};
 
 /// The operator's steps after finalizing.
 const STEPS_AFTER_FINALIZE: [&str; 2] = [

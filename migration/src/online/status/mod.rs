@@ -5,12 +5,12 @@ mod finalize;
 mod rollback;
 
 use itertools::Itertools;
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::{NodeId, Offset};
 pub use rollback::RollbackStatus;
 use serde::Serialize;
 
-use crate::finding::{Blocker, BlockerCode};
 use crate::health::Phase;
 
 /// Status of an online migration.

@@ -1,10 +1,10 @@
 //! Blockers and next steps for a rollback to ZooKeeper.
 
+use kraft_bridge_diagnostics::{Blocker, BlockerCode, join_messages, name_brokers};
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use serde::Serialize;
 
 use super::{Assessment, fenced, not_migrating, reported_blockers};
-use crate::finding::{Blocker, BlockerCode, join_messages, name_brokers};
 
 /// Next step in the shadow phase, in which the brokers still have their own controller.
 const ABANDON: &str = "abandon the migration with --apply: ZooKeeper remains the source of truth, and the copy in the \

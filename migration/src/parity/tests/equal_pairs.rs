@@ -1,12 +1,12 @@
 //! Property tests: equal sides produce no differences, for any cluster and release.
 
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::Offset;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::finding::Severity;
 use crate::parity::Verdict;
 use crate::testing::{ClusterPair, KraftOrigin, any_legacy_cluster};
 

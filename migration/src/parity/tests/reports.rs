@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::records::{FeatureRangeRecord, RegisterBrokerRecord};
 use kraft_bridge_metadata::release::Release;
@@ -11,7 +12,6 @@ use proptest::prelude::*;
 use super::catalogue::cluster;
 use super::equal_pairs::any_side;
 use crate::diff::Kind;
-use crate::finding::Code;
 use crate::parity::{CompareOptions, IgnoreList, Verdict};
 use crate::testing::{ClusterPair, KraftOrigin, Znodes, any_legacy_cluster};
 

@@ -6,11 +6,11 @@ mod security;
 mod topics;
 mod vendor;
 
+use kraft_bridge_diagnostics::Severity::{self, Blocker, Info, Warning};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::NodeId;
 
 use super::*;
-use crate::finding::Severity::{self, Blocker, Info, Warning};
 use crate::legacy::{Decoder, DeleteTopicEnable};
 use crate::znode::{Stat, Znode, ZnodeSink};
 

@@ -8,6 +8,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::{
     AccessControlEntryRecord, AclOperation, ConfigRecord, ConfigResource, MetadataRecord,
@@ -18,7 +19,6 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::capture::CaptureError;
-use crate::finding::{Code, Finding, Severity};
 use crate::legacy::LegacyCluster;
 use crate::online::dual_write::ZnodeInventory;
 use crate::online::rollback_preview::MemoryWriter;

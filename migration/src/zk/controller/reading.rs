@@ -1,10 +1,11 @@
 //! The reads that precede the controller's writes.
 
+use kraft_bridge_diagnostics::Finding;
+
 use super::ControllerSession;
 use super::claim::{CONTROLLER, CONTROLLER_EPOCH, ControllerZnodes, MIGRATION, Versioned};
 use super::ensemble::{Ensemble, ReadFailure, VersionedData};
 use super::error::WriteError;
-use crate::finding::Finding;
 use crate::legacy::{ControllerZnode, MigrationZnode};
 use crate::znode::layout::TOP_LEVEL;
 use crate::znode::{ZkTransaction, ZnodeOp};

@@ -1,6 +1,6 @@
 //! Tests of [`Inspection`] and [`unsupported_compression`].
 
-use kraft_bridge_migration::finding::{Code, Severity};
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_protocol::ProducerId;
 
 use super::*;

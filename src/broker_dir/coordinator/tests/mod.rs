@@ -6,7 +6,7 @@ mod findings;
 use std::fs;
 use std::path::PathBuf;
 
-use kraft_bridge_migration::finding::Finding;
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use tempfile::TempDir;

@@ -8,8 +8,8 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::PathBuf;
 use std::time::{Duration, UNIX_EPOCH};
 
+use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_metadata::records::{PartitionRecord, TopicRecord};
-use kraft_bridge_migration::finding::Severity;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use kraft_bridge_raft::storage::log_dir::partition_metadata;

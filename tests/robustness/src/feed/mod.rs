@@ -11,11 +11,11 @@ pub use kerberos::{keytab, principal_rules, ticket_cache};
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::cidr::CidrRange;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::capture::data_dir::{SnapshotReader, StoredZnode, TxnLogReader};
 use kraft_bridge_migration::capture::{Capture, CaptureError, CaptureFile, DataDir};
-use kraft_bridge_migration::finding::Code;
 use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::znode::{SinkError, Stat, Znode, ZnodeSink};
 use kraft_bridge_protocol::Secret;

@@ -8,8 +8,8 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{
     BROKER_SESSION_TIMEOUT_MS, MIN_INSYNC_REPLICAS, PRODUCER_ID_EXPIRATION_MS, TRANSACTIONAL_ID_EXPIRATION_MS,
 };
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::ReleaseLine;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;

@@ -5,9 +5,9 @@ use kraft_bridge_config::keys::{
     SASL_MECHANISM_INTER_BROKER_PROTOCOL, SUPER_USERS,
 };
 use kraft_bridge_config::{SaslCredentials, legacy_control_listener, listener_prefix, super_users};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::finding::{Code, Finding};
 
 use super::{Client, Connections, is_unresolved};
 use crate::Stage;

@@ -16,7 +16,7 @@ use kraft_bridge_config::{
     ClientAuth, ClientConfig, ConfigError, KafkaConfig, ListenerConfig, Properties, SaslCredentials,
     SaslMechanism, listener_prefix,
 };
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 
 use self::certificates::certificate_problem;
 use self::migration::serve_errors;

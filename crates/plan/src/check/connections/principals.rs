@@ -6,7 +6,7 @@ use itertools::Itertools;
 use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_config::keystore::{pem_certificates, subject};
 use kraft_bridge_config::{ClientAuth, SaslCredentials, listener_prefix};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 
 use super::{Client, Connections, Server};
 use crate::check::file::File;

@@ -9,9 +9,9 @@ use std::path::Path;
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{BROKER_ID, LOG_DIRS, NODE_ID};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;

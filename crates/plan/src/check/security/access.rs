@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{AUTHORIZER_CLASS_NAME, SUPER_USERS};
 use kraft_bridge_config::{Properties, super_users};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
 use crate::check::context::{Context, Scope};

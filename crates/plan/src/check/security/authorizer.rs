@@ -2,9 +2,9 @@
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::AUTHORIZER_CLASS_NAME;
+use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_migration::config::{ALLOW_EVERYONE, ZkBrokerConfig};
-use kraft_bridge_migration::finding::{Code, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 

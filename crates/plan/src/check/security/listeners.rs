@@ -2,8 +2,8 @@
 
 use kraft_bridge_config::keys::{INTER_BROKER_LISTENER_NAME, SECURITY_INTER_BROKER_PROTOCOL};
 use kraft_bridge_config::{KafkaConfig, Properties, ProtectedListener, Protection, legacy_listeners};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::Code;
 
 use super::FileFindings;
 

@@ -11,8 +11,8 @@ mod tests;
 pub(super) use access::{Access, access_changes, of_authorizer};
 pub use authorizer::access_control_evidence;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::finding::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
 /// Returns a finding for each protection of the old cluster that this configuration drops.

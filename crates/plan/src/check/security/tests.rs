@@ -1,8 +1,8 @@
 use std::path::Path;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_diagnostics::Severity::{self, Blocker, Warning};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
-use kraft_bridge_migration::finding::Severity::{self, Blocker, Warning};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 
 use super::*;

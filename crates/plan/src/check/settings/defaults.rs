@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
-use kraft_bridge_migration::finding::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding};
 
 use super::CONTROLLERS_ONLY;
 use super::compared::{KRAFT_ONLY, NOT_COMPARED, ZOOKEEPER_ONLY, is_in, scopes};

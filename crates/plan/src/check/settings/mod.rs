@@ -17,9 +17,9 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{
     PRODUCER_ID_EXPIRATION_MS, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, SUPER_USERS, TRANSACTIONAL_ID_EXPIRATION_MS,
 };
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
-use kraft_bridge_migration::finding::{Code, Finding, Severity};
 
 use self::compared::{is_compared, is_in, is_per_listener, scopes};
 pub(super) use self::defaults::changed_defaults;

@@ -7,8 +7,8 @@ use std::fs;
 use std::path::Path;
 
 use kraft_bridge_config::{ClientConfig, KafkaConfig};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::version::KafkaVersion;
-use kraft_bridge_migration::finding::Code;
 
 use super::*;
 

@@ -9,9 +9,9 @@ use std::path::Path;
 use fastrand::Rng;
 use itertools::Itertools;
 use kraft_bridge_config::environment::Image;
+use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
-use kraft_bridge_migration::finding::Finding;
 use kraft_bridge_migration::legacy::{LegacyCluster, ScramCredential, ScramMechanism};
 use kraft_bridge_plan::generate::{
     BrokerFile, GenerateError, Generated, Generator, Options, ReportedVersions,

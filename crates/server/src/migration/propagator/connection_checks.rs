@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use kraft_bridge_config::keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL;
 use kraft_bridge_config::listener_prefix;
-use kraft_bridge_migration::finding::{Blocker, BlockerCode};
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::PeerPool;

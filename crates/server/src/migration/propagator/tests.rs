@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_metadata::authorizer::Authorizer;
 use kraft_bridge_metadata::image::{MetadataImage, ScramCredential};
 use kraft_bridge_metadata::records::{
     ListenerRecord, MetadataRecord, PartitionRecord, RegisterBrokerRecord, ScramMechanism, TopicRecord,
 };
-use kraft_bridge_migration::finding::Blocker;
 use kraft_bridge_migration::online::control_requests::Claim;
 use kraft_bridge_network::listener::{
     FeatureInfo, RequestContext, RequestHandler, SocketServer, TokenCredential,

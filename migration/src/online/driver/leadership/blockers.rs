@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_controller::check_readiness;
+use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::LeadershipState;
 use super::initial_copy::target;
-use crate::finding::{Blocker, BlockerCode};
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::topic_path;
 use crate::online::driver::error::DriverError;

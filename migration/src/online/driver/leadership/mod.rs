@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use deletion_guard::Reconciliation;
 use initial_copy::ShadowCopies;
+use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
@@ -30,7 +31,6 @@ use super::state::DriverStep;
 use super::zk_cache::{ConflictingPaths, ZkCache};
 use super::{POLL_INTERVAL, RETRY_BACKOFF, event};
 use crate::diff::Scope;
-use crate::finding::Blocker;
 use crate::legacy::{LegacyCluster, MigrationZnode};
 use crate::zk::{ControllerSession, QuorumLeader, WriteError};
 

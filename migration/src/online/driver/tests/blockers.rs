@@ -1,10 +1,10 @@
 //! Tests of the conditions that block a migration.
 
 use kraft_bridge_config::InterBrokerListener;
+use kraft_bridge_diagnostics::join_messages;
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use super::*;
-use crate::finding::join_messages;
 
 #[test]
 fn acls_without_authorizer_block_migration() {

@@ -1,7 +1,8 @@
 //! Tests of a ZooKeeper that loses its data during a rollback.
 
+use kraft_bridge_diagnostics::join_messages;
+
 use super::*;
-use crate::finding::join_messages;
 
 /// A backup from before the migration has neither `/migration` nor the later changes.
 #[test]

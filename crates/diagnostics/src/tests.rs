@@ -5,7 +5,7 @@ use super::*;
 const INTRODUCTION: &str = "\
 # Finding codes
 
-<!-- Generated from migration/src/finding/table/ by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
+<!-- Generated from crates/diagnostics/src/table/ by `UPDATE_DOCS=1 cargo test`. Do not edit. -->
 
 `preflight`, `migrate`, `prepare-broker` and `verify` report each problem with a code in brackets, such as
 `error[no-cluster-id]`. Search this page for the code.
