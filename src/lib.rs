@@ -34,7 +34,6 @@
 //! # anyhow::Ok(())
 //! ```
 
-pub mod admin;
 mod apply;
 pub mod broker_dir;
 pub mod cli;
@@ -52,8 +51,8 @@ mod task;
 mod verify;
 mod workflows;
 
-pub use admin::{QuorumUri, QuorumUriError};
 pub use data_check::DataCheckOptions;
+pub use kraft_bridge_admin::{QuorumUri, QuorumUriError};
 pub use kraft_bridge_diagnostics::{Acceptance, AcceptanceError};
 pub use kraft_bridge_metadata::release::Release;
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_admin::upgrade_features;
 use kraft_bridge_diagnostics::{Blocker, Finding};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_migration::capture::file::SecretsMode;
@@ -18,7 +19,6 @@ use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
 use super::{Findings, files};
-use crate::admin::upgrade_features;
 use crate::report::{ReportDocument, write_page};
 use crate::workflows::plan_check::check_plan;
 use crate::workflows::quorum::Quorum;

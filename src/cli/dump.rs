@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_admin::SCHEME;
 
 use super::Outcome;
-use crate::admin::SCHEME;
 use crate::output::Output;
 use crate::workflows::dump::{dump_file, dump_quorum};
 use crate::workflows::quorum::Quorum;

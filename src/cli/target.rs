@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use clap::Args;
+use kraft_bridge_admin::SCHEME;
 use kraft_bridge_plan::Plan;
 
-use crate::admin::SCHEME;
 use crate::workflows::quorum::Quorum;
 
 /// Arguments that specify a plan or a live quorum.

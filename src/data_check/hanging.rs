@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::health::PartitionHealth;
@@ -19,7 +20,6 @@ use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 use super::baseline::{Baseline, TopicPartition};
 use super::fetch::{Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, checked, connect};
 use super::live::{FetchError, Fetched, get};
-use crate::admin::BrokerClient;
 
 /// A transactional id that only a principal with access to all of them can describe.
 const PROBE_ID: &str = "kraft-bridge-permission-probe";

@@ -32,6 +32,7 @@ use anyhow::{Context, ensure};
 pub(crate) use baseline::{Baseline, PartitionBaseline};
 use compare::Comparison;
 pub(crate) use hanging::find_hanging;
+use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::diff::Relation;
@@ -43,7 +44,6 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use recording::Recordings;
 pub(crate) use revert::{check_reverted, reverted_topics};
 
-use crate::admin::BrokerClient;
 use crate::clock;
 
 /// Interval between attempts while brokers elect leaders and catch up.

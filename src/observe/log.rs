@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use kraft_bridge_admin::{LiveQuorum, QuorumUri, ReadOutcome};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::quorum::Leader;
-use crate::admin::{LiveQuorum, QuorumUri, ReadOutcome};
 use crate::verify::{KraftReadError, ReplayedLog};
 
 /// Timeout for a request, and for a read that makes no progress.

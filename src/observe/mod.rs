@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
+use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::{ClientConfig, Properties, zookeeper_credentials};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::health::{Phase, StaticConfig};
@@ -39,7 +40,6 @@ use self::port::Port;
 pub(crate) use self::quorum::NO_LEADER;
 use self::quorum::{Leader, Quorum};
 use self::zookeeper::Zookeeper;
-use crate::admin::QuorumUri;
 use crate::output::error_message;
 
 /// Time that the first observation waits for each new connection.

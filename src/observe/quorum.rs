@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_admin::{
+    AclPrincipal, QueryResult, QuorumError, QuorumStatus, ReplicaStatus, SERVERS_MAX, query_connection,
+};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
@@ -14,9 +17,6 @@ use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrat
 use tokio::task::JoinSet;
 
 use super::attempt::{Attempt, Failure};
-use crate::admin::{
-    AclPrincipal, QueryResult, QuorumError, QuorumStatus, ReplicaStatus, SERVERS_MAX, query_connection,
-};
 
 /// The start of the problem that is reported if no controller responds as the leader.
 pub(crate) const NO_LEADER: &str = "no quorum leader responded";

@@ -4,12 +4,11 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::anyhow;
+use kraft_bridge_admin;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::Request;
-
-use crate::admin;
 
 /// Timeout for a connection or a response. The JVMs are cold and share one host.
 const TIMEOUT: Duration = Duration::from_secs(30);

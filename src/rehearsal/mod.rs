@@ -61,7 +61,7 @@ pub(crate) fn rehearse(
     let probes = Probes::new(&captured.cluster.acls, super_users.unwrap_or_default());
 
     // From here on, a signal must not prevent the cleanup.
-    let runtime = crate::admin::runtime()?;
+    let runtime = kraft_bridge_admin::runtime()?;
     let interrupted = runtime.block_on(async { interruption() })?;
     let scratch = Scratch::create(&plan.path)?;
     let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;

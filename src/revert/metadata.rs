@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_admin::runtime;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_metadata::image::Replay;
@@ -22,7 +23,6 @@ use kraft_bridge_network::random_bytes;
 use super::CommittedMetadata;
 use super::last_election::LastElection;
 use super::output::{MetadataOutput, TreeSummary};
-use crate::admin::runtime;
 use crate::offline::problems;
 use crate::output::progress::Progress;
 use crate::workflows::default_compare_options;

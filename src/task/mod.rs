@@ -157,7 +157,7 @@ impl Request {
         );
         let node = self.manifest.node(self.node).cloned();
         let node = node.with_context(|| format!("the request's plan has no node {}", self.node))?;
-        crate::admin::runtime()?.block_on(async {
+        kraft_bridge_admin::runtime()?.block_on(async {
             let interrupted = interruption()?;
             let workspace = Workspace::create()
                 .context("cannot create a temporary directory; set TMPDIR to a writable one")?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use kraft_bridge_admin::{LiveQuorum, QuorumUri, ReadOutcome};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::image::{Replay, check_feature_level};
@@ -15,7 +16,6 @@ use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 
 use super::target::{KraftReadError, LogFiles};
-use crate::admin::{LiveQuorum, QuorumUri, ReadOutcome};
 use crate::output::progress;
 
 /// Maximum number of consecutive attempts to read a live log from its start.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use indicatif::ProgressBar;
+use kraft_bridge_admin::QuorumError;
 use kraft_bridge_config::keys::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_diagnostics::Code;
@@ -15,7 +16,6 @@ use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError, for_each_state_record};
 
 use super::kraft::ReplayedLog;
-use crate::admin::QuorumError;
 use crate::broker_dir::{ListedVoters, VoterMismatchError};
 use crate::output::progress;
 

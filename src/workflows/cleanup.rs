@@ -186,7 +186,7 @@ fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
 }
 
 fn remove(ensemble: ConnectOptions, transactions: &[ZkTransaction]) -> anyhow::Result<()> {
-    crate::admin::runtime()?.block_on(async {
+    kraft_bridge_admin::runtime()?.block_on(async {
         let mut session = ControllerSession::new(EnsembleClient::open(ensemble, false).await?);
         let removed = session.remove(transactions).await;
         session.close().await;

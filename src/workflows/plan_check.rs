@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::net::UdpSocket;
 
+use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
@@ -18,7 +19,6 @@ use serde::Serialize;
 
 use super::preflight::{certificates, report};
 use super::source::{CapturedCluster, Source, SourceLocation};
-use crate::admin::BrokerClient;
 use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
 const METADATA: &str = "cluster metadata";

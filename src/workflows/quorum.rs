@@ -3,11 +3,10 @@
 use std::path::PathBuf;
 
 use itertools::Itertools;
+use kraft_bridge_admin::{QuorumUri, send_migration_request};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::rpc::{MigrationAction, OnlineMigrationRequest, OnlineMigrationResponse};
-
-use crate::admin::{QuorumUri, send_migration_request};
 
 /// Address of a quorum and the client configuration for it.
 #[derive(Debug)]

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
+use kraft_bridge_admin;
+use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
@@ -11,11 +13,10 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::random_bytes;
 
 use super::source::{Source, SourceLocation, decoder};
-use crate::admin::QuorumUri;
+use crate::clock;
 use crate::data_check::{self, DataCheckOptions, DataChecker};
 use crate::output::progress::Progress;
 use crate::verify::KraftMetadata;
-use crate::{admin, clock};
 
 /// Options of [`verify`].
 #[derive(Clone, Debug)]

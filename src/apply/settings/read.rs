@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use anyhow::Context;
+use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
@@ -19,7 +20,6 @@ use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::not_checked;
-use crate::admin::{RunningConfigs, running_configs};
 use crate::apply::{Driver, files, plain_text, tasks};
 use crate::task::{CommandLine, ProcessConfig, Request};
 

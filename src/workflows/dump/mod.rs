@@ -23,9 +23,9 @@ mod zookeeper;
 use std::path::Path;
 
 use kind::FileKind;
+use kraft_bridge_admin::LiveQuorum;
 
 use super::quorum::Quorum;
-use crate::admin::LiveQuorum;
 use crate::output::LineWriter;
 
 /// Placeholder for a secret.

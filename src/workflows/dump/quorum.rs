@@ -4,12 +4,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::bail;
+use kraft_bridge_admin::{LiveQuorum, QuorumUri, ReadOutcome};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_raft::observer::RestartReason;
 
 use super::LineWriter;
 use super::batches::Printer;
-use crate::admin::{LiveQuorum, QuorumUri, ReadOutcome};
 
 /// Interval between polls for new records with `--follow`.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);

@@ -4,6 +4,7 @@
 //! lists are queried for it.
 
 use anyhow::{Context, bail, ensure};
+use kraft_bridge_admin::{ConfigValues, config_values};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_metadata::release::Release;
@@ -12,8 +13,6 @@ use kraft_bridge_migration::legacy::Decoder;
 use kraft_bridge_migration::zk::{ConnectOptions, LiveEnsemble};
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::endpoint::Endpoint;
-
-use crate::admin::{ConfigValues, config_values};
 
 /// Returns the id and release of the cluster in `zookeeper`, and checks the command-line values against them.
 ///

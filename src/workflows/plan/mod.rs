@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use kraft_bridge_admin::running_configs;
 use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -19,7 +20,6 @@ use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, Rep
 use self::summary::Summary;
 use super::Source;
 use super::plan_check::check_plan_with;
-use crate::admin::running_configs;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]

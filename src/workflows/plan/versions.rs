@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_admin::runtime;
 use kraft_bridge_config::keys::{SECURITY_PROTOCOL, SSL_ENDPOINT_IDENTIFICATION_ALGORITHM};
 use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -12,7 +13,6 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::task::JoinSet;
 
-use crate::admin::runtime;
 use crate::observe::probe_release;
 
 type Versions = BTreeMap<NodeId, KafkaVersion>;

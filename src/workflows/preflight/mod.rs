@@ -8,6 +8,7 @@ mod text;
 use std::cmp::Reverse;
 use std::path::PathBuf;
 
+use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Acceptance, accept, count_blockers};
 use kraft_bridge_metadata::release::Release;
@@ -18,7 +19,6 @@ use serde::Serialize;
 
 pub use self::shadow::ShadowStatus;
 use super::source::{CapturedCluster, Source};
-use crate::admin::QuorumUri;
 
 /// The migration that [`preflight`] checks for.
 #[derive(Clone, Debug)]

@@ -2,6 +2,7 @@
 //! the source of truth.
 
 use anyhow::{Context, bail};
+use kraft_bridge_admin::{QuorumUri, describe_quorum, send_to_leader};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_metadata::release::Release;
@@ -13,7 +14,6 @@ use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use serde::Serialize;
 
 use super::standbys::wrong_chroots;
-use crate::admin::{QuorumUri, describe_quorum, send_to_leader};
 use crate::verify::KraftMetadata;
 
 /// Status of the controllers in the shadow phase.

@@ -3,14 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_admin::{ConfigValues, QuorumStatus, ReplicaStatus, config_values};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_migration::zk::{EnsembleUri, SCHEME};
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
-
-use crate::admin::{ConfigValues, QuorumStatus, ReplicaStatus, config_values};
 
 /// Returns a message for each voter whose chroot differs from the active controller's. Logs a warning for a
 /// voter that cannot be compared.

@@ -46,7 +46,7 @@ pub(crate) fn rehearse(
         entropy: options.salt,
         now: options.now,
     };
-    let rolled_back = crate::admin::runtime()?.block_on(rehearsal.run());
+    let rolled_back = kraft_bridge_admin::runtime()?.block_on(rehearsal.run());
     let is_copied = image.features.migration_state == Some(ZkMigrationState::Migration);
     let compare = || parity::compare(rolled_back.observed(&summary), wanted, &options, None);
     let simulation = SimulatedRollback {

@@ -2,6 +2,10 @@
 
 use std::fmt;
 
+use kraft_bridge_admin;
+use kraft_bridge_admin::{
+    MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
+};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::BlockerCode;
 use kraft_bridge_migration::health::Phase;
@@ -15,10 +19,6 @@ use serde::Serialize;
 use super::brokers::BrokersStatus;
 use super::or_dash;
 use super::retired_controllers::RetiredController;
-use crate::admin;
-use crate::admin::{
-    MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
-};
 use crate::observe::Observer;
 use crate::output::{Column, Diagnostic, Terminal, assessment};
 use crate::workflows::quorum::Quorum;

@@ -3,11 +3,11 @@
 //! An Apache Kafka controller checks a feature upgrade against every registration, also that of a controller
 //! that has left the quorum (KAFKA-20295). Removing one requires metadata version 4.4-IV2 (KIP-1312).
 
+use kraft_bridge_admin::QuorumStatus;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
-use crate::admin::QuorumStatus;
 use crate::output::Diagnostic;
 
 /// A controller that has left the quorum and is still registered.
