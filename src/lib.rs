@@ -35,7 +35,6 @@
 //! ```
 
 mod apply;
-pub mod broker_dir;
 pub mod cli;
 mod clock;
 mod data_check;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{self, FileError};
+use kraft_bridge_log_dir::offsets_file;
 use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
@@ -13,7 +14,6 @@ use kraft_bridge_protocol::NodeId;
 use super::console::Console;
 use super::executor::{Exchange, Executor};
 use super::{files, operations};
-use crate::broker_dir::offsets_file;
 use crate::task::{Request, Response};
 
 /// Creates a node's request.

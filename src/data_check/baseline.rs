@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use kraft_bridge_log_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
 use super::recording::Recordings;
-use crate::broker_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
 /// A topic and a partition number.
 pub(crate) type TopicPartition = (String, PartitionId);

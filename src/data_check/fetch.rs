@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{bail, ensure};
 use kraft_bridge_admin::{BrokerClient, reported_endpoint};
+use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
@@ -19,7 +20,6 @@ use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
 
 use super::baseline::{Baseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
-use crate::broker_dir::GroupOffsets;
 
 /// Maximum number of topics, partitions or groups per request, so that responses stay small.
 const BATCH_SIZE: usize = 500;

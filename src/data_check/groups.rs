@@ -1,10 +1,10 @@
 //! Compares one consumer group's committed offsets with those at shutdown.
 
+use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::text::counted;
 
 use super::compare::{Observation, Rule};
-use crate::broker_dir::GroupOffsets;
 
 /// Reports the group's missing and lower offsets. A higher offset means that the group has made progress.
 pub(super) fn compare(expected: &GroupOffsets, live: &GroupOffsets) -> Vec<Observation> {

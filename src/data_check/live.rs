@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{NodeId, Offset};
 
 use super::baseline::TopicPartition;
 use super::hanging::OpenTransactions;
-use crate::broker_dir::GroupOffsets;
 
 /// A value from a broker, or the reason why it is unknown.
 pub(super) type Fetched<T> = Result<T, FetchError>;

@@ -5,11 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
+use kraft_bridge_log_dir::{BrokerOffsets, OFFSETS_SUFFIX, OFFSETS_VERSION};
 use kraft_bridge_migration::parity::Recording;
 use kraft_bridge_protocol::NodeId;
 use sha2::{Digest, Sha256};
-
-use crate::broker_dir::{BrokerOffsets, OFFSETS_SUFFIX, OFFSETS_VERSION};
 
 /// The files of all brokers.
 #[derive(Debug, Default)]

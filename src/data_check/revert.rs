@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_log_dir::BrokerOffsets;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -14,7 +15,6 @@ use kraft_bridge_migration::translate::project;
 use kraft_bridge_protocol::NodeId;
 
 use super::{Baseline, DataCheckOptions};
-use crate::broker_dir::BrokerOffsets;
 
 /// Time for the brokers to elect leaders and load the committed offsets.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(120);

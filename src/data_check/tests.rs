@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use kraft_bridge_log_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition, PartitionState, Topic};
 use kraft_bridge_migration::parity::{IgnoreList, Notice};
 use kraft_bridge_migration::znode::Zxid;
@@ -15,7 +16,6 @@ use kraft_bridge_protocol::{
 use super::baseline::{Baseline, TopicPartition};
 use super::compare::{Comparison, compare};
 use super::live::{FetchError, LiveCluster, LivePartition, Retention};
-use crate::broker_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 
 const BROKERS: [NodeId; 2] = [NodeId(1), NodeId(2)];
 const TOPICS: [&str; 2] = ["orders", OFFSETS_TOPIC];

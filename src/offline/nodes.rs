@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use kraft_bridge_config::{ConfigError, KafkaConfig};
+use kraft_bridge_log_dir::{log_dir_paths, voter_directory_id};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{encode, feature_levels, ids};
@@ -13,8 +14,6 @@ use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet};
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
-
-use crate::broker_dir::{log_dir_paths, voter_directory_id};
 
 /// Reason why the configuration files do not describe a valid quorum.
 #[derive(Debug, thiserror::Error)]

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::records::{MetadataRecord, RegisterBrokerRecord};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
@@ -13,7 +14,6 @@ use kraft_bridge_protocol::text::grouped;
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty, format_with_snapshot};
 
-use crate::broker_dir::log_dir_paths;
 use crate::offline::{bootstrap_records, controllers};
 use crate::workflows::min_insync_replicas;
 use crate::workflows::source::CapturedCluster;

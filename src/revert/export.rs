@@ -13,6 +13,7 @@ use flate2::write::GzEncoder;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{self, FileError, TEMPORARY_SUFFIX, if_exists};
+use kraft_bridge_log_dir::ListedVoters;
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_protocol::batch::BatchError;
@@ -22,7 +23,6 @@ use kraft_bridge_raft::storage::file_names::{META_PROPERTIES, parse_segment};
 use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::{Deserialize, Serialize};
 
-use crate::broker_dir::ListedVoters;
 use crate::clock;
 use crate::verify::{KraftReadError, ReplayedLog};
 

@@ -9,6 +9,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
 use kraft_bridge_files::private;
+use kraft_bridge_log_dir::{LogDir, aside_name, log_dir_paths, log_dirs, ran_in_kraft_mode};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{
     ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
@@ -16,7 +17,6 @@ use kraft_bridge_raft::storage::file_names::{
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use rustix::fs::Access;
 
-use crate::broker_dir::{LogDir, aside_name, log_dir_paths, log_dirs, ran_in_kraft_mode};
 use crate::workflows::broker::broker_node;
 
 /// Fails unless a controller's directories are absent or empty.

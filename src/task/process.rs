@@ -11,9 +11,9 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties, log_dirs};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_log_dir::log_dir_paths;
 use rustix::fs::{major, minor};
 
-use crate::broker_dir::log_dir_paths;
 use crate::output::error_message;
 
 /// The result of looking for a node's process.

@@ -11,6 +11,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;
@@ -21,7 +22,6 @@ use serde::{Deserialize, Serialize};
 
 use super::directories;
 use super::runner::{Runner, read};
-use crate::broker_dir::{BrokerOffsets, log_dir_paths};
 use crate::clock::report_time;
 use crate::revert::MetadataExport;
 use crate::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};

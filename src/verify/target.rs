@@ -7,6 +7,7 @@ use kraft_bridge_admin::QuorumError;
 use kraft_bridge_config::keys::{LOG_DIR, LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_diagnostics::Code;
+use kraft_bridge_log_dir::{ListedVoters, VoterMismatchError};
 use kraft_bridge_metadata::image::ReplayError;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::features::UnsupportedLevelError;
@@ -16,7 +17,6 @@ use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::log_dir::{LogDir, LogDirError, for_each_state_record};
 
 use super::kraft::ReplayedLog;
-use crate::broker_dir::{ListedVoters, VoterMismatchError};
 use crate::output::progress;
 
 /// The configuration file that `migrate --output` writes next to the log directory.

@@ -2,8 +2,7 @@
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
-
-use crate::broker_dir::{BrokerNode, LogDir, lock, probe_locks};
+use kraft_bridge_log_dir::{BrokerNode, LogDir, lock, probe_locks};
 
 /// Returns the id and the roles of a broker.
 pub(crate) fn broker_node(config: &KafkaConfig) -> BrokerNode {

@@ -3,11 +3,11 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_log_dir::{BrokerOffsets, require_zookeeper_mode};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
-use crate::broker_dir::{BrokerOffsets, require_zookeeper_mode};
 use crate::clock::report_time;
 use crate::output::Diagnostic;
 

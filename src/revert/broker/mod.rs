@@ -8,6 +8,9 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_files::DirLock;
+use kraft_bridge_log_dir::coordinator::Conversion;
+use kraft_bridge_log_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
+use kraft_bridge_log_dir::{self, Disk, LogDir};
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -16,9 +19,6 @@ use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
 use super::CommittedMetadata;
-use crate::broker_dir::coordinator::Conversion;
-use crate::broker_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
-use crate::broker_dir::{self, Disk, LogDir};
 use crate::workflows::broker::{broker_node, scan};
 
 /// The inputs of [`revert_broker`]. Each field is the command-line option of the same name.

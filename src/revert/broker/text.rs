@@ -3,11 +3,11 @@
 use std::fmt;
 
 use kraft_bridge_diagnostics::count_blockers;
+use kraft_bridge_log_dir::revert::{DirectorySummary, Stage, size_text};
 use kraft_bridge_protocol::text::{counted, short_list};
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 
 use super::{RevertOutput, UndoOutput};
-use crate::broker_dir::revert::{DirectorySummary, Stage, size_text};
 use crate::output::{Diagnostic, FindingsText, Terminal};
 
 impl fmt::Display for RevertOutput {

@@ -8,6 +8,7 @@ use std::str::FromStr;
 
 use anyhow::{Context, bail};
 use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
+use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_network::random_bytes;
@@ -17,7 +18,6 @@ use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
 use serde::Serialize;
 
-use crate::broker_dir::log_dir_paths;
 use crate::offline::{bootstrap_records, check_dynamic_voters, voter_record};
 use crate::output::Diagnostic;
 

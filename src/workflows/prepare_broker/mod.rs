@@ -10,6 +10,8 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
+use kraft_bridge_log_dir::old_formats::{self, LOG_CLEANUP_POLICY};
+use kraft_bridge_log_dir::{self, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, lock, ownership};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -24,8 +26,6 @@ use self::phase::Phase;
 pub(crate) use self::restored::check_offsets;
 use super::broker::{broker_node, scan};
 use crate::Source;
-use crate::broker_dir::old_formats::{self, LOG_CLEANUP_POLICY};
-use crate::broker_dir::{self, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, lock, ownership};
 use crate::workflows::source::CapturedCluster;
 
 /// The purpose of a call of [`prepare_broker`].

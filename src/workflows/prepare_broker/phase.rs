@@ -2,10 +2,9 @@
 //! blocker.
 
 use kraft_bridge_diagnostics::{Code, Severity};
+use kraft_bridge_log_dir::{LogDir, PreparePlan};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
-
-use crate::broker_dir::{LogDir, PreparePlan};
 
 /// State of the broker and of its cluster.
 #[derive(Clone, Copy, Debug)]

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_log_dir::epoch_end_offset;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Offset};
 use serde::Serialize;
 
 use crate::Source;
-use crate::broker_dir::epoch_end_offset;
 use crate::data_check::{Baseline, PartitionBaseline};
 use crate::output::{Diagnostic, FindingsText};
 use crate::workflows::broker::scan;

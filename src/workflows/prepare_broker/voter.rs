@@ -3,9 +3,8 @@
 use anyhow::Context;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_log_dir::{ListedVoters, LogDir};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
-
-use crate::broker_dir::{ListedVoters, LogDir};
 
 /// Sets [`LogDir::voters`] of the scanned metadata log directory. Returns a warning if there is no voter
 /// record to check against.

@@ -1,0 +1,149 @@
+//! Replays the replicas of the coordinators' topics, and collects what a revert would lose or change.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_protocol::batch::Header;
+use kraft_bridge_protocol::text::counted;
+
+use super::group_state::GroupState;
+use super::segment::SegmentReader;
+use super::transaction_state::TransactionState;
+use super::{Conversion, CoordinatorTopic, batches, segment};
+use crate::scan::file_names;
+use crate::segments::SegmentFile;
+use crate::{BrokerDirError, records};
+
+/// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
+const LIVE_ATTEMPTS: usize = 5;
+
+/// The findings for the coordinators' replicas on one broker.
+#[derive(Debug)]
+pub(crate) struct Inspection {
+    conversion: Conversion,
+    is_live: bool,
+    /// Findings by path and code. A replica and its future replica contain the same groups.
+    findings: BTreeMap<(String, Code), Finding>,
+}
+
+impl Inspection {
+    /// Starts an inspection. `is_live` is true if the broker may be running.
+    pub(crate) fn new(conversion: Conversion, is_live: bool) -> Inspection {
+        Inspection {
+            conversion,
+            is_live,
+            findings: BTreeMap::new(),
+        }
+    }
+
+    /// Reads every record of the replica in `directory`, and converts it without writing the result.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a segment is unreadable or corrupt.
+    pub(crate) fn add_replica(
+        &mut self,
+        topic: CoordinatorTopic,
+        directory: &Path,
+    ) -> Result<(), BrokerDirError> {
+        let attempts = if self.is_live { LIVE_ATTEMPTS } else { 1 };
+        let findings = retry(attempts, directory, || {
+            inspect(topic, directory, &self.conversion)
+        })?;
+        for finding in findings {
+            self.findings
+                .insert((finding.path.clone(), finding.code), finding);
+        }
+        Ok(())
+    }
+
+    /// Returns the findings, ordered by path.
+    pub(crate) fn finish(self) -> Vec<Finding> {
+        self.findings.into_values().collect()
+    }
+}
+
+fn inspect(
+    topic: CoordinatorTopic,
+    directory: &Path,
+    conversion: &Conversion,
+) -> Result<Vec<Finding>, BrokerDirError> {
+    let (mut groups, mut transactions) = (GroupState::default(), TransactionState::default());
+    let (mut failures, mut first_failure) = (0_u64, None);
+    for_each_batch(directory, |reader| {
+        let batch = reader.batch();
+        let time = Header::decode(batch)
+            .and_then(|header| header.timestamp)
+            .unwrap_or_default();
+        let replayed = batches::convert(topic, batch, conversion).and_then(|_| {
+            records::for_each(batch, &mut |record| match topic {
+                CoordinatorTopic::Offsets => groups.apply(record, time),
+                CoordinatorTopic::Transactions => transactions.apply(record),
+            })
+        });
+        if let Err(error) = replayed {
+            failures += 1;
+            first_failure.get_or_insert_with(|| format!("{}: {error}", reader.location()));
+        }
+        Ok(())
+    })?;
+    let path = directory.display().to_string();
+    let mut findings = groups.findings(&path, conversion);
+    findings.extend(transactions.findings());
+    findings.extend(first_failure.map(|first| {
+        let (batches, release) = (counted(failures, "batch", "batches"), conversion.release);
+        Code::RevertUnconvertible.at(
+            path,
+            format!("{batches} cannot be converted for Kafka {release}, starting with {first}"),
+        )
+    }));
+    Ok(findings)
+}
+
+/// Replays the replica of `__transaction_state` in `directory`, whose broker may be running.
+///
+/// # Errors
+///
+/// Fails if a segment is unreadable or corrupt.
+pub(crate) fn read_transactions(directory: &Path) -> Result<TransactionState, BrokerDirError> {
+    retry(LIVE_ATTEMPTS, directory, || {
+        let mut state = TransactionState::default();
+        for_each_batch(directory, |reader| {
+            records::for_each(reader.batch(), &mut |record| state.apply(record))
+                .map_err(|error| BrokerDirError::Transactions(reader.location(), error))
+        })?;
+        Ok(state)
+    })
+}
+
+fn retry<T>(
+    attempts: usize,
+    directory: &Path,
+    read: impl Fn() -> Result<T, BrokerDirError>,
+) -> Result<T, BrokerDirError> {
+    for _ in 1..attempts {
+        match read() {
+            Err(error) => {
+                tracing::debug!(directory = %directory.display(), %error, "Reading a live replica again")
+            }
+            result => return result,
+        }
+    }
+    read()
+}
+
+fn for_each_batch(
+    directory: &Path,
+    mut visit: impl FnMut(&SegmentReader<'_>) -> Result<(), BrokerDirError>,
+) -> Result<(), BrokerDirError> {
+    let files = SegmentFile::list(directory, &file_names(directory)?);
+    for (index, file) in files.iter().enumerate() {
+        let may_be_torn = index + 1 == files.len() && segment::may_be_torn(&file.path)?;
+        let mut reader = SegmentReader::open(&file.path, may_be_torn)?;
+        while reader.advance()? {
+            visit(&reader)?;
+        }
+    }
+    Ok(())
+}

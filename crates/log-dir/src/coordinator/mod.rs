@@ -1,0 +1,139 @@
+//! Converts and inspects the records of the group and transaction coordinators for a revert to ZooKeeper mode.
+//!
+//! A coordinator before Kafka 3.4.1 stops loading a partition at the first record that it does not know, and
+//! then serves the partition as if it had no offsets or transactions. Clients get no error.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `schemas` | the keys and values |
+//! | `values` | the versions that each release reads, and the conversion of one record |
+//! | `batches` | the conversion of one batch |
+//! | `segment` | reading a segment, and telling a torn tail from corruption |
+//! | `inspection`, `group_state`, `transaction_state` | findings, from the latest record of each key |
+//! | `compression` | codecs that a release lacks, in any topic |
+//!
+//! Source: KIP-915; KIP-848, KIP-932 and KIP-1071 for the types of group; KIP-890 and KIP-939 for transactions.
+
+mod batches;
+mod compression;
+mod group_state;
+mod inspection;
+pub(super) mod schemas;
+mod segment;
+#[cfg(test)]
+mod tests;
+mod transaction_state;
+mod values;
+
+use std::io::Write;
+use std::num::NonZeroU32;
+use std::path::Path;
+use std::time::Duration;
+
+pub(crate) use compression::unsupported_compression;
+pub(crate) use inspection::Inspection;
+pub(super) use inspection::read_transactions;
+use kraft_bridge_config::ConfigError;
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
+use kraft_bridge_protocol::Timestamp;
+
+use self::segment::SegmentReader;
+use crate::{BrokerDirError, OFFSETS_TOPIC};
+
+/// An internal topic in which a coordinator stores its state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CoordinatorTopic {
+    /// `__consumer_offsets`
+    Offsets,
+    /// `__transaction_state`
+    Transactions,
+}
+
+impl CoordinatorTopic {
+    /// Returns the topic with this name; `None` for any other topic.
+    pub(crate) fn from_name(name: &str) -> Option<CoordinatorTopic> {
+        match name {
+            OFFSETS_TOPIC => Some(CoordinatorTopic::Offsets),
+            TRANSACTIONS_TOPIC => Some(CoordinatorTopic::Transactions),
+            _ => None,
+        }
+    }
+}
+
+/// The parameters of a conversion. Equal parameters produce equal bytes on every broker.
+#[derive(Clone, Copy, Debug)]
+pub struct Conversion {
+    /// The release that will read the records.
+    pub release: ZkRelease,
+    /// Time of the revert.
+    pub now: Timestamp,
+    /// `offsets.retention.minutes` of the old broker.
+    pub offsets_retention: Duration,
+}
+
+impl Conversion {
+    /// Returns the parameters for a broker that will run `release` with `config`.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if `offsets.retention.minutes` is invalid.
+    pub fn new(
+        release: ZkRelease,
+        now: Timestamp,
+        config: &ZkBrokerConfig,
+    ) -> Result<Conversion, ConfigError> {
+        // KIP-186 raised the default.
+        let default_days = if release.is_before(2, 0) { 1 } else { 7 };
+        let minutes = config
+            .properties
+            .parsed("offsets.retention.minutes", "a positive number of minutes")?;
+        let minutes = minutes.map_or(default_days * 24 * 60, NonZeroU32::get);
+        Ok(Conversion {
+            release,
+            now,
+            offsets_retention: Duration::from_mins(minutes.into()),
+        })
+    }
+
+    fn retention_ms(&self) -> i64 {
+        self.offsets_retention.as_millis().try_into().unwrap_or(i64::MAX)
+    }
+
+    /// Returns the end of the offsets retention that starts at `start`.
+    fn retained_until(&self, start: Timestamp) -> Timestamp {
+        Timestamp(start.0.saturating_add(self.retention_ms()))
+    }
+}
+
+/// Writes a stopped broker's segment to `out` with only records that the release reads, and returns whether
+/// the output differs from the segment.
+///
+/// Offsets do not change, but positions do, so the segment's `.index` and `.timeindex` become invalid. A torn
+/// tail is copied, and the broker's log recovery truncates it. Only the last segment in its directory can have
+/// one.
+///
+/// # Errors
+///
+/// Fails if the segment is unreadable or corrupt, has a record that [`Inspection`] reports as unconvertible, or
+/// `out` fails. The output is then incomplete.
+pub(crate) fn convert_segment(
+    topic: CoordinatorTopic,
+    segment: &Path,
+    conversion: &Conversion,
+    out: &mut dyn Write,
+) -> Result<bool, BrokerDirError> {
+    let write_failed = |error| BrokerDirError::WriteCopy(segment.to_owned(), error);
+    let mut reader = SegmentReader::open(segment, segment::may_be_torn(segment)?)?;
+    let mut is_changed = false;
+    while reader.advance()? {
+        let converted = batches::convert(topic, reader.batch(), conversion)
+            .map_err(|error| BrokerDirError::Convert(reader.location(), conversion.release, error))?;
+        is_changed |= converted.is_some();
+        out.write_all(converted.as_deref().unwrap_or(reader.batch()))
+            .map_err(write_failed)?;
+    }
+    reader.copy_tail(out).map_err(write_failed)?;
+    Ok(is_changed)
+}

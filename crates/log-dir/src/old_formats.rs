@@ -1,0 +1,170 @@
+//! Warnings about records in old formats that a newer Kafka handles differently. One finding per topic and
+//! problem.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::{NodeId, Timestamp};
+
+use super::OFFSETS_TOPIC;
+use super::replica_name::ReplicaKind;
+use super::scan::{LogDir, ReplicaDir};
+
+/// The broker config that is the default for `cleanup.policy`.
+pub const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
+
+/// A problem that the replicas of a topic can have.
+struct Rule {
+    code: Code,
+    /// Tests a replica, given its topic's `cleanup.policy`.
+    applies: fn(&ReplicaDir, &str) -> bool,
+}
+
+const RULES: [Rule; 3] = [
+    Rule {
+        code: Code::OldFormatCompacted,
+        applies: |replica, policy| policy.contains("compact") && replica.segments.has_old_format,
+    },
+    Rule {
+        code: Code::OldFormatRetention,
+        applies: |replica, policy| policy.contains("delete") && replica.segments.is_active_untimed,
+    },
+    Rule {
+        code: Code::OldFormatTimeSearch,
+        applies: |replica, _| replica.segments.has_untimed,
+    },
+];
+
+/// Returns the warnings for the replicas of migrated topics.
+///
+/// `static_policy` is `log.cleanup.policy` in the configuration file of broker `node`.
+pub fn findings(
+    cluster: &LegacyCluster,
+    node: NodeId,
+    static_policy: Option<&str>,
+    directories: &[LogDir],
+) -> Vec<Finding> {
+    let mut topics: BTreeMap<&str, Vec<&ReplicaDir>> = BTreeMap::new();
+    for replica in directories.iter().flat_map(|directory| &directory.replicas) {
+        if replica.name.kind == ReplicaKind::Current && cluster.live_topic(&replica.name.topic).is_some() {
+            topics.entry(&replica.name.topic).or_default().push(replica);
+        }
+    }
+    let mut findings = Vec::new();
+    for (topic, replicas) in &topics {
+        let policy = cleanup_policy(cluster, node, topic).or(static_policy);
+        for rule in &RULES {
+            let affected = replicas
+                .iter()
+                .filter(|replica| (rule.applies)(replica, policy.unwrap_or("delete")));
+            findings.extend(warning(topic, affected, rule.code, rule.code.info().summary));
+        }
+        findings.extend(expiring_offsets(topic, replicas));
+    }
+    findings
+}
+
+/// Returns the topic's effective `cleanup.policy`, if ZooKeeper determines it.
+fn cleanup_policy<'a>(cluster: &'a LegacyCluster, node: NodeId, topic: &str) -> Option<&'a str> {
+    let configs = cluster.topic_configs.get(topic);
+    configs
+        .and_then(|configs| configs.get("cleanup.policy"))
+        .map(String::as_str)
+        .or((topic == OFFSETS_TOPIC).then_some("compact"))
+        .or_else(|| cluster.broker_config(node, LOG_CLEANUP_POLICY))
+}
+
+fn expiring_offsets(topic: &str, replicas: &[&ReplicaDir]) -> Option<Finding> {
+    const GROUPS_SHOWN: usize = 20;
+    let expiries = || replicas.iter().flat_map(|replica| &replica.expiring_groups);
+    let Timestamp(earliest) = expiries().map(|(_, time)| *time).min()?;
+    let earliest = jiff::Timestamp::from_millisecond(earliest).unwrap_or(jiff::Timestamp::MAX);
+    let groups: BTreeSet<&String> = expiries().map(|(group, _)| group).collect();
+    let mut shown: Vec<String> = groups
+        .iter()
+        .take(GROUPS_SHOWN)
+        .map(|group| format!("{group:?}"))
+        .collect();
+    if groups.len() > GROUPS_SHOWN {
+        shown.push(format!("and {} more", groups.len() - GROUPS_SHOWN));
+    }
+    warning(
+        topic,
+        replicas
+            .iter()
+            .filter(|replica| !replica.expiring_groups.is_empty()),
+        Code::OffsetsWithFixedExpiry,
+        &format!(
+            "offsets committed in the format of Kafka 2.0 or older expire from {earliest} on (groups: {})",
+            shown.join(", ")
+        ),
+    )
+}
+
+/// Returns a warning that names the `affected` partitions; `None` if there are none.
+fn warning<'a>(
+    topic: &str,
+    affected: impl Iterator<Item = &'a &'a ReplicaDir>,
+    code: Code,
+    problem: &str,
+) -> Option<Finding> {
+    let partitions: BTreeSet<_> = affected.map(|replica| replica.name.partition).collect();
+    let names: Vec<String> = partitions.iter().map(|id| format!("{topic}-{id}")).collect();
+    (!names.is_empty()).then(|| code.at(names.join(", "), problem))
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_migration::legacy::{ConfigMap, Partition, Topic};
+    use kraft_bridge_protocol::PartitionId;
+
+    use super::*;
+    use crate::testing::{BROKER, log_dir, with_replica};
+
+    /// Returns the codes for a v0 replica, with these policies of the topic, the cluster and the
+    /// configuration file.
+    fn codes(topic: &str, policies: [Option<&str>; 3]) -> Vec<&'static str> {
+        let configs = |key: &str, policy: Option<&str>| -> ConfigMap {
+            policy
+                .map(|policy| (key.to_owned(), policy.to_owned()))
+                .into_iter()
+                .collect()
+        };
+        let partition = Partition {
+            replicas: [BROKER.id].into_iter().collect(),
+            ..Partition::default()
+        };
+        let assigned = Topic {
+            partitions: [(PartitionId(0), partition)].into_iter().collect(),
+            ..Topic::default()
+        };
+        let cluster = LegacyCluster {
+            topics: [(topic.to_owned(), assigned)].into(),
+            topic_configs: [(topic.to_owned(), configs("cleanup.policy", policies[0]))].into(),
+            broker_configs: [(None, configs(LOG_CLEANUP_POLICY, policies[1]))].into(),
+            ..LegacyCluster::default()
+        };
+        let mut directory = with_replica(log_dir("/d"), &format!("{topic}-0"), None);
+        directory.replicas[0].segments.has_old_format = true;
+        directory.replicas[0].segments.is_active_untimed = true;
+        let findings = findings(&cluster, BROKER.id, policies[2], &[directory]);
+        findings.iter().map(|finding| finding.code.name()).collect()
+    }
+
+    #[test]
+    fn effective_cleanup_policy_selects_the_warnings() {
+        let (compact, delete) = (Some("compact"), Some("delete"));
+        let (compacted, retention) = ("old-format-compacted", "old-format-retention");
+
+        assert_eq!(codes("t", [None, None, None]), [retention]);
+        assert_eq!(codes("t", [None, None, compact]), [compacted]);
+        assert_eq!(codes("t", [None, compact, delete]), [compacted]);
+        assert_eq!(codes("t", [delete, compact, compact]), [retention]);
+        assert_eq!(
+            codes("t", [Some("compact,delete"), None, None]),
+            [compacted, retention]
+        );
+        assert_eq!(codes(OFFSETS_TOPIC, [None, None, None]), [compacted]);
+    }
+}

@@ -1,0 +1,272 @@
+//! State left by earlier runs: the clean shutdown marker and metadata logs of earlier attempts.
+
+use kraft_bridge_diagnostics::Code;
+use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
+
+use super::Findings;
+use crate::BrokerNode;
+use crate::journal::aside_name;
+use crate::replica_name::ReplicaKind;
+use crate::scan::{CLEAN_SHUTDOWN, LogDir, MetadataPartition, ReplicaDir};
+use crate::step::{FileChange, FileStep};
+
+/// Clean shutdown marker of a broker that has no KRaft broker epoch.
+const NO_BROKER_EPOCH: &str = r#"{"version":0,"brokerEpoch":-1}"#;
+
+/// Returns the steps that reset or move aside files that would mislead Kafka.
+///
+/// If `restores_strays`, the broker rejoins the same controllers and keeps its broker epoch to stay eligible.
+pub(super) fn steps(
+    node: BrokerNode,
+    directory: &LogDir,
+    restores_strays: bool,
+    findings: &mut Findings,
+) -> Vec<FileStep> {
+    for name in &directory.other_directories {
+        findings.add(
+            Code::ForeignDirectory,
+            &directory.path.join(name),
+            "the directory name is not a valid partition name",
+        );
+    }
+    let reset = reset_broker_epoch(directory, findings);
+    let mut steps: Vec<FileStep> = reset.filter(|_| !restores_strays).into_iter().collect();
+    if ran_in_kraft_mode(directory, node) && !restores_strays {
+        findings.add(
+            Code::RanInKraftMode,
+            &directory.path,
+            "the broker has run in KRaft mode since the directory was prepared",
+        );
+    }
+    steps.extend(metadata_log(node, directory, findings));
+    steps
+}
+
+fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<FileStep> {
+    let path = directory.path.join(CLEAN_SHUTDOWN);
+    let Some(content) = directory.clean_shutdown.as_deref() else {
+        if !directory.replicas.is_empty() && !directory.in_use {
+            findings.add(
+                Code::UncleanShutdown,
+                &path,
+                "the broker was not shut down cleanly",
+            );
+        }
+        return None;
+    };
+    (directory.broker_epoch() != -1).then(|| FileStep::write(CLEAN_SHUTDOWN, Some(content), NO_BROKER_EPOCH))
+}
+
+/// Sets aside preallocated indexes that Kafka would trust, so that it rebuilds them from the segment.
+///
+/// Kafka does not trim the indexes of a stray when it stops, and recovers no log after a clean shutdown. It
+/// would read the last time index entry as timestamp 0, and retention would delete the segment. A stray that
+/// was renamed by hand has the same indexes.
+pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &ReplicaDir) -> Vec<FileStep> {
+    if directory.clean_shutdown.is_none() && replica.name.kind != ReplicaKind::Stray {
+        return Vec::new();
+    }
+    let names = replica.segments.untrimmed_indexes.iter();
+    names
+        .map(|name| aside(directory, format!("{}/{name}", replica.directory)))
+        .collect()
+}
+
+fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Findings) -> Vec<FileStep> {
+    let path = directory.path.join(METADATA_PARTITION);
+    let may_have_been_migrated = node.is_controller && directory.is_metadata;
+    let mut steps = Vec::new();
+    match &directory.metadata_partition {
+        None => {}
+        Some(partition) if may_have_been_migrated && partition.has_records => findings.add(
+            Code::MetadataLogInUse,
+            &path,
+            "this controller has already run: its log contains more than `migrate` writes",
+        ),
+        Some(_) if may_have_been_migrated => {}
+        Some(partition) if partition.has_subdirectory => findings.add(
+            Code::MalformedMetadataLog,
+            &path,
+            "the metadata log contains a subdirectory, which Kafka never creates",
+        ),
+        Some(partition) => {
+            findings.add(
+                Code::MetadataLogLeftOver,
+                &path,
+                "the broker has a metadata log from a start in KRaft mode or migration mode",
+            );
+            steps.extend(set_aside(directory, partition));
+        }
+    }
+    if !node.is_controller && directory.files.contains(BOOTSTRAP_CHECKPOINT) {
+        steps.push(aside(directory, BOOTSTRAP_CHECKPOINT.to_owned()));
+    }
+    steps
+}
+
+/// Returns the steps that move the log's files aside and then remove its directory.
+fn set_aside(directory: &LogDir, partition: &MetadataPartition) -> Vec<FileStep> {
+    let files = partition
+        .files
+        .iter()
+        .map(|name| aside(directory, format!("{METADATA_PARTITION}/{name}")));
+    let removal = FileStep {
+        file: METADATA_PARTITION.to_owned(),
+        change: FileChange::RemoveDirectory,
+    };
+    files.chain([removal]).collect()
+}
+
+/// Returns the step that sets a file aside, given its path inside the log directory.
+pub(super) fn aside(directory: &LogDir, file: String) -> FileStep {
+    let to = aside_name(&file, |name| directory.files.contains(name));
+    FileStep {
+        file,
+        change: FileChange::SetAside { to },
+    }
+}
+
+/// Returns true if a KRaft node has run here since an `--apply`: Kafka has recreated the metadata log, or
+/// appended to the one that `migrate` wrote.
+pub fn ran_in_kraft_mode(directory: &LogDir, node: BrokerNode) -> bool {
+    let Some(state) = &directory.journal else {
+        return false;
+    };
+    let changes = &state.journal.changes;
+    let is_pending_move = |name: &String| match changes.get(&format!("{METADATA_PARTITION}/{name}")) {
+        Some(FileChange::SetAside { to }) => !directory.files.contains(to),
+        _ => false,
+    };
+    let ran = match &directory.metadata_partition {
+        None => false,
+        Some(partition) if node.is_controller && directory.is_metadata => partition.has_records,
+        Some(partition) => !partition.files.iter().all(is_pending_move),
+    };
+    ran || state.journal.ran_in_kraft_mode
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_diagnostics::Severity;
+
+    use super::*;
+    use crate::PreparePlan;
+    use crate::testing::{BROKER, BROKER_AND_CONTROLLER, codes, formatted_dir, plan, with_replica};
+
+    fn stopped_with(marker: Option<&str>) -> PreparePlan {
+        let mut directory = with_replica(
+            formatted_dir("/d"),
+            "audit-0",
+            Some("version: 0\ntopic_id: Yk3vWq1xTLa0hM6tPz8sCg"),
+        );
+        directory.clean_shutdown = marker.map(|marker| marker.as_bytes().to_vec());
+        plan(BROKER, &[directory])
+    }
+
+    fn with_metadata_log(is_metadata: bool, has_records: bool) -> LogDir {
+        LogDir {
+            is_metadata,
+            metadata_partition: Some(MetadataPartition {
+                files: vec!["00000000000000000000.log".to_owned(), "quorum-state".to_owned()],
+                has_records,
+                ..MetadataPartition::default()
+            }),
+            files: ["bootstrap.checkpoint".to_owned()].into(),
+            ..formatted_dir("/d")
+        }
+    }
+
+    #[test]
+    fn zookeeper_mode_markers_need_no_step() {
+        for marker in ["", NO_BROKER_EPOCH, "not even JSON"] {
+            let plan = stopped_with(Some(marker));
+
+            assert!(plan.is_empty(), "{marker}");
+            assert!(codes(&plan, Severity::Warning).is_empty(), "{marker}");
+        }
+    }
+
+    #[test]
+    fn kraft_broker_epoch_is_reset() {
+        let marker = r#"{"version":0,"brokerEpoch":117}"#;
+
+        assert_eq!(
+            stopped_with(Some(marker)).directories[0].steps,
+            [FileStep::write(
+                CLEAN_SHUTDOWN,
+                Some(marker.as_bytes()),
+                NO_BROKER_EPOCH
+            )]
+        );
+    }
+
+    #[test]
+    fn missing_marker_warns_and_is_not_created() {
+        let plan = stopped_with(None);
+
+        assert!(plan.is_empty());
+        assert_eq!(codes(&plan, Severity::Warning), ["unclean-shutdown"]);
+    }
+
+    #[test]
+    fn broker_metadata_log_and_bootstrap_are_moved_aside() {
+        let plan = plan(BROKER, &[with_metadata_log(true, true)]);
+
+        let steps: Vec<&str> = plan.directories[0].steps.iter().map(|step| &*step.file).collect();
+        assert_eq!(
+            steps,
+            [
+                "__cluster_metadata-0/00000000000000000000.log",
+                "__cluster_metadata-0/quorum-state",
+                "__cluster_metadata-0",
+                "bootstrap.checkpoint"
+            ]
+        );
+        assert!(codes(&plan, Severity::Info).contains(&"metadata-log-left-over"));
+    }
+
+    #[test]
+    fn metadata_log_with_a_subdirectory_blocks() {
+        let mut directory = with_metadata_log(true, true);
+        directory.metadata_partition.as_mut().unwrap().has_subdirectory = true;
+
+        assert_eq!(
+            codes(&plan(BROKER, &[directory]), Severity::Blocker),
+            ["malformed-metadata-log"]
+        );
+    }
+
+    #[test]
+    fn controller_keeps_the_log_written_by_migrate() {
+        let plan = plan(BROKER_AND_CONTROLLER, &[with_metadata_log(true, false)]);
+
+        assert!(plan.is_empty());
+        assert!(codes(&plan, Severity::Warning).is_empty());
+    }
+
+    #[test]
+    fn controller_log_with_records_warns() {
+        let plan = plan(BROKER_AND_CONTROLLER, &[with_metadata_log(true, true)]);
+
+        assert!(plan.is_empty());
+        assert_eq!(codes(&plan, Severity::Warning), ["metadata-log-in-use"]);
+    }
+
+    #[test]
+    fn controller_log_outside_metadata_dir_is_moved_aside() {
+        let plan = plan(BROKER_AND_CONTROLLER, &[with_metadata_log(false, false)]);
+
+        assert_eq!(plan.directories[0].steps.len(), 3);
+    }
+
+    #[test]
+    fn foreign_directory_blocks() {
+        let mut directory = formatted_dir("/d");
+        directory.other_directories = vec!["lost+found".to_owned()];
+
+        assert_eq!(
+            codes(&plan(BROKER, &[directory]), Severity::Blocker),
+            ["foreign-directory"]
+        );
+    }
+}

@@ -1,0 +1,195 @@
+//! Runs the checks of a revert, and computes or reads the journal of each directory. Writes nothing.
+
+use std::cmp::Reverse;
+use std::path::PathBuf;
+
+use kraft_bridge_diagnostics::{Code, Finding, Severity, accept, count_blockers};
+use serde::Serialize;
+
+use super::changes::Changes;
+use super::journal::{RevertJournal, RevertRun};
+use super::replicas::{self, SortedReplicas};
+use super::state::{self, DirectoryState, Stage};
+use super::{BrokerRevert, finding, identity, metadata_log, space};
+use crate::coordinator::{CoordinatorTopic, Inspection, unsupported_compression};
+use crate::{BrokerDirError, LogDir};
+
+/// The revert of one broker's log directories.
+pub struct RevertPlan<'a> {
+    pub(super) revert: &'a BrokerRevert<'a>,
+    /// The directories with the journals to execute, the metadata log directory first.
+    pub(super) states: Vec<DirectoryState<'a>>,
+    /// Findings, most severe first.
+    pub findings: Vec<Finding>,
+}
+
+/// The changes to one log directory.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DirectorySummary {
+    /// Path of the log directory.
+    pub path: PathBuf,
+    /// The stage before this command.
+    pub stage: Stage,
+    /// The subdirectories that are removed.
+    pub removed_directories: Vec<String>,
+    /// The number of files that are set aside, including the originals of converted segments.
+    pub files_set_aside: usize,
+    /// An upper bound if the broker is running or there are blockers.
+    pub converted_segments: usize,
+    /// The size of the converted segments; an estimate in the same cases.
+    pub converted_bytes: u64,
+}
+
+impl<'a> RevertPlan<'a> {
+    /// Plans the revert of scanned directories, or the rest of an interrupted one. `findings` are the caller's.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file cannot be read, or if a segment cannot be converted.
+    pub fn new(
+        revert: &'a BrokerRevert<'a>,
+        directories: &'a [LogDir],
+        findings: Vec<Finding>,
+    ) -> Result<RevertPlan<'a>, BrokerDirError> {
+        let states = DirectoryState::read_all(directories)?;
+        let mut plan = RevertPlan {
+            revert,
+            states,
+            findings,
+        };
+        plan.check_stopped(directories);
+        let identities = identity::check_owners(revert, &plan.states, &mut plan.findings);
+        if plan.states.iter().any(|state| state.stage != Stage::Untouched) {
+            plan.check_resumable();
+        } else {
+            identity::check_directories(revert, &plan.states, &identities, &mut plan.findings);
+            for directory in directories.iter().filter(|directory| directory.is_metadata) {
+                plan.findings
+                    .extend(metadata_log::check(revert, directory, &identities)?);
+            }
+            plan.compute_journals()?;
+        }
+        // A directory without `meta.properties` is left to the broker, which formats it.
+        plan.states.retain(|state| state.journal.is_some());
+        plan.findings.extend(space::check(&plan.states)?);
+        accept(&mut plan.findings, revert.accepted);
+        plan.findings.sort_by_key(|finding| Reverse(finding.severity));
+        Ok(plan)
+    }
+
+    /// Returns true if any finding is a blocker.
+    pub fn is_blocked(&self) -> bool {
+        count_blockers(&self.findings) > 0
+    }
+
+    /// Returns true if an earlier `--apply` has completed.
+    pub fn is_complete(&self) -> bool {
+        !self.states.is_empty() && self.states.iter().all(|state| state.stage == Stage::Reverted)
+    }
+
+    /// Summarizes the changes to each directory.
+    pub fn summaries(&self) -> Vec<DirectorySummary> {
+        let summary = |state: &DirectoryState<'_>| {
+            state.journal.as_ref().map(|journal| DirectorySummary {
+                path: state.scan.path.clone(),
+                stage: state.stage,
+                removed_directories: journal.removed.keys().cloned().collect(),
+                files_set_aside: journal.set_aside.len(),
+                converted_segments: journal.converted.len(),
+                converted_bytes: journal.converted.values().sum(),
+            })
+        };
+        self.states.iter().filter_map(summary).collect()
+    }
+
+    fn run(&self, directories: Vec<PathBuf>) -> RevertRun {
+        RevertRun {
+            release: self.revert.release,
+            end_offset: self.revert.end.offset.0,
+            end_epoch: self.revert.end.epoch.0,
+            directories,
+        }
+    }
+
+    fn check_stopped(&mut self, directories: &[LogDir]) {
+        if !self.revert.is_dry_run {
+            self.findings.extend(state::check_stopped(directories));
+            let live = Code::RevertExportLive.summary_at("--from");
+            self.findings.extend(self.revert.is_export_live.then_some(live));
+        }
+    }
+
+    /// Checks a revert that has started. The other checks passed before it did, and no broker has run since.
+    fn check_resumable(&mut self) {
+        self.findings.extend(state::check_complete(&self.states));
+        let mut started = self
+            .states
+            .iter()
+            .filter_map(|state| Some((state.scan, state.started()?)));
+        if let Some((directory, RevertJournal { run, .. })) = started.next() {
+            let requested = self.run(run.directories.clone());
+            if requested != *run {
+                let problem = format!("the earlier --apply had {run}, but this one has {requested}");
+                self.findings
+                    .push(finding(Code::RevertOtherRun, &directory.path, problem));
+            }
+        }
+        // A broker that started between the last two steps has not used the directories that are in progress.
+        if self.states.iter().all(|state| state.stage != Stage::InProgress) {
+            self.findings
+                .extend(self.states.iter().filter_map(DirectoryState::check_not_used));
+        }
+    }
+
+    fn compute_journals(&mut self) -> Result<(), BrokerDirError> {
+        let revert = self.revert;
+        self.states.retain(|state| state.scan.meta_properties.is_some());
+        let sorted: Vec<(&LogDir, SortedReplicas<'_>)> = (self.states.iter())
+            .map(|state| (state.scan, replicas::sort(revert, state.scan, &mut self.findings)))
+            .collect();
+        replicas::compare(revert, &sorted, &mut self.findings);
+        let is_running = sorted.iter().any(|(directory, _)| directory.in_use);
+        self.findings.extend(inspect(revert, &sorted, is_running)?);
+        accept(&mut self.findings, revert.accepted);
+        // A blocker may be about a record that cannot be converted.
+        let reads_segments = !is_running && self.findings.iter().all(|it| it.severity != Severity::Blocker);
+        let run = self.run(
+            sorted
+                .iter()
+                .map(|(directory, _)| directory.path.clone())
+                .collect(),
+        );
+        for (state, replicas) in self.states.iter_mut().zip(&sorted) {
+            state.journal = Some(Changes::journal(
+                revert,
+                &run,
+                replicas,
+                reads_segments,
+                &mut self.findings,
+            )?);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the findings about the records of the replicas that are kept.
+fn inspect(
+    revert: &BrokerRevert<'_>,
+    directories: &[(&LogDir, SortedReplicas<'_>)],
+    is_running: bool,
+) -> Result<Vec<Finding>, BrokerDirError> {
+    let mut inspection = Inspection::new(revert.conversion, is_running);
+    let mut findings = Vec::new();
+    for (directory, replicas) in directories {
+        for replica in &replicas.kept {
+            let path = directory.path.join(&replica.directory);
+            if let Some(topic) = CoordinatorTopic::from_name(&replica.name.topic) {
+                inspection.add_replica(topic, &path)?;
+            }
+            findings.extend(unsupported_compression(&path, revert.release)?);
+        }
+    }
+    findings.extend(inspection.finish());
+    Ok(findings)
+}
