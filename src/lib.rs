@@ -40,14 +40,10 @@ mod clock;
 mod data_check;
 mod journal;
 mod observe;
-mod offline;
 mod output;
 mod rehearsal;
 mod report;
-mod revert;
 mod signal;
-mod task;
-mod verify;
 mod workflows;
 
 pub use data_check::DataCheckOptions;

@@ -22,6 +22,7 @@ mod restart;
 mod revert;
 mod settings;
 mod summary;
+pub(crate) mod task;
 mod tasks;
 
 use std::collections::BTreeSet;

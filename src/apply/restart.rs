@@ -16,10 +16,10 @@ use kraft_bridge_plan::sequencer::{Input, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, files, operations, plain_text, tasks};
+use crate::apply::task::Request;
+use crate::apply::task::revert::exports;
 use crate::data_check::{find_hanging, reverted_topics};
-use crate::revert::CommittedMetadata;
-use crate::task::Request;
-use crate::task::revert::exports;
+use crate::workflows::revert::CommittedMetadata;
 
 /// Observations until the partitions count as unknown. One can fall into an election.
 const OBSERVATIONS_MAX: usize = 5;

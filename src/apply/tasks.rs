@@ -14,7 +14,7 @@ use kraft_bridge_protocol::NodeId;
 use super::console::Console;
 use super::executor::{Exchange, Executor};
 use super::{files, operations};
-use crate::task::{Request, Response};
+use crate::apply::task::{Request, Response};
 
 /// Creates a node's request.
 pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<Request>;

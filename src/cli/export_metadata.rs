@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::Outcome;
 use crate::output::{Diagnostic, Output};
-use crate::revert::MetadataExport;
+use crate::workflows::revert::MetadataExport;
 
 /// Save a controller's metadata for a revert.
 ///

@@ -8,7 +8,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 
 use super::Outcome;
 use crate::output::Output;
-use crate::revert::broker::{RevertOptions, revert_broker, undo_revert};
+use crate::workflows::revert::broker::{RevertOptions, revert_broker, undo_revert};
 
 /// Revert a broker's log directories to ZooKeeper mode.
 ///

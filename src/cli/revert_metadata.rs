@@ -8,7 +8,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use super::Outcome;
 use crate::Acceptance;
 use crate::output::Output;
-use crate::revert::{MetadataRevert, Mode, revert_metadata};
+use crate::workflows::revert::{MetadataRevert, Mode, revert_metadata};
 
 /// Write a KRaft cluster's metadata to ZooKeeper.
 ///

@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use clap::Args;
 
 use super::Outcome;
-use crate::task::Request;
+use crate::apply::task::Request;
 
 /// Run one step of `apply` on a node's host.
 ///

@@ -8,7 +8,7 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::quorum::Leader;
-use crate::verify::{KraftReadError, ReplayedLog};
+use crate::observe::metadata::{KraftReadError, ReplayedLog};
 
 /// Timeout for a request, and for a read that makes no progress.
 const TIMEOUT: Duration = Duration::from_secs(3);

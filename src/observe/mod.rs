@@ -12,6 +12,7 @@ mod attempt;
 mod brokers;
 mod interpret;
 mod log;
+pub(crate) mod metadata;
 mod port;
 mod quorum;
 mod zookeeper;

@@ -4,7 +4,6 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use anyhow::anyhow;
-use kraft_bridge_admin;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -14,7 +13,7 @@ use kraft_bridge_protocol::rpc::Request;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection to a port on 127.0.0.1.
-pub(super) struct Connection(admin::Connection);
+pub(super) struct Connection(kraft_bridge_admin::Connection);
 
 impl Connection {
     /// Connects and authenticates. `host` is only the name that the server's certificate must contain.
@@ -31,7 +30,7 @@ impl Connection {
             host: host.to_owned(),
             port,
         };
-        let mut connection = admin::Connection::new(&server, &settings);
+        let mut connection = kraft_bridge_admin::Connection::new(&server, &settings);
         connection.connect().await?;
         Ok(Connection(connection))
     }

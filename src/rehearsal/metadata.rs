@@ -14,8 +14,8 @@ use kraft_bridge_protocol::text::grouped;
 use kraft_bridge_protocol::{BrokerEpoch, NodeId};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty, format_with_snapshot};
 
-use crate::offline::{bootstrap_records, controllers};
 use crate::workflows::min_insync_replicas;
+use crate::workflows::offline::{bootstrap_records, controllers};
 use crate::workflows::source::CapturedCluster;
 
 /// Maximum number of partitions. Each replica on a started broker needs a directory, five files and heap.

@@ -19,9 +19,9 @@ use serde::Serialize;
 
 use super::quorum::Quorum;
 use crate::Source;
+use crate::observe::metadata::KraftMetadata;
 use crate::output::progress::Progress;
 use crate::output::{Terminal, assessment};
-use crate::verify::KraftMetadata;
 use crate::workflows::source::SourceLocation;
 
 const NO_CLUSTER: &str =

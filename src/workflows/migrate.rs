@@ -23,8 +23,10 @@ use super::drop_in_background;
 use super::preflight::report;
 use super::source::Source;
 use super::verify::default_compare_options;
-use crate::offline::{OutputDir, RecordTally, add_voters, controllers, pipeline, read_back, verify_written};
 use crate::output::progress;
+use crate::workflows::offline::{
+    OutputDir, RecordTally, add_voters, controllers, pipeline, read_back, verify_written,
+};
 
 /// The destination of the metadata that [`migrate`] writes.
 #[derive(Clone, Debug)]

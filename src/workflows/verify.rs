@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_admin;
 use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
@@ -15,8 +14,8 @@ use kraft_bridge_network::random_bytes;
 use super::source::{Source, SourceLocation, decoder};
 use crate::clock;
 use crate::data_check::{self, DataCheckOptions, DataChecker};
+use crate::observe::metadata::KraftMetadata;
 use crate::output::progress::Progress;
-use crate::verify::KraftMetadata;
 
 /// Options of [`verify`].
 #[derive(Clone, Debug)]
@@ -84,7 +83,7 @@ impl VerifyOptions {
     ///
     /// Fails if either cannot be fully read.
     pub(crate) fn open(&self, source: &Source) -> anyhow::Result<Verification<KraftMetadata>> {
-        let (zookeeper, kraft) = if self.target.starts_with(admin::SCHEME) {
+        let (zookeeper, kraft) = if self.target.starts_with(kraft_bridge_admin::SCHEME) {
             // The quorum checks ZooKeeper's cluster id in every request.
             let zookeeper = self.zookeeper(source)?;
             let cluster_id = ids::cluster_id(zookeeper.observed().cluster);

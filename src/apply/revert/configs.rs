@@ -13,7 +13,7 @@ use kraft_bridge_plan::generate::{BrokerFile, revert_config};
 use kraft_bridge_plan::{Node, Plan, Stage};
 
 use super::Revert;
-use crate::task::revert::exports;
+use crate::apply::task::revert::exports;
 
 /// Prefixes of the keys that the written data, or its checks, depend on.
 const FIXED_KEYS: [&str; 7] = [

@@ -27,12 +27,12 @@ use serde::Serialize;
 use super::console::Console;
 use super::executor::Executor;
 use super::{files, operations, tasks};
+use crate::apply::task::revert::{DirectoryChanges, RevertInput, exports};
+use crate::apply::task::{Request, Response};
 use crate::data_check::check_reverted;
 use crate::output::Terminal;
-use crate::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
-use crate::revert::{export_file, receipt_file, revert_metadata};
-use crate::task::revert::{DirectoryChanges, RevertInput, exports};
-use crate::task::{Request, Response};
+use crate::workflows::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
+use crate::workflows::revert::{export_file, receipt_file, revert_metadata};
 
 /// One run of a plan's revert or its undo.
 pub(super) struct Revert<'a> {

@@ -7,8 +7,8 @@ use anyhow::ensure;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_plan::Node;
 
-use crate::task::Response;
-use crate::task::revert::Stamp;
+use crate::apply::task::Response;
+use crate::apply::task::revert::Stamp;
 
 const EXPORTED: &str = "exported";
 const REVERTED: &str = "reverted";

@@ -20,8 +20,8 @@ use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::not_checked;
+use crate::apply::task::{CommandLine, ProcessConfig, Request};
 use crate::apply::{Driver, files, plain_text, tasks};
-use crate::task::{CommandLine, ProcessConfig, Request};
 
 const HIDES_VALUES: &str = "DescribeConfigs hides some values";
 

@@ -15,9 +15,9 @@ use serde::Serialize;
 
 use super::outcome;
 use crate::cli::Outcome;
+use crate::observe::metadata::KraftMetadata;
 use crate::output::{Output, error_message};
 use crate::report::ReportWriter;
-use crate::verify::KraftMetadata;
 use crate::{Source, VerifyOptions, clock};
 
 /// Schedule of the passes.

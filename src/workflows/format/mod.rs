@@ -18,8 +18,8 @@ use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet, format_empty};
 use serde::Serialize;
 
-use crate::offline::{bootstrap_records, check_dynamic_voters, voter_record};
 use crate::output::Diagnostic;
+use crate::workflows::offline::{bootstrap_records, check_dynamic_voters, voter_record};
 
 /// The inputs of [`format_node`]. Each field is the command-line option of the same name.
 #[derive(Debug, Default)]

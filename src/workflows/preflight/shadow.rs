@@ -14,7 +14,7 @@ use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use serde::Serialize;
 
 use super::standbys::wrong_chroots;
-use crate::verify::KraftMetadata;
+use crate::observe::metadata::KraftMetadata;
 
 /// Status of the controllers in the shadow phase.
 #[derive(Debug, Serialize)]

@@ -11,7 +11,7 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
 use kraft_bridge_log_dir::old_formats::{self, LOG_CLEANUP_POLICY};
-use kraft_bridge_log_dir::{self, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, lock, ownership};
+use kraft_bridge_log_dir::{Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, lock, ownership};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -121,7 +121,7 @@ pub(crate) fn prepare_broker(
     let applied = is_apply && !plan.is_blocked();
     let failed_check = mode == PrepareMode::Check && !plan.is_empty();
     if applied {
-        broker_dir::apply(&plan, &directories, &mut Disk)
+        kraft_bridge_log_dir::apply(&plan, &directories, &mut Disk)
             .context("the broker is only partly prepared; run the command again to finish, or use --undo")?;
     }
     Ok(PrepareOutput {
@@ -170,7 +170,7 @@ fn load(file: &Path) -> anyhow::Result<(KafkaConfig, Vec<LogDir>)> {
         file.display()
     );
     config.require_log_dirs()?;
-    let directories = broker_dir::log_dirs(&config)?;
+    let directories = kraft_bridge_log_dir::log_dirs(&config)?;
     Ok((config, directories))
 }
 

@@ -15,8 +15,8 @@ use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigratio
 
 pub(crate) use self::output::RehearsedChanges;
 use self::output::{RehearsalOutput, SimulatedRollback};
+use crate::observe::metadata::KraftMetadata;
 use crate::output::progress::Progress;
-use crate::verify::KraftMetadata;
 use crate::workflows::default_compare_options;
 use crate::workflows::quorum::Quorum;
 use crate::{Source, journal};

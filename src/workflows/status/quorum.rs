@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use kraft_bridge_admin;
 use kraft_bridge_admin::{
     MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
 };
@@ -30,7 +29,7 @@ use crate::workflows::quorum::Quorum;
 /// Fails if no leader responds.
 pub(crate) fn quorum_status(target: &Quorum) -> anyhow::Result<StatusOutput> {
     let config = target.config()?;
-    let quorum = admin::describe_quorum(&target.uri, &config)?;
+    let quorum = kraft_bridge_admin::describe_quorum(&target.uri, &config)?;
     let (migration, migration_problem) = match migration(&target.uri, &quorum, &config) {
         Ok(migration) => (migration, None),
         Err(error) => (None, Some(error.to_string())),
@@ -65,7 +64,7 @@ fn migration(
     quorum: &QuorumStatus,
     config: &ClientConfig,
 ) -> Result<Option<MigrationSummary>, MigrationRequestError> {
-    match admin::send_to_leader(quorum, uri, config, &OnlineMigrationRequest::default()) {
+    match kraft_bridge_admin::send_to_leader(quorum, uri, config, &OnlineMigrationRequest::default()) {
         Ok(response) => Ok((response.phase != MigrationPhase::None).then(|| MigrationSummary::new(response))),
         Err(error) if error.is_unavailable() => {
             tracing::info!(%error, "Migration status is not available");

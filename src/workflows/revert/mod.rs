@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! controllers' logs ─export─▶ MetadataExport ─choose─▶ CommittedMetadata ─┬─▶ ZooKeeper: `revert_metadata`
-//!                                                                         └─▶ brokers: `broker_dir`
+//!                                                                         └─▶ brokers: the `log-dir` crate
 //! ```
 
 pub(crate) mod broker;

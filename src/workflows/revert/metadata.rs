@@ -23,9 +23,9 @@ use kraft_bridge_network::random_bytes;
 use super::CommittedMetadata;
 use super::last_election::LastElection;
 use super::output::{MetadataOutput, TreeSummary};
-use crate::offline::problems;
 use crate::output::progress::Progress;
 use crate::workflows::default_compare_options;
+use crate::workflows::offline::problems;
 use crate::workflows::source::SourceLocation;
 use crate::{Source, clock};
 

@@ -24,7 +24,7 @@ use kraft_bridge_raft::storage::log_dir::LogDir;
 use serde::{Deserialize, Serialize};
 
 use crate::clock;
-use crate::verify::{KraftReadError, ReplayedLog};
+use crate::observe::metadata::{KraftReadError, ReplayedLog};
 
 const FORMAT_VERSION: u32 = 1;
 pub(super) const SUFFIX: &str = ".metadata.json";

@@ -10,7 +10,7 @@ use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_log_dir::coordinator::Conversion;
 use kraft_bridge_log_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
-use kraft_bridge_log_dir::{self, Disk, LogDir};
+use kraft_bridge_log_dir::{Disk, LogDir};
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -144,7 +144,7 @@ fn open(file: &Path, will_write: bool) -> anyhow::Result<(KafkaConfig, Vec<LogDi
         file.display()
     );
     config.require_log_dirs()?;
-    let mut directories = broker_dir::log_dirs(&config)?;
+    let mut directories = kraft_bridge_log_dir::log_dirs(&config)?;
     let locks = scan(&mut directories, will_write)?;
     Ok((config, directories, locks))
 }

@@ -23,8 +23,8 @@ use serde::{Deserialize, Serialize};
 use super::directories;
 use super::runner::{Runner, read};
 use crate::clock::report_time;
-use crate::revert::MetadataExport;
-use crate::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
+use crate::workflows::revert::MetadataExport;
+use crate::workflows::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 
 /// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
