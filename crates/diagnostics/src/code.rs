@@ -58,7 +58,7 @@ pub enum FileCheck {
 /// One row of the table. Texts start in lower case and have no final period; commands are in backticks.
 #[derive(Debug)]
 pub struct CodeInfo {
-    /// Heading in `docs/findings.md`.
+    /// Heading in `docs/reference/findings.md`.
     pub section: &'static str,
     /// Stable kebab-case name.
     pub name: &'static str,
@@ -70,7 +70,7 @@ pub struct CodeInfo {
     pub impact: &'static str,
     /// The action for the operator; empty if no action is needed.
     pub fix: &'static str,
-    /// Special cases, shown only in `docs/findings.md`; may be empty.
+    /// Special cases, shown only in `docs/reference/findings.md`; may be empty.
     pub note: &'static str,
     /// True if the finding does not apply to an online migration.
     pub is_offline_only: bool,

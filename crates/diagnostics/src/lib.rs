@@ -1,7 +1,7 @@
 //! Findings: problems detected in a cluster, each with its impact and its fix.
 //!
 //! A check reports a [`Code`], a location and the values that it found. Everything that is the same for all
-//! findings of a code is declared once, in `table/`, from which `docs/findings.md` is generated.
+//! findings of a code is declared once, in `table/`, from which `docs/reference/findings.md` is generated.
 
 mod accept;
 mod blocker;

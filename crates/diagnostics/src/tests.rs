@@ -1,4 +1,4 @@
-//! Checks the table of codes, and generates `docs/findings.md` from it.
+//! Checks the table of codes, and generates `docs/reference/findings.md` from it.
 
 use super::*;
 
@@ -100,7 +100,10 @@ fn reference_page_is_current() {
         table += &format!("| `{}` | {} | {fix} |\n", info.name, sentence(info.summary));
     }
     add(BlockerCode::Unknown.info().section, table);
-    kraft_bridge_harness::assert_snapshot("docs/findings.md", &format!("{INTRODUCTION}{contents}{entries}"));
+    kraft_bridge_harness::assert_snapshot(
+        "docs/reference/findings.md",
+        &format!("{INTRODUCTION}{contents}{entries}"),
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The commands, grouped by task, and their examples. Help, man pages and `docs/commands.md` use these tables.
+//! The commands, grouped by task, and their examples. Help, man pages and `docs/reference/commands.md` use these tables.
 
 /// The headings of the top-level help, each with its commands in the order of use. Other commands are hidden.
 #[rustfmt::skip]

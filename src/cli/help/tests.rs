@@ -73,5 +73,5 @@ fn commands_page_is_current() {
         let lines: Vec<&str> = text.lines().map(str::trim_end).collect();
         page += &format!("\n## {invocation}\n\n```text\n{}\n```\n", lines.join("\n"));
     }
-    kraft_bridge_harness::assert_snapshot("docs/commands.md", &page);
+    kraft_bridge_harness::assert_snapshot("docs/reference/commands.md", &page);
 }

@@ -1,6 +1,6 @@
 //! The table of codes, with one file per subject. [`CodeInfo`] describes the columns.
 //!
-//! After a change, regenerate `docs/findings.md` with `UPDATE_DOCS=1 cargo test`.
+//! After a change, regenerate `docs/reference/findings.md` with `UPDATE_DOCS=1 cargo test`.
 
 #[macro_use]
 mod cluster;

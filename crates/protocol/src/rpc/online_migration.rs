@@ -88,7 +88,7 @@ crate::messages! {
 
     /// A condition that blocks the migration.
     MigrationBlocker (versions 0..=0) {
-        /// The stable code, as listed in `docs/findings.md`.
+        /// The stable code, as listed in `docs/reference/findings.md`.
         code: String, since 0;
         /// Description of the problem.
         message: String, since 0;

@@ -1,4 +1,4 @@
-//! Generates `docs/metrics.md` from the registry, and checks the dashboard and the alert rules against it.
+//! Generates `docs/reference/metrics.md` from the registry, and checks the dashboard and the alert rules against it.
 
 use kraft_bridge_harness::assert_snapshot;
 use kraft_bridge_metadata::image::MetadataImage;
@@ -13,7 +13,7 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from crates/server/src/metrics. Run `UPDATE_DOCS=1 cargo test` to update this page. -->
 
-A controller serves these metrics at [`/metrics`](serve.md#monitor-a-controller), in the OpenMetrics text format
+A controller serves these metrics at [`/metrics`](../serve.md#monitor-a-controller), in the OpenMetrics text format
 that Prometheus reads. All are gauges. The `kafka_*` names are those that the Prometheus JMX exporter gives Apache
 Kafka's metrics with `lowercaseOutputName: true`, so existing dashboards keep working.
 
@@ -81,7 +81,10 @@ fn metrics_page_is_current() {
     rows.sort();
     rows.dedup();
 
-    assert_snapshot("docs/metrics.md", &(INTRODUCTION.to_owned() + &rows.concat()));
+    assert_snapshot(
+        "docs/reference/metrics.md",
+        &(INTRODUCTION.to_owned() + &rows.concat()),
+    );
 }
 
 #[test]

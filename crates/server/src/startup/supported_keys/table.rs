@@ -1,4 +1,4 @@
-//! The keys that a controller reads. `docs/configuration.md` is generated from this table.
+//! The keys that a controller reads. `docs/reference/configuration.md` is generated from this table.
 
 /// A key, its default (empty if it has none) and its effect. A key that ends in `*` stands for a prefix.
 pub(super) type Key = (&'static str, &'static str, &'static str);

@@ -1,4 +1,4 @@
-//! Tests the classification of keys. Also generates `docs/configuration.md`, and checks it against the code
+//! Tests the classification of keys. Also generates `docs/reference/configuration.md`, and checks it against the code
 //! that reads the keys.
 
 use std::fs;
@@ -49,7 +49,7 @@ fn rejected(keys: impl IntoIterator<Item = (&'static str, &'static str)>) -> Str
 
 #[test]
 fn configuration_page_is_current() {
-    assert_snapshot("docs/configuration.md", &page());
+    assert_snapshot("docs/reference/configuration.md", &page());
 }
 
 /// Returns all settings that a minimal configuration file with one more `line` results in.
