@@ -1,4 +1,4 @@
-//! `kraft-bridge capture`
+//! `kraft-bridge step capture`
 
 use std::path::PathBuf;
 

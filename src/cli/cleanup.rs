@@ -1,4 +1,4 @@
-//! `kraft-bridge cleanup`
+//! `kraft-bridge step cleanup`
 
 use std::path::PathBuf;
 

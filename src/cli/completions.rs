@@ -1,4 +1,4 @@
-//! `kraft-bridge completions`
+//! `kraft-bridge tool completions`
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! `kraft-bridge dump`
+//! `kraft-bridge tool dump`
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `kraft-bridge export-metadata`
+//! `kraft-bridge step export-metadata`
 
 use std::fmt;
 use std::path::PathBuf;

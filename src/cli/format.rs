@@ -1,4 +1,4 @@
-//! `kraft-bridge format`
+//! `kraft-bridge step format`
 
 use std::path::PathBuf;
 

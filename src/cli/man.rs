@@ -1,4 +1,4 @@
-//! `kraft-bridge man`
+//! `kraft-bridge tool man`
 
 use std::path::PathBuf;
 use std::{fs, io};

@@ -1,4 +1,4 @@
-//! `kraft-bridge offsets`
+//! `kraft-bridge tool offsets`
 
 use clap::Args;
 

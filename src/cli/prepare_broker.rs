@@ -1,4 +1,4 @@
-//! `kraft-bridge prepare-broker`
+//! `kraft-bridge step prepare-broker`
 
 use std::path::PathBuf;
 

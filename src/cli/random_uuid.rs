@@ -1,4 +1,4 @@
-//! `kraft-bridge random-uuid`
+//! `kraft-bridge tool random-uuid`
 
 use std::fmt;
 

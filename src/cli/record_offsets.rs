@@ -1,4 +1,4 @@
-//! `kraft-bridge record-offsets`
+//! `kraft-bridge step record-offsets`
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `kraft-bridge revert-broker`
+//! `kraft-bridge step revert-broker`
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `kraft-bridge revert-metadata`
+//! `kraft-bridge step revert-metadata`
 
 use std::path::PathBuf;
 

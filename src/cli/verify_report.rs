@@ -1,4 +1,4 @@
-//! `kraft-bridge verify-report`
+//! `kraft-bridge tool verify-report`
 
 use std::path::PathBuf;
 

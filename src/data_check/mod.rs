@@ -52,7 +52,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Inputs of the check of messages and consumer group offsets after an offline migration or a revert.
 #[derive(Clone, Debug)]
 pub struct DataCheckOptions {
-    /// The files written by `kraft-bridge record-offsets`, or directories of them.
+    /// The files written by `kraft-bridge step record-offsets`, or directories of them.
     pub offsets: Vec<PathBuf>,
     /// Brokers of the migrated cluster.
     pub bootstrap_servers: Vec<Endpoint>,

@@ -39,8 +39,8 @@ impl Recordings {
 
     fn add(&mut self, file: &Path) -> anyhow::Result<()> {
         let bytes = fs::read(file)?;
-        let offsets: BrokerOffsets =
-            serde_json::from_slice(&bytes).context("not a file written by `kraft-bridge record-offsets`")?;
+        let offsets: BrokerOffsets = serde_json::from_slice(&bytes)
+            .context("not a file written by `kraft-bridge step record-offsets`")?;
         let (version, broker_id) = (offsets.version, offsets.broker_id);
         ensure!(
             version == OFFSETS_VERSION,
@@ -86,7 +86,7 @@ fn files(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     ensure!(
         !files.is_empty(),
         "the directory contains no *{OFFSETS_SUFFIX}; copy the files from \
-         `kraft-bridge record-offsets` into it"
+         `kraft-bridge step record-offsets` into it"
     );
     Ok(files)
 }

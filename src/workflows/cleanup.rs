@@ -169,7 +169,7 @@ fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
 fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
     let cluster_id = ids::cluster_id(cluster).unwrap_or_default();
     let mut next_steps = vec![
-        "optionally, save a copy for reference with `kraft-bridge capture`".to_owned(),
+        "optionally, save a copy for reference with `kraft-bridge step capture`".to_owned(),
         format!("delete the znodes with `--apply --confirm {cluster_id}`"),
     ];
     if has_unmigrated {

@@ -149,7 +149,7 @@ fn verify_rejects_offsets_from_another_cluster() {
         (&["data"], "contains no *.offsets.json"),
         (
             &["server.properties"],
-            "not a file written by `kraft-bridge record-offsets`",
+            "not a file written by `kraft-bridge step record-offsets`",
         ),
     ] {
         let arguments = [

@@ -34,7 +34,7 @@ pub enum BrokerDirError {
     #[error(
         "{} contains a used __cluster_metadata-0: this broker has run in KRaft mode, so its offsets at the \
          shutdown can no longer be recorded. If that was an earlier attempt that was rolled back, run \
-         `kraft-bridge prepare-broker --apply` first",
+         `kraft-bridge step prepare-broker --apply` first",
         .0.display()
     )]
     RanInKraftMode(PathBuf),

@@ -149,9 +149,10 @@ impl FormatOptions {
         if let Some(migration) = OnlineMigrationConfig::from_config(config, credentials.transpose()?)? {
             return online::identify(config, migration.zookeeper, given_id, self.release_version);
         }
-        let id = given_id.context("--cluster-id is missing; create one with `kraft-bridge random-uuid`")?;
+        let id =
+            given_id.context("--cluster-id is missing; create one with `kraft-bridge tool random-uuid`")?;
         if id.trim().is_empty() {
-            bail!("--cluster-id is empty; create one with `kraft-bridge random-uuid`");
+            bail!("--cluster-id is empty; create one with `kraft-bridge tool random-uuid`");
         }
         Ok((id.to_owned(), self.release_version.unwrap_or(Release::NEWEST)))
     }

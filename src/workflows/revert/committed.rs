@@ -71,7 +71,7 @@ impl CommittedMetadata {
         ensure!(
             !self.is_live,
             "{}: a controller was running during its export, which may therefore lack committed records; stop \
-             all brokers and controllers, and run `kraft-bridge export-metadata` again on every controller",
+             all brokers and controllers, and run `kraft-bridge step export-metadata` again on every controller",
             self.path.parent().unwrap_or(&self.path).display()
         );
         Ok(())
@@ -82,7 +82,7 @@ impl CommittedMetadata {
 fn choose(exports: &[MetadataExport]) -> anyhow::Result<usize> {
     let newest = exports.iter().position_max_by_key(|export| export.end());
     let newest =
-        newest.context("no export was found; run `kraft-bridge export-metadata` on every controller")?;
+        newest.context("no export was found; run `kraft-bridge step export-metadata` on every controller")?;
     let clusters = exports
         .iter()
         .map(|export| &export.cluster_id)
@@ -99,7 +99,7 @@ fn choose(exports: &[MetadataExport]) -> anyhow::Result<usize> {
     ensure!(
         exported.len() > voters.len() / 2,
         "the exports are from {} of {} voters, which is not a majority, so they may lack committed records; run \
-         `kraft-bridge export-metadata` on the other controllers ({})",
+         `kraft-bridge step export-metadata` on the other controllers ({})",
         exported.len(),
         voters.len(),
         missing.iter().join(", ")

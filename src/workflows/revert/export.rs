@@ -193,7 +193,7 @@ impl MetadataExport {
 /// Returns the message for an export that cannot be decoded.
 pub(super) fn invalid(path: &Path) -> String {
     format!(
-        "{} is not a valid export; create it again with `kraft-bridge export-metadata`",
+        "{} is not a valid export; create it again with `kraft-bridge step export-metadata`",
         path.display()
     )
 }

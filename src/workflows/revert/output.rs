@@ -134,7 +134,7 @@ impl MetadataOutput {
                 let next = if self.summary.is_live {
                     "stop all brokers and controllers, export the metadata again, and add --apply"
                 } else {
-                    "run `kraft-bridge revert-broker` on every broker; if all pass, add --apply here"
+                    "run `kraft-bridge step revert-broker` on every broker; if all pass, add --apply here"
                 };
                 Diagnostic::ok("the metadata can be reverted; nothing was changed").line("next", next)
             }

@@ -28,7 +28,7 @@ impl CommittedMetadata {
         let found = if_exists(fs::read_to_string(&path)).map_err(FileError::at(&path, "read"))?;
         let found = found.with_context(|| {
             format!(
-                "{} is missing; run `kraft-bridge revert-metadata --apply` with these exports first, and copy \
+                "{} is missing; run `kraft-bridge step revert-metadata --apply` with these exports first, and copy \
                  the file that it writes to every broker",
                 path.display()
             )
@@ -36,7 +36,7 @@ impl CommittedMetadata {
         ensure!(
             found.trim() == expected,
             "{}: ZooKeeper was written with {}, but this command has {expected}; use the same --to and exports, \
-             or run `kraft-bridge revert-metadata --apply` again and copy that file to every broker",
+             or run `kraft-bridge step revert-metadata --apply` again and copy that file to every broker",
             path.display(),
             found.trim()
         );

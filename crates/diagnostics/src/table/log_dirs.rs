@@ -185,7 +185,7 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
     ReplicaNotChecked = "replica-not-checked", Blocker(Never("--check-offsets needs the recorded offsets")),
         summary: "the committed offset of a partition is unknown",
         impact: "the replica was not checked",
-        fix: "pass the files that `kraft-bridge record-offsets` wrote on all brokers after the last \
+        fix: "pass the files that `kraft-bridge step record-offsets` wrote on all brokers after the last \
             shutdown",
         is_inconclusive: true;
     OldFormatCompacted = "old-format-compacted", Warning,

@@ -6,11 +6,11 @@ macro_rules! other_state { ($($earlier:tt)*) => { codes! { $($earlier)*
     ConsumerOffsets = "consumer-offsets", Warning,
         summary: "ZooKeeper contains offsets of the old high-level consumer",
         impact: "not migrated; KRaft cannot store them",
-        fix: "export them with `kraft-bridge offsets` and import them with `kafka-consumer-groups.sh \
+        fix: "export them with `kraft-bridge tool offsets` and import them with `kafka-consumer-groups.sh \
             --reset-offsets --from-file`";
     MalformedConsumerOffset = "malformed-consumer-offset", Warning,
         summary: "a ZooKeeper-based consumer offset is malformed",
-        impact: "omitted from the output of `kraft-bridge offsets`",
+        impact: "omitted from the output of `kraft-bridge tool offsets`",
         is_omission: true;
     FinalizedFeatures = "finalized-features", Warning,
         summary: "features were finalized in ZooKeeper mode",

@@ -91,11 +91,11 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     RevertExportLive = "revert-export-live", Blocker(Never("the controllers must be stopped first")),
         summary: "a controller was running during its export",
         impact: "the export may lack committed records, and is valid only for dry runs",
-        fix: "stop all brokers and controllers, and run `kraft-bridge export-metadata` again on every controller";
+        fix: "stop all brokers and controllers, and run `kraft-bridge step export-metadata` again on every controller";
     RevertExportBehind = "revert-export-behind", Blocker(Never("committed metadata could be lost")),
         summary: "the broker's copy of the metadata log is ahead of the export",
         impact: "the export may lack committed records, such as a new topic or a change of leader",
-        fix: "run `kraft-bridge export-metadata` again on every controller. If the broker is still ahead, start \
+        fix: "run `kraft-bridge step export-metadata` again on every controller. If the broker is still ahead, start \
             the controllers until they elect a leader, stop them, and export again. Then repeat `revert-metadata`";
     RevertEpochAhead = "revert-epoch-ahead", Blocker(ByCode),
         summary: "a replica has a later leader epoch than the export",

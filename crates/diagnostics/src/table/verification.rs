@@ -53,7 +53,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "committed records are not in the leader's log",
         impact: "messages are lost unless they are restored",
         fix: "stop all producers and brokers now, and delete nothing. If the log directories contain -stray \
-            directories, run `kraft-bridge prepare-broker --from SOURCE --config server.properties --apply` \
+            directories, run `kraft-bridge step prepare-broker --from SOURCE --config server.properties --apply` \
             on each broker to restore them, and then with --check-offsets instead of --apply, before any \
             broker starts";
     PartitionNotMigrated = "partition-not-migrated", Blocker(VERIFY_ONLY),
@@ -109,7 +109,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
     OffsetsNotRecorded = "offsets-not-recorded", Blocker(VERIFY_ONLY),
         summary: "a broker's offsets were not recorded",
         impact: "not checked",
-        fix: "add that broker's offsets file from `kraft-bridge record-offsets`. It cannot be recorded after the \
+        fix: "add that broker's offsets file from `kraft-bridge step record-offsets`. It cannot be recorded after the \
             broker has run in KRaft mode";
     ReplicaNotRecorded = "replica-not-recorded", Blocker(VERIFY_ONLY),
         summary: "a replica is missing from its broker's recorded offsets",

@@ -58,7 +58,7 @@ fn check(properties: MetaProperties, node_id: NodeId) -> Result<DirectoryIdentit
     let cluster_id = properties.cluster_id.ok_or("cluster.id is missing")?;
     let directory_id = properties.directory_id.ok_or(
         "directory.id is missing because Kafka before 3.7 formatted the directory; add a directory.id= \
-         line with the output of `kraft-bridge random-uuid`",
+         line with the output of `kraft-bridge tool random-uuid`",
     )?;
     if directory_id.is_reserved_directory() {
         return Err(format!(

@@ -10,7 +10,7 @@ use super::{Assessment, fenced, not_migrating, reported_blockers};
 const STEPS_AFTER_FINALIZE: [&str; 2] = [
     "at the controllers' next restart, remove zookeeper.*, password.encoder.* and all keys for the brokers' \
      listener from their configuration; Apache Kafka controllers would not start with them",
-    "if the ZooKeeper ensemble is shared, delete the cluster's znodes with `kraft-bridge cleanup`",
+    "if the ZooKeeper ensemble is shared, delete the cluster's znodes with `kraft-bridge step cleanup`",
 ];
 
 /// Next step if ZooKeeper is unavailable and no broker needs it any more.

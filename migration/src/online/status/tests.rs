@@ -190,7 +190,7 @@ fn only_dual_write_can_be_finalized() {
     assert_blocked(&at(MigrationPhase::RolledBack), BlockerCode::RollbackStarted, &[]);
     let finalized = at(MigrationPhase::PostMigration);
     assert_eq!(finalized.blockers, []);
-    assert!(finalized.next_steps[1].contains("`kraft-bridge cleanup`"));
+    assert!(finalized.next_steps[1].contains("`kraft-bridge step cleanup`"));
 }
 
 #[test]
