@@ -193,7 +193,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "read_committed consumers cannot read past it, and its records take the outcome of the \
             producer's next transaction",
         fix: "stop the producer, and undo the revert if it has stopped the brokers. Run `kafka-transactions.sh \
-            abort --topic TOPIC --partition N --start-offset OFFSET`. If the transaction was committed, send \
+            --bootstrap-server BROKER --command-config FILE abort --topic TOPIC --partition N \
+            --start-offset OFFSET`. If the transaction was committed, send \
             its records again";
     RevertTransactionalProducer = "revert-transactional-producer", Warning,
         summary: "the producer may use transaction version 2, which ZooKeeper mode lacks",

@@ -21,8 +21,9 @@ macro_rules! transactions { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a partition has an open transaction that no coordinator will end",
         impact: "read_committed consumers cannot read past it, and in `__consumer_offsets` it blocks its group. \
             Its records take the outcome of the producer's next transaction",
-        fix: "stop the producer. While the brokers run Kafka 3.0 or later, run `kafka-transactions.sh abort \
-            --topic TOPIC --partition N --start-offset OFFSET`. If the transaction was committed, send its \
+        fix: "stop the producer. While the brokers run Kafka 3.0 or later, run `kafka-transactions.sh \
+            --bootstrap-server BROKER --command-config FILE abort --topic TOPIC --partition N \
+            --start-offset OFFSET`. If the transaction was committed, send its \
             records again",
         note: "this is a warning before the point of no return";
     TransactionsNotChecked = "transactions-not-checked", Blocker(ByCode),
