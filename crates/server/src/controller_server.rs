@@ -8,7 +8,7 @@ use kraft_bridge_files::DirLock;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::health::Phase;
 use kraft_bridge_network::listener::SocketServer;
-use kraft_bridge_protocol::{Epoch, NodeId};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::node::NodeError;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -25,11 +25,10 @@ use crate::{ServeError, apis, controller, http, loader, migration, raft, startup
 
 /// A running controller. Dropping it closes the listeners; [`ControllerServer::stop`] resigns leadership
 /// first.
-pub struct ControllerServer {
+pub(crate) struct ControllerServer {
     node_id: NodeId,
     raft: RaftHandle,
     status: watch::Receiver<RaftStatus>,
-    leader_epoch: watch::Receiver<Option<Epoch>>,
     driver_exit: ThreadExit<Result<(), NodeError>>,
     loader_exit: LoaderExit,
     /// Threads that use the caller's runtime; dropping the node joins them.
@@ -49,7 +48,7 @@ impl ControllerServer {
     /// # Errors
     ///
     /// [`ServeError`] if the configuration or directory is invalid, or a component fails to start.
-    pub async fn start(
+    pub(crate) async fn start(
         config: &KafkaConfig,
         keeps_leadership: bool,
         migration: Option<OnlineMigrationConfig>,
@@ -91,7 +90,6 @@ impl ControllerServer {
             node_id: config.node_id,
             raft: node.raft.handle,
             status: node.raft.watch.status,
-            leader_epoch: node.raft.watch.leader_epoch,
             driver_exit,
             loader_exit,
             workers,
@@ -122,17 +120,10 @@ impl ControllerServer {
     /// # Errors
     ///
     /// [`ServeError`] if the shutdown was not clean.
-    pub async fn stop(self) -> Result<(), ServeError> {
+    pub(crate) async fn stop(self) -> Result<(), ServeError> {
         // If the node has already stopped, its result is returned below.
         self.raft.send(RaftEvent::ShutDown).await;
         Ok(self.driver_exit.await.map_err(|_| ServeError::ThreadPanicked)??)
-    }
-
-    /// Waits until the node is the leader and has committed its first record. Returns the epoch, or `None` if
-    /// the node stops first.
-    pub fn wait_for_leadership(&self) -> impl Future<Output = Option<Epoch>> + Send + use<> {
-        let mut leader_epoch = self.leader_epoch.clone();
-        async move { *leader_epoch.wait_for(Option::is_some).await.ok()? }
     }
 
     /// Serves the HTTP endpoints, and samples the cluster's health for them, until the returned set is
@@ -195,10 +186,5 @@ impl ControllerServer {
                 migration: MigrationPreview::from_response(response),
             }
         }
-    }
-
-    /// Returns a handle for appending records while the node is the leader.
-    pub fn appender(&self) -> RaftHandle {
-        self.raft.clone()
     }
 }

@@ -9,8 +9,7 @@
 //! ```
 //!
 //! `startup` validates the configuration and the log directory. `http` serves the status page and `metrics`.
-//! [`serve`] runs a controller until it receives a signal; [`ControllerServer`] runs one inside another
-//! program.
+//! [`serve`] runs a controller until it receives a signal.
 //!
 //! # Example
 //!
@@ -45,12 +44,11 @@ mod workers;
 use std::io;
 use std::net::SocketAddr;
 
-pub use controller_server::ControllerServer;
+use controller_server::ControllerServer;
 pub use error::ServeError;
 pub use http::html::HtmlPage;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-pub use raft::driver::{CommitError, RaftHandle};
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -88,7 +88,7 @@ type UpgradeResult = Result<(Offset, Offset), UpgradeError>;
 
 /// The reason records are not known to be committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum CommitError {
+pub(crate) enum CommitError {
     /// The records were not appended.
     #[error(transparent)]
     NotAppended(#[from] AppendError),
@@ -102,12 +102,12 @@ pub enum CommitError {
 
 /// A handle for sending events to the Raft driver.
 #[derive(Clone)]
-pub struct RaftHandle(pub(crate) mpsc::Sender<RaftEvent>);
+pub(crate) struct RaftHandle(pub(crate) mpsc::Sender<RaftEvent>);
 
 impl RaftHandle {
     /// Appends a batch as the leader of `epoch`, after all earlier appends. The receiver yields the batch's
     /// end offset once it is committed, or [`CommitError`]. It closes if the node has stopped.
-    pub async fn append(
+    pub(crate) async fn append(
         &self,
         epoch: Epoch,
         batch: BatchBuilder,
