@@ -267,7 +267,7 @@ fn protocol_advice(listener: &str, hint: &str) -> String {
 }
 
 /// Returns the name of a protocol in configuration files.
-pub(super) fn protocol_name(protocol: SecurityProtocol) -> &'static str {
+pub fn protocol_name(protocol: SecurityProtocol) -> &'static str {
     match protocol {
         SecurityProtocol::Plaintext => "PLAINTEXT",
         SecurityProtocol::Ssl => "SSL",

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use kraft_bridge_config::keys::{AUTHORIZER_ZOOKEEPER_URL, ZOOKEEPER_CONNECT};
 use kraft_bridge_config::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
-use kraft_bridge_config::{ConfigError, Properties};
+use kraft_bridge_config::{ClientTls, ConfigError, Properties};
 
-use crate::zk::{ConnectOptions, EnsembleUri, TlsOptions};
+use crate::zk::{ConnectOptions, EnsembleUri};
 
 /// The component that a ZooKeeper connection belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -152,7 +152,7 @@ impl ZkSettings<'_> {
         }
     }
 
-    fn tls(&self) -> Result<Option<TlsOptions>, ConfigError> {
+    fn tls(&self) -> Result<Option<ClientTls>, ConfigError> {
         if !self.properties.flag(self.key(SSL_ENABLE))? {
             return Ok(None);
         }
@@ -169,7 +169,7 @@ impl ZkSettings<'_> {
             ));
         }
         let identification = self.properties.get(self.key(IDENTIFICATION));
-        Ok(Some(TlsOptions {
+        Ok(Some(ClientTls {
             trust: self.key_material(TRUST_STORE)?,
             identity: self.key_material(KEY_STORE)?,
             // Only an empty value disables verification.
@@ -207,7 +207,7 @@ mod tests {
         connect_options(&properties, role)
     }
 
-    fn tls(extra: &str) -> Result<TlsOptions, ConfigError> {
+    fn tls(extra: &str) -> Result<ClientTls, ConfigError> {
         decode(&format!("{TLS}{extra}"), ZkClientRole::Broker).map(|options| options.tls.unwrap())
     }
 

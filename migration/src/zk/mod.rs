@@ -52,7 +52,7 @@ pub use controller::{
 pub use health_reader::HealthReader;
 #[cfg(feature = "live")]
 pub use live::LiveEnsemble;
-pub use options::{ConnectOptions, JUTE_MAXBUFFER, TlsOptions};
+pub use options::{ConnectOptions, JUTE_MAXBUFFER};
 pub use outage::{Outage, OutageGuard};
 pub use own_writes::OwnWrites;
 pub use uri::{EnsembleUri, EnsembleUriError, SCHEME};

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_config::ZookeeperCredentials;
-use kraft_bridge_config::keystore::KeyMaterial;
+use kraft_bridge_config::{ClientTls, ZookeeperCredentials};
 
 use super::outage::Outage;
 use super::uri::EnsembleUri;
@@ -22,7 +21,9 @@ pub struct ConnectOptions {
     /// The normalized chroot; `/` if there is none.
     pub chroot: String,
     /// TLS settings, or `None` for plaintext.
-    pub tls: Option<TlsOptions>,
+    ///
+    /// The host name is verified even if `verify_host_name` is false; the error for a mismatch mentions this.
+    pub tls: Option<ClientTls>,
     /// SASL credentials, if any.
     pub credentials: Option<ZookeeperCredentials>,
     /// Maximum time without a response before another server is tried.
@@ -54,16 +55,4 @@ impl ConnectOptions {
             outage: Outage::default(),
         }
     }
-}
-
-/// TLS settings for ZooKeeper connections (`zookeeper.ssl.*`).
-#[derive(Clone, Debug)]
-pub struct TlsOptions {
-    /// The trust store (`zookeeper.ssl.truststore.*`), or `None` for the system's CAs.
-    pub trust: Option<KeyMaterial>,
-    /// The client certificate and key (`zookeeper.ssl.keystore.*`), for mutual TLS.
-    pub identity: Option<KeyMaterial>,
-    /// False if `zookeeper.ssl.endpoint.identification.algorithm` is empty. The host name is verified anyway,
-    /// and the error for a mismatch mentions this.
-    pub verify_host_name: bool,
 }

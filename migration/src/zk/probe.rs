@@ -4,8 +4,8 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_config::ClientTls;
 
-use super::options::TlsOptions;
 use super::tls;
 
 /// Connect timeout per address.
@@ -15,7 +15,7 @@ const NO_SESSION: &str = "accepts connections but opens no session: check that b
     password is correct";
 
 /// Returns a diagnosis for each of `servers` (`host1:2181,host2:2181`). Blocks for a few seconds at most.
-pub(crate) fn diagnose(servers: &str, tls: Option<&TlsOptions>) -> String {
+pub(crate) fn diagnose(servers: &str, tls: Option<&ClientTls>) -> String {
     let describe = |server| format!("{server} {}", probe(server, tls));
     servers.split(',').map(describe).join("; ")
 }
@@ -26,7 +26,7 @@ pub(super) fn host(server: &str) -> &str {
     host.trim_matches(['[', ']'])
 }
 
-fn probe(server: &str, tls: Option<&TlsOptions>) -> String {
+fn probe(server: &str, tls: Option<&ClientTls>) -> String {
     let addresses = match server.to_socket_addrs() {
         Ok(addresses) => addresses,
         Err(error) => return format!("cannot be resolved ({error})"),

@@ -7,6 +7,7 @@
 
 use std::net::TcpStream;
 
+use kraft_bridge_config::ClientTls;
 use kraft_bridge_config::keystore::{
     CertificateProblem, KeyMaterial, KeyMaterialError, PresentedChainError, load_key_store, load_trust_store,
     pem_certificates, presented_chain, system_ca_certificates,
@@ -16,8 +17,6 @@ use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, ve
 use tokio_rustls::rustls::crypto::aws_lc_rs;
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::ParsedCertificate;
-
-use super::options::TlsOptions;
 
 const OFFLINE_ALTERNATIVE: &str = "The offline migration can read ZooKeeper's data directory instead";
 
@@ -40,7 +39,7 @@ pub(crate) enum TlsError {
 /// # Errors
 ///
 /// [`TlsError`], with the path of the unusable file.
-pub(crate) fn client_options(tls: &TlsOptions) -> Result<zookeeper_client::TlsOptions, TlsError> {
+pub(crate) fn client_options(tls: &ClientTls) -> Result<zookeeper_client::TlsOptions, TlsError> {
     let options = zookeeper_client::TlsOptions::new();
     let options = match &tls.trust {
         Some(trust) => options
@@ -78,7 +77,7 @@ fn unusable(material: &KeyMaterial, problem: String) -> TlsError {
 
 /// Returns the reason that the client rejects the server at `socket`, as the rest of a sentence that starts with
 /// its address. Returns `None` if no such reason is found. Blocks for a few seconds at most.
-pub(super) fn diagnose(tls: &TlsOptions, socket: TcpStream, host: &str) -> Option<String> {
+pub(super) fn diagnose(tls: &ClientTls, socket: TcpStream, host: &str) -> Option<String> {
     let (problem, fix) = match presented_chain(socket, host) {
         Ok(chain) => {
             let (leaf, intermediates) = chain.split_first()?;
@@ -105,7 +104,7 @@ pub(super) fn diagnose(tls: &TlsOptions, socket: TcpStream, host: &str) -> Optio
 
 /// Repeats the client's verification, whose error it does not return.
 fn verification_failure(
-    tls: &TlsOptions,
+    tls: &ClientTls,
     leaf: &CertificateDer<'_>,
     intermediates: &[CertificateDer<'_>],
     host: &str,

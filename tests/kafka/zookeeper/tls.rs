@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use kraft_bridge_config::ClientTls;
 use kraft_bridge_config::keystore::{KeyMaterial, KeyMaterialKind, StorePassword};
 use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, free_port};
 use kraft_bridge_migration::capture::CaptureError;
-use kraft_bridge_migration::zk::{ConnectOptions, TlsOptions, WatchedEnsemble};
+use kraft_bridge_migration::zk::{ConnectOptions, WatchedEnsemble};
 use kraft_bridge_protocol::Secret;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 
@@ -65,8 +66,8 @@ fn java_store(path: &Path, password: Option<&str>) -> Option<KeyMaterial> {
     })
 }
 
-fn tls(trust: Option<KeyMaterial>, identity: Option<KeyMaterial>) -> Option<TlsOptions> {
-    Some(TlsOptions {
+fn tls(trust: Option<KeyMaterial>, identity: Option<KeyMaterial>) -> Option<ClientTls> {
+    Some(ClientTls {
         trust,
         identity,
         verify_host_name: true,

@@ -1,9 +1,8 @@
 //! Checks the controller's inter-broker listener against the brokers' registrations in ZooKeeper.
 
 use itertools::Itertools;
-use kraft_bridge_config::InterBrokerListener;
+use kraft_bridge_config::{InterBrokerListener, protocol_name};
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
-use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::NodeId;
 
 use crate::legacy::Broker;
@@ -25,18 +24,8 @@ pub(super) fn mismatch(listener: &InterBrokerListener, id: NodeId, broker: &Brok
             "the active controller maps the inter-broker listener {name} to {}, but broker {id} maps it \
                  to {}; correct listener.security.protocol.map in the controllers' configuration files, and \
                  restart the controllers",
-            config_value(listener.protocol),
-            config_value(endpoint.security_protocol)
+            protocol_name(listener.protocol),
+            protocol_name(endpoint.security_protocol)
         ))
     })
-}
-
-/// Returns the protocol's spelling in configuration files.
-const fn config_value(protocol: SecurityProtocol) -> &'static str {
-    match protocol {
-        SecurityProtocol::Plaintext => "PLAINTEXT",
-        SecurityProtocol::Ssl => "SSL",
-        SecurityProtocol::SaslPlaintext => "SASL_PLAINTEXT",
-        SecurityProtocol::SaslSsl => "SASL_SSL",
-    }
 }
