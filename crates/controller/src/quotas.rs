@@ -184,9 +184,7 @@ fn quota_keys(
 }
 
 fn check(key: &str, value: f64, kind: Option<ValueType>) -> Result<(), String> {
-    let Some(kind) = kind else {
-        return Err(format!("Invalid configuration key {key}"));
-    };
+    let kind = kind.ok_or_else(|| format!("Invalid configuration key {key}"))?;
     if value <= 0.0 {
         return Err(format!("Quota {key} must be greater than 0"));
     }

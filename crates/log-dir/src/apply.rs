@@ -7,9 +7,8 @@ use std::mem::discriminant;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
-use kraft_bridge_files::private;
+use kraft_bridge_files::{atomic_file, private};
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 

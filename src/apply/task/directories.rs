@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
-use kraft_bridge_files::private;
+use kraft_bridge_files::{DirLock, private};
 use kraft_bridge_log_dir::{LogDir, aside_name, log_dir_paths, log_dirs, ran_in_kraft_mode};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{

@@ -246,10 +246,8 @@ fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeConfigErr
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => Err(error.to_string()),
     };
-    match identity {
-        Ok(identity) => Ok(Some(identity)),
-        Err(problem) => Err(NodeConfigError::Identity { path, problem }),
-    }
+    let identity = identity.map_err(|problem| NodeConfigError::Identity { path, problem })?;
+    Ok(Some(identity))
 }
 
 /// Returns the voter record of a controller, given its log directories with their ids.

@@ -5,8 +5,9 @@ use std::fmt;
 use kraft_bridge_diagnostics::count_blockers;
 use kraft_bridge_log_dir::{DirectoryPlan, FileChange, FileStep, HIGH_WATERMARKS};
 use kraft_bridge_protocol::text::counted;
-use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
-use kraft_bridge_raft::storage::file_names::{LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA};
+use kraft_bridge_raft::storage::file_names::{
+    ASIDE_PREFIX, LEADER_EPOCHS, METADATA_PARTITION, PARTITION_METADATA,
+};
 
 use super::{PrepareOutput, UndoOutput};
 use crate::output::{Diagnostic, FindingsText, Terminal};

@@ -203,9 +203,8 @@ fn rows(release: Release) -> impl Iterator<Item = &'static Row> {
 }
 
 fn check_value(name: &str, value: &str, release: Release) -> Result<(), ApiError> {
-    let Some(kind) = kind(name, release) else {
-        return Err(invalid_config(format!("Unknown topic config name: {name}")));
-    };
+    let kind =
+        kind(name, release).ok_or_else(|| invalid_config(format!("Unknown topic config name: {name}")))?;
     if value.chars().count() > VALUE_MAX {
         return Err(invalid_config(VALUE_TOO_LONG));
     }

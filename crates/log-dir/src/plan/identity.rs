@@ -11,8 +11,7 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use super::Findings;
 use crate::scan::LogDir;
 use crate::step::FileStep;
-use crate::voter_directory_id;
-use crate::{BrokerNode, ExpectedState};
+use crate::{BrokerNode, ExpectedState, voter_directory_id};
 
 /// The code and the problem of a blocker that prevents rewriting `meta.properties`.
 type IdentityError = (Code, String);

@@ -15,8 +15,7 @@ use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::{Offset, PartitionId};
-use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
-use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, PARTITION_METADATA};
+use kraft_bridge_raft::storage::file_names::{ASIDE_PREFIX, METADATA_PARTITION, PARTITION_METADATA};
 use kraft_bridge_raft::storage::log_dir::partition_metadata;
 
 use super::replicas::topic_id;

@@ -9,8 +9,7 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 
 use super::broker::Broker;
-use super::translate;
-use super::{Context, clients};
+use super::{Context, clients, translate};
 use crate::check::classes::missing_plugin_entries;
 use crate::document::Document;
 use crate::{Node, Stage};

@@ -141,10 +141,8 @@ macro_rules! text {
                 if length > reader.string_bytes_max {
                     return Err(reader.error(WireErrorKind::StringTooLong { field, length }));
                 }
-                match std::str::from_utf8(bytes) {
-                    Ok(text) => Ok(Some(text.to_owned().into())),
-                    Err(_) => Err(reader.error(WireErrorKind::NotUtf8)),
-                }
+                let text = std::str::from_utf8(bytes).map_err(|_| reader.error(WireErrorKind::NotUtf8))?;
+                Ok(Some(text.to_owned().into()))
             }
         }
 
