@@ -1,13 +1,11 @@
 //! Checks for values that are too long for a record. Kafka cannot read strings over 32,767 bytes.
 
 use kraft_bridge_diagnostics::Code;
+use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 
 use super::findings::Findings;
 use crate::legacy::paths::{broker_config_path, topic_config_path};
 use crate::legacy::{ConfigMap, LegacyCluster};
-
-/// Maximum length of a string in a record, in UTF-8 bytes.
-const STRING_BYTES_MAX: usize = 32_767;
 
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
     for (topic, configs) in &cluster.topic_configs {

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_config::keys::UNCLEAN_LEADER_ELECTION_ENABLE;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::Uuid;
+use kraft_bridge_protocol::rpc::METADATA_TOPIC;
 use kraft_bridge_protocol::text::{counted, short_list};
 
 use super::Preflight;
@@ -14,8 +15,6 @@ use crate::legacy::{ConfigMap, LegacyCluster};
 
 /// Maximum length of a topic name. It was 255 before Kafka 0.10.1.
 const NAME_LENGTH_MAX: usize = 249;
-/// The name of the KRaft metadata log.
-const METADATA_TOPIC: &str = "__cluster_metadata";
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     ids(preflight, findings);

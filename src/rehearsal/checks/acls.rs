@@ -11,6 +11,7 @@ use kraft_bridge_config::keys::SUPER_USERS;
 use kraft_bridge_config::super_users;
 use kraft_bridge_metadata::authorizer::{AccessRequest, Authorizer, AuthorizerMode};
 use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_protocol::rpc::{DescribeAclsRequest, ErrorCode};
 use kraft_bridge_protocol::text::{counted, short_list};
 
@@ -21,11 +22,6 @@ use crate::rehearsal::sandbox::{BROKER_ADMIN, LOOPBACK, SandboxNode};
 
 pub(super) const NAME: &str = "acls";
 
-/// The authorizers that kraft-bridge's model covers.
-const KAFKA_AUTHORIZERS: [&str; 2] = [
-    "kafka.security.authorizer.AclAuthorizer",
-    "kafka.security.auth.SimpleAclAuthorizer",
-];
 /// The code that matches every value in an ACL filter.
 const ANY: i8 = 1;
 
@@ -45,7 +41,7 @@ impl Cluster<'_> {
             if let Some(class) = original
                 .authorizer
                 .as_deref()
-                .filter(|class| !KAFKA_AUTHORIZERS.contains(class))
+                .filter(|class| !ZOOKEEPER_AUTHORIZERS.contains(class))
             {
                 let message = format!("the decisions of the custom authorizer {class} are unknown");
                 return Ok(Check::new(NAME, Status::NotChecked, message));

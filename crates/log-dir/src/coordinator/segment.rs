@@ -11,11 +11,8 @@ use kraft_bridge_protocol::batch::{Format, Header, validate_checksum};
 
 use crate::BrokerDirError;
 use crate::records::{RecordError, read_batch};
-use crate::scan::file_names;
+use crate::scan::{CLEAN_SHUTDOWN, file_names};
 use crate::segments::SegmentFile;
-
-/// The file whose presence in a log directory makes the broker skip log recovery.
-const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
 
 /// A cursor over the batches that a segment had when it was opened.
 pub(super) struct SegmentReader<'a> {
