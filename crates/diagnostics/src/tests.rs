@@ -87,7 +87,10 @@ fn entry(info: &CodeInfo) -> String {
 fn reference_page_is_current() {
     let (mut contents, mut entries) = (String::from("\n"), String::new());
     let mut add = |section: &str, text: String| {
-        contents += &format!("- [{section}](#{})\n", section.to_lowercase().replace(' ', "-"));
+        contents += &format!(
+            "- [{section}](#{})\n",
+            section.to_lowercase().replace(' ', "-").replace(':', "")
+        );
         entries += &format!("\n## {section}\n{text}");
     };
     for codes in Code::ALL.chunk_by(|a, b| a.info().section == b.info().section) {
