@@ -145,7 +145,7 @@ fn broker_with_a_lost_replica_is_not_started_automatically() {
     scenario
         .manifest
         .accepted
-        .push("replica-in-sync-missing".parse().unwrap());
+        .push("replica-in-sync-missing@/data/orders-0".parse().unwrap());
     let rejection = Driver::new(&scenario, 1).run(Goal::Migrate);
     assert!(matches!(rejection, Err(Rejection::Unsupported(_))));
 }
