@@ -406,7 +406,9 @@ mod tests {
             first in "(n|y|p=x|[a-z]?),(a=b?)?,(n=(scram=2Cuser=3D1)?|[nm=]{0,3}),r=?[!-z]{0,4}(,[xa=]{0,4})?|.{0,12}",
             second in "c=(biws|[A-Z=]{0,4})?,r=?[!-z]{0,8}(,x?=?)?,p=?[A-Za-z=]{0,100}|.{0,12}",
         ) {
-            let started = ScramExchange::begin(first.as_bytes(), ScramMechanism::Sha512, &StubHandler::default());
+            // Creating the handler derives its credentials, which is slow.
+            static HANDLER: std::sync::LazyLock<StubHandler> = std::sync::LazyLock::new(StubHandler::default);
+            let started = ScramExchange::begin(first.as_bytes(), ScramMechanism::Sha512, &*HANDLER);
             if let Ok((_, scram)) = started {
                 prop_assert!(scram.finish(second.as_bytes()).is_err());
             }
