@@ -9,7 +9,7 @@ use kraft_bridge_harness::{HookedOptions, Properties};
 
 use super::checks::{self, DISKS, Description};
 use super::workload;
-use crate::plan::migration::Migration;
+use crate::plan::migration::{APPLY, Migration};
 
 /// The dry run. The gates expire early, so that a stuck revert fails the test.
 pub(super) const REVERT: &str = "revert plan --hook ./hook --timeout 4m";
@@ -120,7 +120,8 @@ impl Scenario {
         reverted.insert("quotas", before["quotas"].clone());
         fs::rename(cluster.dir.join("plan"), cluster.dir.join("first-plan")).unwrap();
         migration.plan("offline", "");
-        migration.apply();
+        // The brokers were started with files of the first plan, which the second one has replaced.
+        migration.run(&format!("{APPLY} --yes --accept settings-not-checked"), 0);
         migration.assert_running(&cluster.broker_ids(), Some("kafka-new"));
         checks::assert_same(&reverted, &checks::describe(cluster, KAFKA_NEWEST));
         checks::assert_security(cluster);
