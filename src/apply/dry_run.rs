@@ -19,16 +19,16 @@ use crate::output::Output;
 
 /// The result of a dry run.
 #[derive(Default, Serialize)]
-pub(crate) struct DryRun {
+pub(super) struct DryRun {
     /// The reason why `--apply` would stop; `None` if there is none.
-    pub(crate) problem: Option<String>,
+    pub(super) problem: Option<String>,
     /// The findings that the confirmation would show, and the blockers.
-    pub(crate) findings: Vec<Finding>,
+    pub(super) findings: Vec<Finding>,
     /// The consequences of the stops.
-    pub(crate) warnings: Vec<String>,
+    pub(super) warnings: Vec<String>,
     /// The changes of a revert, if its checks ran.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) revert: Option<RevertChanges>,
+    pub(super) revert: Option<RevertChanges>,
 }
 
 /// Runs the checks and evaluates the gates of `goal`. Changes neither the cluster nor the plan.
@@ -36,7 +36,7 @@ pub(crate) struct DryRun {
 /// # Errors
 ///
 /// Fails if the plan is locked or cannot be copied, or if the run could not start.
-pub(crate) fn dry_run(
+pub(super) fn dry_run(
     plan: &Plan,
     goal: Goal,
     options: &ApplyOptions,

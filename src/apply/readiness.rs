@@ -1,7 +1,8 @@
-//! Decides from a plan's journal whether `finalize` and `verify` can run.
+//! Decides from a plan's journal whether `finalize`, `revert` and `verify` can run.
 
 use anyhow::ensure;
-use kraft_bridge_plan::sequencer::{Goal, position, require_no_revert};
+use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position, require_no_revert};
 use kraft_bridge_plan::{Method, Plan, Stage};
 
 use super::operations::{check_capture, verify_inputs};
@@ -51,4 +52,29 @@ pub(crate) fn inputs_of_verify(plan: &Plan, watch: bool) -> anyhow::Result<(Sour
     }
     let with_data = plan.manifest.method == Method::Offline && position.is_past_rollback && !watch;
     Ok(verify_inputs(plan, with_data))
+}
+
+/// Returns the goal of `revert`, or the reason why it has none. `to` defaults to the release of a revert in progress.
+///
+/// # Errors
+///
+/// Fails if the journal is invalid, or if the plan cannot be reverted to the release.
+pub(crate) fn revert_goal(
+    plan: &Plan,
+    to: Option<ZkRelease>,
+    is_undo: bool,
+) -> anyhow::Result<Result<Goal, Rejection>> {
+    let entries = journal::read(plan)?;
+    match Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default()) {
+        Err(Rejection::NothingToUndo) if is_undo => return Ok(Err(Rejection::NothingToUndo)),
+        _ if is_undo => return Ok(Ok(Goal::UndoRevert)),
+        // This precedes the choice of the release, whose errors would mislead.
+        Err(Rejection::BeforeRevert) => return Ok(Err(Rejection::BeforeRevert)),
+        _ => {}
+    }
+    let recorded = match position(&plan.manifest, &entries)?.goal {
+        Goal::Revert(release) => Some(release),
+        _ => None,
+    };
+    Ok(Ok(Goal::Revert(plan.manifest.revert_release(to.or(recorded))?)))
 }

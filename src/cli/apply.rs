@@ -8,9 +8,9 @@ use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
 
 use super::Outcome;
-use super::plan_args::PlanArgs;
+use super::plan_args::{AcceptArgs, PlanArgs};
 use super::verify::duration;
-use crate::apply::{self, ApplyOptions, ExecutorOptions};
+use crate::apply::{self, ApplyOptions, ExecutorOptions, Preview};
 use crate::output::Output;
 
 const TIMEOUT: &str = "30m";
@@ -72,6 +72,14 @@ impl Apply {
     }
 }
 
+impl Preview {
+    /// Prints the preview and returns the command's outcome.
+    pub(super) fn print(&self, out: &mut Output) -> anyhow::Result<Outcome> {
+        out.print(self)?;
+        Ok(Outcome::from_success(self.is_clear()))
+    }
+}
+
 impl ExecutorArgs {
     /// Fails if an executor was specified, because only a plan has node actions.
     pub(super) fn reject_for_quorum(&self) -> anyhow::Result<()> {
@@ -105,12 +113,25 @@ impl ExecutorArgs {
         )))
     }
 
-    /// Returns the options of a run with the given executor, or else with that of the plan's last run.
+    /// Performs and prints the dry run of [`ExecutorArgs::resume`].
     ///
     /// # Errors
     ///
-    /// Fails if a file of the executor is missing.
-    pub(super) fn or_last_used(&self, plan: &Plan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
+    /// Fails if the run could not start.
+    pub(super) fn preview(
+        &self,
+        plan: &Plan,
+        goal: Goal,
+        accept: &AcceptArgs,
+        out: &mut Output,
+    ) -> anyhow::Result<Outcome> {
+        let arguments = accept.arguments() + &self.arguments();
+        let options = || self.or_last_used(plan, false);
+        Preview::new(plan, goal, options, &arguments, out)?.print(out)
+    }
+
+    /// Returns the options of a run with the given executor, or else with that of the plan's last run.
+    fn or_last_used(&self, plan: &Plan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
         let executor = if self.is_given() {
             self.given()
         } else {
@@ -125,7 +146,7 @@ impl ExecutorArgs {
     }
 
     /// Returns the given options as they are written on a command line, each with a leading space.
-    pub(super) fn arguments(&self) -> String {
+    fn arguments(&self) -> String {
         let mut arguments = self.given().arguments() + if self.manual { " --manual" } else { "" };
         for (name, value, default) in [
             ("timeout", self.timeout, TIMEOUT),

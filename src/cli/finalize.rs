@@ -9,8 +9,8 @@ use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs};
 use super::plan_args::AcceptArgs;
-use super::preview::Preview;
 use super::target::Target;
+use crate::apply::Preview;
 use crate::apply::readiness::unfinished_steps;
 use crate::output::Output;
 
@@ -69,14 +69,10 @@ impl Finalize {
                     self.executor
                         .resume(&self.accept.add_to(plan, true)?, Goal::Migrate, self.yes, out)
                 }
-                None => Preview::new(
-                    &self.accept.add_to(plan, false)?,
-                    Goal::Migrate,
-                    &self.accept,
-                    &self.executor,
-                    out,
-                )?
-                .print(out),
+                None => {
+                    let plan = self.accept.add_to(plan, false)?;
+                    self.executor.preview(&plan, Goal::Migrate, &self.accept, out)
+                }
                 Some(problem) => Preview::blocked(problem).print(out),
             },
         }

@@ -26,7 +26,6 @@ mod plan;
 mod plan_args;
 mod preflight;
 mod prepare_broker;
-mod preview;
 mod random_uuid;
 mod record_offsets;
 mod rehearse;

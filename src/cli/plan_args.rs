@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Acceptance;
-use kraft_bridge_files::atomic_file;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
+
+use crate::workflows::plan::save_accepted;
 
 /// A plan, and blockers to add to those that it accepts.
 #[derive(Debug, Args)]
@@ -48,10 +49,7 @@ impl AcceptArgs {
         let accepted = plan.manifest.accepted.iter().chain(&self.accept);
         plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
         if is_saved && !self.accept.is_empty() {
-            let mut saved = plan.manifest.clone();
-            saved.accepted.retain(Acceptance::is_lasting);
-            let manifest = serde_json::to_string_pretty(&saved)? + "\n";
-            atomic_file::replace(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
+            save_accepted(&plan)?;
         }
         Ok(plan)
     }

@@ -3,13 +3,13 @@
 use clap::Args;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position};
+use kraft_bridge_plan::sequencer::Rejection;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::plan_args::PlanArgs;
-use super::preview::Preview;
-use crate::journal;
+use crate::apply::Preview;
+use crate::apply::readiness::revert_goal;
 use crate::output::Output;
 
 /// Return to ZooKeeper after the point of no return.
@@ -51,27 +51,12 @@ impl Revert {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let PlanArgs { plan, accept } = &self.plan;
         let plan = accept.add_to(Plan::load(plan)?, self.apply)?;
-        let entries = journal::read(&plan)?;
-        let undo = Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default());
-        match undo.err() {
-            Some(Rejection::NothingToUndo) if self.undo => return Preview::default().print(out),
-            _ if self.undo => return self.executor.resume(&plan, Goal::UndoRevert, self.yes, out),
-            // This precedes the choice of the release, whose errors would mislead.
-            Some(rejection @ Rejection::BeforeRevert) if !self.apply => {
-                return Preview::blocked(rejection.to_string()).print(out);
-            }
-            Some(rejection @ Rejection::BeforeRevert) => return Err(rejection.into()),
-            _ => {}
+        match revert_goal(&plan, self.to, self.undo)? {
+            Ok(goal) if self.apply || self.undo => self.executor.resume(&plan, goal, self.yes, out),
+            Ok(goal) => self.executor.preview(&plan, goal, accept, out),
+            Err(Rejection::NothingToUndo) => Preview::default().print(out),
+            Err(rejection) if self.apply => Err(rejection.into()),
+            Err(rejection) => Preview::blocked(rejection.to_string()).print(out),
         }
-        let position = position(&plan.manifest, &entries)?;
-        let recorded = match position.goal {
-            Goal::Revert(release) => Some(release),
-            _ => None,
-        };
-        let release = plan.manifest.revert_release(self.to.or(recorded))?;
-        if self.apply {
-            return self.executor.resume(&plan, Goal::Revert(release), self.yes, out);
-        }
-        Preview::new(&plan, Goal::Revert(release), accept, &self.executor, out)?.print(out)
     }
 }

@@ -9,13 +9,12 @@ use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::migration_args::{ActionOutput, MigrationArgs};
 use super::plan_args::AcceptArgs;
-use super::preview::Preview;
 use super::source::SourceArgs;
 use super::target::Target;
 use crate::Source;
 use crate::output::Output;
 use crate::workflows::quorum::Quorum;
-use crate::workflows::rollback::{RehearsedChanges, rehearse, rehearse_plan};
+use crate::workflows::rollback::rehearse;
 
 /// Roll a migration back to ZooKeeper.
 ///
@@ -68,12 +67,7 @@ impl Rollback {
             }
             Target::Plan(plan) => {
                 let plan = self.accept.add_to(plan, false)?;
-                let mut preview = Preview::new(&plan, Goal::RollBack, &self.accept, &self.executor, out)?;
-                if preview.is_pending() {
-                    preview.rehearsal = rehearse_plan(&plan)?;
-                    preview.result.problem = preview.rehearsal.as_ref().and_then(RehearsedChanges::problem);
-                }
-                preview.print(out)
+                self.executor.preview(&plan, Goal::RollBack, &self.accept, out)
             }
         }
     }

@@ -18,6 +18,7 @@ use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions};
 
 use self::summary::Summary;
+pub(crate) use self::write::save_accepted;
 use super::Source;
 use super::plan_check::check_plan_with;
 

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{self, Path};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_diagnostics::Severity;
-use kraft_bridge_files::atomic_file::{if_exists, rename, sync_directory, write_new};
+use kraft_bridge_diagnostics::{Acceptance, Severity};
+use kraft_bridge_files::atomic_file::{if_exists, rename, replace, sync_directory, write_new};
 use kraft_bridge_files::private::create_directory;
 use kraft_bridge_plan::generate::Generated;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
@@ -71,6 +71,18 @@ pub(super) fn write(
     sync_directory(&plan.path)?;
     rename(&plan.path, &directory)?;
     Ok(Plan::load(&directory)?)
+}
+
+/// Saves the plan's accepted blockers, except for those that last one run.
+///
+/// # Errors
+///
+/// Fails if `plan.json` cannot be written.
+pub(crate) fn save_accepted(plan: &Plan) -> anyhow::Result<()> {
+    let mut manifest = plan.manifest.clone();
+    manifest.accepted.retain(Acceptance::is_lasting);
+    let text = serde_json::to_string_pretty(&manifest)? + "\n";
+    Ok(replace(&plan.path.join(Plan::MANIFEST), text.as_bytes())?)
 }
 
 fn write_nodes(plan: &Plan, generated: &Generated) -> anyhow::Result<()> {

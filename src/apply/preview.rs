@@ -1,4 +1,4 @@
-//! The output of `finalize PLAN`, `rollback PLAN` and `revert` without `--apply`.
+//! The result of `finalize PLAN`, `rollback PLAN` and `revert` without `--apply`.
 
 use std::fmt;
 
@@ -6,40 +6,39 @@ use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Goal, Options, Sequencer};
 use serde::Serialize;
 
-use super::Outcome;
-use super::apply::ExecutorArgs;
-use super::plan_args::AcceptArgs;
-use crate::apply::{DryRun, dry_run, quoted};
+use super::dry_run::{DryRun, dry_run};
+use super::{ApplyOptions, quoted};
 use crate::journal;
 use crate::output::{Diagnostic, FindingsText, Output, Terminal};
-use crate::workflows::rollback::RehearsedChanges;
+use crate::workflows::rollback::{RehearsedChanges, rehearse_plan};
 
 /// The remaining steps of a goal, and the result of their dry run.
 #[derive(Default, Serialize)]
-pub(super) struct Preview {
+pub(crate) struct Preview {
     /// The steps that `--apply` would run.
     steps: Vec<String>,
     #[serde(flatten)]
-    pub(super) result: DryRun,
+    result: DryRun,
     /// The rehearsal of an online rollback.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) rehearsal: Option<RehearsedChanges>,
+    rehearsal: Option<RehearsedChanges>,
     /// The command that runs the steps. It repeats the options, because a dry run does not save them.
     #[serde(skip)]
     command: String,
 }
 
 impl Preview {
-    /// Performs the dry run from the plan's journal to `goal`.
+    /// Performs the dry run from the plan's journal to `goal`. `options` is called only if there are steps.
+    /// `arguments` are the options as they were written on the command line.
     ///
     /// # Errors
     ///
     /// Fails if the run could not start.
-    pub(super) fn new(
+    pub(crate) fn new(
         plan: &Plan,
         goal: Goal,
-        accept: &AcceptArgs,
-        executor: &ExecutorArgs,
+        options: impl FnOnce() -> anyhow::Result<ApplyOptions>,
+        arguments: &str,
         out: &mut Output,
     ) -> anyhow::Result<Preview> {
         let steps = match Sequencer::new(&plan.manifest, &journal::read(plan)?, goal, Options::default()) {
@@ -56,38 +55,30 @@ impl Preview {
             Goal::Revert(release) => format!("revert {path} --to {release} --apply"),
             Goal::UndoRevert => format!("revert {path} --undo"),
         };
+        let mut result = dry_run(plan, goal, &options()?, out)?;
+        let mut rehearsal = None;
+        if goal == Goal::RollBack && result.problem.is_none() {
+            rehearsal = rehearse_plan(plan)?;
+            result.problem = rehearsal.as_ref().and_then(RehearsedChanges::problem);
+        }
         Ok(Preview {
             steps,
-            result: dry_run(plan, goal, &executor.or_last_used(plan, false)?, out)?,
-            rehearsal: None,
-            command: format!(
-                "kraft-bridge {command}{}{}",
-                accept.arguments(),
-                executor.arguments()
-            ),
+            result,
+            rehearsal,
+            command: format!("kraft-bridge {command}{arguments}"),
         })
     }
 
     /// Creates a preview that has only a problem.
-    pub(super) fn blocked(problem: String) -> Preview {
+    pub(crate) fn blocked(problem: String) -> Preview {
         let mut preview = Preview::default();
         preview.result.problem = Some(problem);
         preview
     }
 
-    /// Returns true if there are steps, and nothing is known to block them.
-    pub(super) fn is_pending(&self) -> bool {
-        self.result.problem.is_none() && !self.steps.is_empty()
-    }
-
-    /// Prints the preview and returns the command's outcome.
-    ///
-    /// # Errors
-    ///
-    /// Fails if stdout cannot be written.
-    pub(super) fn print(&self, out: &mut Output) -> anyhow::Result<Outcome> {
-        out.print(self)?;
-        Ok(Outcome::from_success(self.result.problem.is_none()))
+    /// Returns true if nothing is known to block the steps.
+    pub(crate) fn is_clear(&self) -> bool {
+        self.result.problem.is_none()
     }
 
     fn conclusion(&self) -> Diagnostic {
