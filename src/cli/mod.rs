@@ -14,8 +14,6 @@ mod export_metadata;
 mod finalize;
 mod format;
 mod help;
-#[cfg(feature = "kerberos")]
-mod kerberos;
 mod man;
 #[cfg(test)]
 mod markdown_tests;

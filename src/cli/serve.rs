@@ -4,12 +4,11 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
-use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
-use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::online::driver::Overrides;
 use kraft_bridge_protocol::NodeId;
 
 use super::Outcome;
+use crate::workflows::serve::serve;
 
 /// Run a KRaft controller, as a voter or an observer.
 ///
@@ -48,22 +47,12 @@ pub(crate) struct Serve {
 
 impl Serve {
     pub(super) fn run(&self) -> anyhow::Result<Outcome> {
-        let properties = Properties::load(&self.config)?.with_jaas_file(self.zookeeper_jaas.as_deref());
-        let config = KafkaConfig::decode(properties)?;
-        config.require_metadata_log_dir()?;
-        let credentials = self.zookeeper_jaas.as_deref().map(zookeeper_credentials);
         let overrides = Overrides {
             decommissioned: self.decommissioned.iter().copied().map(NodeId).collect(),
             allow_mass_delete: self.allow_mass_delete,
         };
-        let migration = OnlineMigrationConfig::from_config(&config, credentials.transpose()?)?;
-        let migration = migration.map(|migration| OnlineMigrationConfig {
-            overrides,
-            ..migration
-        });
-        #[cfg(feature = "kerberos")]
-        super::kerberos::check_credentials(&config, migration.as_ref())?;
-        kraft_bridge_server::serve(&config, !self.resign_when_elected, migration, self.metrics)?;
+        let (jaas, can_lead) = (self.zookeeper_jaas.as_deref(), !self.resign_when_elected);
+        serve(&self.config, jaas, overrides, can_lead, self.metrics)?;
         Ok(Outcome::Done)
     }
 }

@@ -2,8 +2,7 @@
 
 use std::fmt;
 use std::io::{self, IsTerminal};
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::ensure;
 use clap::Args;
@@ -16,10 +15,8 @@ use super::verify::duration;
 use crate::apply::ExecutorOptions;
 use crate::observe::Observer;
 use crate::output::Output;
-use crate::workflows::status::{ClusterStatus, Condition, Subject, pause, quorum_status};
+use crate::workflows::status::{ClusterStatus, Condition, Subject, quorum_status};
 
-/// Minimum time between two observations of `--watch`.
-const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 /// ANSI sequence that moves the cursor home and clears the screen.
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
@@ -100,18 +97,14 @@ fn last_executor(plan: &Plan) -> anyhow::Result<String> {
 }
 
 /// Prints the status until stdout is closed.
-#[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
 fn watch(subject: &mut Subject, out: &mut Output) -> anyhow::Result<Outcome> {
     let mut lines = out.lines();
-    while !lines.is_closed() {
-        let started = Instant::now();
-        lines.line(&Frame {
-            status: subject.status(last_executor)?,
-            time: format!("{:.0}", jiff::Timestamp::now()),
-        })?;
+    subject.watch(last_executor, |status| {
+        let time = format!("{:.0}", jiff::Timestamp::now());
+        lines.line(&Frame { time, status })?;
         lines.flush()?;
-        sleep(pause(started, WATCH_INTERVAL));
-    }
+        Ok(!lines.is_closed())
+    })?;
     Ok(Outcome::Done)
 }
 

@@ -17,6 +17,7 @@ pub(crate) mod quorum;
 pub(crate) mod record_offsets;
 pub(crate) mod revert;
 pub(crate) mod rollback;
+pub(crate) mod serve;
 pub(crate) mod source;
 pub(crate) mod status;
 mod verify;
@@ -26,8 +27,8 @@ pub use migrate::{Destination, MigrateOptions, MigrateOutput, RecordSummary, Wri
 pub(crate) use migrate::{migrate_in_plan, min_insync_replicas};
 pub use preflight::{MigrationMethod, PreflightOutput, ShadowStatus, preflight};
 pub use source::Source;
-pub(crate) use verify::default_compare_options;
 pub use verify::{VerifyOptions, verify};
+pub(crate) use verify::{Watch, default_compare_options};
 
 /// Frees a large value on another thread. The caller, which is often about to exit, does not wait for it.
 fn drop_in_background(value: impl Send + 'static) {

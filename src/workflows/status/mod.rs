@@ -25,6 +25,8 @@ use crate::observe::Observer;
 
 /// Minimum time between two observations of `--wait`.
 const WAIT_INTERVAL: Duration = Duration::from_millis(500);
+/// Minimum time between two observations of `--watch`.
+const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The cluster that the command reports on.
 pub(crate) struct Subject {
@@ -86,6 +88,21 @@ impl Subject {
         Ok(ClusterStatus::new(seen, self.manifest(), progress))
     }
 
+    /// Passes one [status](Subject::status) after another to `report`, until it returns false or fails.
+    pub(crate) fn watch(
+        &mut self,
+        executor: fn(&Plan) -> anyhow::Result<String>,
+        mut report: impl FnMut(ClusterStatus) -> anyhow::Result<bool>,
+    ) -> anyhow::Result<()> {
+        loop {
+            let started = Instant::now();
+            if !report(self.status(executor)?)? {
+                return Ok(());
+            }
+            sleep(pause(started, WATCH_INTERVAL));
+        }
+    }
+
     /// Observes the cluster until `condition` holds or `timeout` has passed.
     ///
     /// # Errors
@@ -128,7 +145,7 @@ fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> O
 }
 
 /// Returns the time to sleep after an observation, so that a large cluster is read at most half of the time.
-pub(crate) fn pause(started: Instant, interval: Duration) -> Duration {
+fn pause(started: Instant, interval: Duration) -> Duration {
     interval.max(started.elapsed())
 }
 

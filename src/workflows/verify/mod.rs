@@ -1,5 +1,7 @@
 //! The comparison of the metadata in ZooKeeper and in KRaft.
 
+mod watch;
+
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -11,6 +13,7 @@ use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, V
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::random_bytes;
 
+pub(crate) use self::watch::Watch;
 use super::source::{Source, SourceLocation, decoder};
 use crate::clock;
 use crate::data_check::{self, DataCheckOptions, DataChecker};

@@ -13,18 +13,16 @@ use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
-use super::outcome;
-use crate::cli::Outcome;
 use crate::observe::metadata::KraftMetadata;
 use crate::output::{Output, error_message};
 use crate::report::ReportWriter;
 use crate::{Source, VerifyOptions, clock};
 
 /// Schedule of the passes.
-pub(super) struct Watch {
-    pub(super) interval: Duration,
+pub(crate) struct Watch {
+    pub(crate) interval: Duration,
     /// Number of passes; `None` for no limit.
-    pub(super) passes: Option<u64>,
+    pub(crate) passes: Option<u64>,
 }
 
 /// Output line for a completed pass.
@@ -60,19 +58,19 @@ struct WatchState {
 }
 
 impl Watch {
-    /// Runs passes until the limit is reached or stdout is closed (`verify --watch | head`). The last pass
-    /// determines the outcome.
+    /// Runs passes until the limit is reached or stdout is closed (`verify --watch | head`). Returns the
+    /// result of the last pass.
     ///
     /// # Errors
     ///
     /// Fails if the last pass fails, or if ZooKeeper or KRaft cannot be read initially.
-    pub(super) fn run(
+    pub(crate) fn run(
         self,
         source: &Source,
         verify: &VerifyOptions,
         writer: &ReportWriter,
         out: &mut Output,
-    ) -> anyhow::Result<Outcome> {
+    ) -> anyhow::Result<ParitySummary> {
         let mut options = verify.compare_options(source)?;
         let open = || verify.open(source);
         let mut state = WatchState::default();
@@ -90,20 +88,14 @@ impl Watch {
                 Err(error) => print_line(out, &state.failed(error))?,
             };
             if is_last || !has_reader {
-                verification
-                    .into_iter()
-                    .for_each(|verification| drop(verification.close()));
-                let (_, summary) = result?;
-                return outcome(summary.verdict, &summary.not_compared);
+                drop(verification.map(Verification::close));
+                return result.map(|(_, summary)| summary);
             }
             // Reopen after a failure, and always for a data directory, which does not report changes.
             if result.is_err() {
                 verification = None;
             } else if must_reopen {
-                verification
-                    .take()
-                    .into_iter()
-                    .for_each(|verification| drop(verification.close()));
+                drop(verification.take().map(Verification::close));
             }
             pause(self.interval);
         }

@@ -1,7 +1,5 @@
 //! `kraft-bridge verify`
 
-mod watch;
-
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -12,13 +10,13 @@ use kraft_bridge_migration::parity::{Notice, Verdict};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
-use watch::Watch;
 
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::apply::readiness::inputs_of_verify;
 use crate::output::Output;
 use crate::report::ReportWriter;
+use crate::workflows::Watch;
 use crate::{DataCheckOptions, Source, VerifyOptions};
 
 /// Compare the metadata in ZooKeeper and KRaft.
@@ -112,7 +110,8 @@ impl Verify {
                 interval: self.interval,
                 passes: self.passes,
             };
-            return watch.run(&source, &options, &writer, out);
+            let last = watch.run(&source, &options, &writer, out)?;
+            return outcome(last.verdict, &last.not_compared);
         }
         let report = crate::verify(&source, &options)?;
         writer.write(&report, out)?;
