@@ -57,7 +57,6 @@ extern crate kraft_bridge_protocol;
 pub mod capture;
 pub mod config;
 pub mod diff;
-pub mod health;
 pub mod legacy;
 #[cfg(feature = "mutants")]
 pub mod mutants;

@@ -6,8 +6,8 @@ use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
+use kraft_bridge_health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_plan::Node;
 use kraft_bridge_plan::restart::{
     BrokerLogs, RestartAssessment, RestartCheck, RestartPoint, TRANSACTIONS_TOPIC,
@@ -114,7 +114,7 @@ impl Driver<'_> {
             _ if point.is_revert() => return self.exported_topology(point),
             RestartPoint::OfflineStart => {
                 let cluster = operations::captured(self.plan).read()?.cluster;
-                ClusterHealth::from_zookeeper(&cluster, self.observer.static_config())
+                cluster.health(self.observer.static_config())
             }
             _ => self.observe_partitions()?,
         };

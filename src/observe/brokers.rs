@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kraft_bridge_migration::health::version;
+use kraft_bridge_health::version;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_timeout};
@@ -98,12 +98,12 @@ async fn probe(
         version: Some(version),
         is_migration_enabled: false,
     };
-    if let Some(version) = version::from_znode(&broker) {
+    if let Some(version) = broker.release_line() {
         return Ok(old(version));
     }
     let request = ClientConnection::probe_api_versions(&endpoint, &settings);
     let result = with_timeout(settings.request_timeout, request).await;
-    match (result, version::without_api_versions(&broker)) {
+    match (result, broker.release_line_without_api_versions()) {
         (Ok(response), _) => Ok(BrokerProcess {
             version: version::from_api_versions(&response),
             is_migration_enabled: response.zk_migration_ready,

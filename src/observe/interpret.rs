@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
-use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::translate::ids;
@@ -94,7 +94,7 @@ impl Metadata {
             Phase::Finalized => false,
         };
         let mut health = match scope {
-            _ if is_in_zookeeper => ClusterHealth::from_zookeeper(self.zookeeper.as_ref()?, config),
+            _ if is_in_zookeeper => self.zookeeper.as_ref()?.health(config),
             Scope::Nodes => ClusterHealth::brokers_from_image(self.image.as_ref()?),
             Scope::Partitions => ClusterHealth::from_image(self.image.as_ref()?, config),
         };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
+use kraft_bridge_health::Phase;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::health::Phase;
 use kraft_bridge_network::listener::SocketServer;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::node::NodeError;

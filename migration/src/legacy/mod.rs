@@ -13,6 +13,7 @@ mod deletions;
 mod entity_znodes;
 mod finding_sink;
 mod foreign;
+mod health;
 mod json;
 mod origin;
 pub(crate) mod producer_ids;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, Phase, ReplicaCounts};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, Phase, ReplicaCounts};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::Observation;
 use kraft_bridge_protocol::NodeId;

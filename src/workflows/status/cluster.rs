@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{ControllerState, MigrationState, Observation};
 use kraft_bridge_protocol::NodeId;
@@ -161,8 +161,8 @@ impl fmt::Display for ClusterStatus {
 
 #[cfg(test)]
 pub(super) mod tests {
+    use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth};
     use kraft_bridge_metadata::release::Release;
-    use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth};
     use kraft_bridge_plan::{Form, Method, Node};
 
     use super::*;

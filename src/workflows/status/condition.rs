@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use itertools::Itertools;
-use kraft_bridge_migration::health::{ClusterHealth, Phase, Unhealthy};
+use kraft_bridge_health::{ClusterHealth, Phase, Unhealthy};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{Observation, Scope};
 use kraft_bridge_protocol::NodeId;

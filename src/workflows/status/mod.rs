@@ -11,7 +11,7 @@ use std::fmt;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, position};
 use kraft_bridge_plan::{Manifest, Plan, Stage};
 use kraft_bridge_protocol::text::shell_quoted;

@@ -7,7 +7,7 @@ use kraft_bridge_admin::{
 };
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::BlockerCode;
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_protocol::Timestamp;

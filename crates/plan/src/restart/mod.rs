@@ -18,8 +18,8 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_health::PartitionHealth;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::health::PartitionHealth;
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 use serde::{Deserialize, Serialize};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use itertools::{Itertools, iproduct};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_health::PartitionHealth;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_migration::health::PartitionHealth;
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, PartitionHealth, Phase};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, PartitionHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 

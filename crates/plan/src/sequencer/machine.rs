@@ -4,7 +4,7 @@ use std::mem;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 

@@ -1,7 +1,7 @@
 //! Detects a cluster that no longer matches the plan or the journal. Every observation is checked.
 
 use itertools::Itertools;
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::NodeId;
 
 use super::Goal;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_migration::health::{ClusterHealth, Phase};
+use kraft_bridge_health::{ClusterHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 

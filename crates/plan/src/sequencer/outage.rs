@@ -1,7 +1,7 @@
 //! Stops and starts groups of nodes: the brokers of an offline migration or a revert, and the controllers.
 
 use itertools::Itertools;
-use kraft_bridge_migration::health::PartitionHealth;
+use kraft_bridge_health::PartitionHealth;
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::{Gate, Wait, named, partition_list, require, select};

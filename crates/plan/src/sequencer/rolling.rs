@@ -1,6 +1,6 @@
 //! Rolling restarts of the brokers and of the controllers.
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::{Gate, Wait, named, none_are, partition_list, require, select};

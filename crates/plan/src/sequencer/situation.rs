@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::gates::{Gate, Wait, require};

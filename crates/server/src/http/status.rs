@@ -1,6 +1,6 @@
 //! The JSON response of `/status`.
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};

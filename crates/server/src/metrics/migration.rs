@@ -2,7 +2,7 @@
 //!
 //! A value that is not known, or that has no meaning in the current phase, is omitted rather than 0.
 
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
 use prometheus_client::metrics::family::Family;

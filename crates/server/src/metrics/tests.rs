@@ -1,8 +1,8 @@
 //! Generates `docs/reference/metrics.md` from the registry, and checks the dashboard and the alert rules against it.
 
 use kraft_bridge_harness::assert_snapshot;
+use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_migration::health::Phase;
 use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset};
 

@@ -10,8 +10,8 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_controller::{ControllerSettings, TokenSecret, group_limit_keys, inherited_keys};
+use kraft_bridge_health::StaticConfig;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
-use kraft_bridge_migration::health::StaticConfig;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, Uuid};

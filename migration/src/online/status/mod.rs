@@ -11,7 +11,7 @@ use kraft_bridge_protocol::{NodeId, Offset};
 pub use rollback::RollbackStatus;
 use serde::Serialize;
 
-use crate::health::Phase;
+use kraft_bridge_health::Phase;
 
 /// Status of an online migration.
 #[derive(Debug, Serialize)]

@@ -3,7 +3,7 @@
 //! The model performs an unsafe action even where the real command would reject it, so that only the sequencer
 //! upholds the invariants.
 
-use kraft_bridge_migration::health::{BrokerMode, Phase};
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
 use super::cluster::{Cluster, Process, mode};

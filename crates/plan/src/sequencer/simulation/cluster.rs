@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_migration::health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;

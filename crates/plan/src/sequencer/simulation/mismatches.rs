@@ -1,6 +1,6 @@
 //! Clusters that were changed without the plan, and journals that do not fit it.
 
-use kraft_bridge_migration::health::{BrokerMode, Phase};
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;

@@ -1,6 +1,6 @@
 //! Shows that the invariants can fail, by corrupting what the sequencer observes or requests.
 
-use kraft_bridge_migration::health::PartitionHealth;
+use kraft_bridge_health::PartitionHealth;
 
 use super::actions::Violation;
 use super::cluster::Topic;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use itertools::Itertools;
-use kraft_bridge_migration::health::Phase;
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::cluster::Cluster;

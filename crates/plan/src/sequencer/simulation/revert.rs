@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_migration::health::{BrokerMode, Phase};
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 

@@ -19,8 +19,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub(crate) use history::History;
+use kraft_bridge_health::{ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_migration::health::{ClusterHealth, Phase, StaticConfig};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_network::clock::{Clock, wall};
@@ -178,7 +178,7 @@ impl HealthMonitor {
                 read_at,
             },
             || {
-                let mut health = ClusterHealth::from_zookeeper(cluster, self.config);
+                let mut health = cluster.health(self.config);
                 let registered = ClusterHealth::brokers_from_image(image).brokers;
                 for (id, broker) in &mut health.brokers {
                     broker.mode = registered

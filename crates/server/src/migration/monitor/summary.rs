@@ -1,9 +1,7 @@
 //! The part of a [`ClusterHealth`] that the status page shows. Its size does not depend on the number of
 //! partitions.
 
-use kraft_bridge_migration::health::{
-    BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase, ReplicaCounts,
-};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase, ReplicaCounts};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;

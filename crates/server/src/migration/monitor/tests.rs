@@ -1,7 +1,7 @@
 //! Tests that a broker is shown as safe to restart only on current and complete data.
 
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
-use kraft_bridge_migration::health::{BrokerMode, LiveBroker, PartitionHealth};
+use kraft_bridge_health::{BrokerMode, LiveBroker, PartitionHealth};
 
 use super::*;
 

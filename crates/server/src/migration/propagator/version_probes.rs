@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kraft_bridge_health::version;
 use kraft_bridge_metadata::image::MetadataImage;
-use kraft_bridge_migration::health::version;
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;

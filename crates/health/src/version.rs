@@ -6,8 +6,6 @@ use kraft_bridge_metadata::image::{BrokerRegistration, METADATA_VERSION, support
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::rpc::ApiVersionsResponse;
 
-use crate::legacy::Broker;
-
 /// Each release line with a ZooKeeper mode and ApiVersions, with an API key and a version that it introduced.
 const INTRODUCED: [(&str, i16, i16); 25] = [
     ("0.10.0", 18, 0), // ApiVersions
@@ -55,16 +53,4 @@ pub fn from_registration(broker: &BrokerRegistration) -> Option<&'static str> {
     let highest = MetadataVersion(*supported_levels(&broker.features, METADATA_VERSION).end());
     let (line, _) = highest.name().split_once('-')?;
     (!broker.is_migrating_zk_broker).then_some(line)
-}
-
-/// Returns `0.8` for a broker of that release line, and otherwise `None`: later releases choose the format of
-/// their znode by `inter.broker.protocol.version`.
-pub fn from_znode(broker: &Broker) -> Option<&'static str> {
-    (broker.payload_version == 1).then_some("0.8")
-}
-
-/// Returns the release line of a broker that closes the connection on ApiVersions; `None` if its znode shows
-/// that it supports the request.
-pub fn without_api_versions(broker: &Broker) -> Option<&'static str> {
-    from_znode(broker).or((broker.payload_version == 2).then_some("0.9"))
 }

@@ -10,7 +10,6 @@ use kraft_bridge_protocol::rpc::{ApiVersion, ApiVersionsResponse};
 use kraft_bridge_protocol::{PartitionId, Uuid};
 
 use super::*;
-use crate::testing::Znodes;
 
 fn ids(ids: &[i32]) -> Vec<NodeId> {
     ids.iter().copied().map(NodeId).collect()
@@ -111,38 +110,6 @@ fn next_broker_is_chosen_by_mode_with_the_controller_last() {
     assert_eq!(migrate_and_choose(2, Phase::Shadow), 3);
     assert_eq!(migrate_and_choose(3, Phase::Shadow), 1);
     assert_eq!(migrate_and_choose(3, Phase::RolledBack), 2);
-}
-
-#[test]
-fn zookeeper_health_uses_topic_then_broker_then_static_configs() {
-    let (mut cluster, _) = Znodes::parse(
-        r#"
-/brokers/ids/1 {"version":1,"host":"b1","port":9092}
-/brokers/topics/a {"partitions":{"0":[1],"1":[1,2]}}
-/brokers/topics/a/partitions/0/state {"leader":1,"leader_epoch":0,"isr":[1]}
-/brokers/topics/b {"partitions":{"0":[1,2]}}
-/brokers/topics/doomed {"partitions":{"0":[1]}}
-/admin/delete_topics/doomed
-/config/topics/b {"version":1,"config":{"min.insync.replicas":"1","unclean.leader.election.enable":"FALSE"}}
-/config/brokers/<default> {"version":1,"config":{"unclean.leader.election.enable":"true"}}
-/config/brokers/2 {"version":1,"config":{"min.insync.replicas":"3"}}
-"#,
-    )
-    .decode();
-    // The text format has no ephemeral znodes.
-    cluster.persistent_znodes.clear();
-    let config = StaticConfig {
-        min_isr: 2,
-        allows_unclean_election: false,
-    };
-    let health = ClusterHealth::from_zookeeper(&cluster, config);
-    assert_eq!(
-        effective(&health),
-        [("a-0", 2, true), ("a-1", 3, true), ("b-0", 1, false)]
-    );
-    let broker = &health.brokers[&NodeId(1)];
-    assert_eq!((&*broker.host, broker.version.as_deref()), ("b1", Some("0.8")));
-    assert_eq!(health.under_replicated(), Some(2));
 }
 
 #[test]

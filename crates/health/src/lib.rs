@@ -14,7 +14,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationPhase;
 pub use restart::{ReplicaCounts, RestartRisk, Unhealthy};
 use serde::{Deserialize, Serialize};
-pub use sources::StaticConfig;
+pub use sources::{BrokerDefaults, StaticConfig};
 
 /// The phase of a migration. All output uses these names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! Builds [`ClusterHealth`] from ZooKeeper's metadata or from a metadata image.
+//! Builds [`ClusterHealth`] from a metadata image and the brokers' settings.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,8 @@ use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_protocol::NodeId;
 
 use super::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, version};
-use crate::legacy::{ConfigMap, LegacyCluster};
+
+type ConfigMap = BTreeMap<String, String>;
 
 /// The values from the brokers' configuration files, which apply unless a dynamic config overrides them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,14 +65,14 @@ impl StaticConfig {
 }
 
 /// The values that topics inherit from the brokers.
-struct BrokerDefaults {
+pub struct BrokerDefaults {
     cluster: StaticConfig,
     brokers: BTreeMap<NodeId, StaticConfig>,
 }
 
 impl BrokerDefaults {
     /// `dynamic` has the configs by broker, and `None` for the cluster-wide default.
-    fn new(config: StaticConfig, dynamic: &BTreeMap<Option<NodeId>, &ConfigMap>) -> BrokerDefaults {
+    pub fn new(config: StaticConfig, dynamic: &BTreeMap<Option<NodeId>, &ConfigMap>) -> BrokerDefaults {
         let cluster = config.overridden_by(dynamic.get(&None).copied());
         let brokers = dynamic
             .iter()
@@ -84,7 +85,7 @@ impl BrokerDefaults {
 
     /// Returns a partition's effective values. Any replica can become the leader, and any broker the
     /// controller, so the most cautious value counts.
-    fn effective(&self, topic: Option<&ConfigMap>, replicas: &[NodeId]) -> StaticConfig {
+    pub fn effective(&self, topic: Option<&ConfigMap>, replicas: &[NodeId]) -> StaticConfig {
         let min_isr = |id| self.brokers.get(id).unwrap_or(&self.cluster).min_isr;
         let mut all = self.brokers.values().chain([&self.cluster]);
         let inherited = StaticConfig {
@@ -96,42 +97,6 @@ impl BrokerDefaults {
 }
 
 impl ClusterHealth {
-    /// Returns the health according to ZooKeeper. It does not show which brokers are in migration mode, so all
-    /// have [`BrokerMode::Zookeeper`].
-    pub fn from_zookeeper(cluster: &LegacyCluster, config: StaticConfig) -> ClusterHealth {
-        let brokers = cluster.running_brokers().into_iter().map(|id| {
-            let broker = &cluster.brokers[&id];
-            let host = broker.endpoints.values().next().map(|endpoint| &endpoint.host);
-            let live = LiveBroker {
-                host: host.cloned().unwrap_or_default(),
-                mode: BrokerMode::Zookeeper,
-                version: version::from_znode(broker).map(str::to_owned),
-            };
-            (id, live)
-        });
-        let dynamic = cluster.broker_configs.iter().map(|(id, configs)| (*id, configs));
-        let defaults = BrokerDefaults::new(config, &dynamic.collect());
-        let mut partitions = Vec::new();
-        for (name, topic) in cluster.live_topics() {
-            let assigned = topic.partitions.iter();
-            for (index, partition) in assigned.filter(|(_, partition)| !partition.replicas.is_empty()) {
-                let effective = defaults.effective(cluster.topic_configs.get(name), &partition.replicas);
-                partitions.push(PartitionHealth {
-                    name: format!("{name}-{index}"),
-                    replicas: partition.replicas.to_vec(),
-                    isr: partition.in_sync().collect(),
-                    leader: partition.state.as_ref().and_then(|state| state.leader),
-                    min_isr: effective.min_isr,
-                    allows_unclean_election: effective.allows_unclean_election,
-                });
-            }
-        }
-        ClusterHealth {
-            brokers: brokers.collect(),
-            partitions: Some(partitions),
-        }
-    }
-
     /// Returns the health according to the metadata log.
     pub fn from_image(image: &MetadataImage, config: StaticConfig) -> ClusterHealth {
         let dynamic = image.configs.by_type(ConfigResource::Broker);
