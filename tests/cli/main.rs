@@ -14,7 +14,6 @@ mod dump;
 mod export_metadata;
 mod feature_levels;
 mod finalize;
-mod finding_codes;
 mod format;
 mod full_disk;
 mod kafka_logs;

@@ -134,6 +134,8 @@ impl Code {
 
     /// Returns a finding at `path`, with this code's severity, impact and fix.
     pub fn at(self, path: impl Into<String>, problem: impl Into<String>) -> Finding {
+        #[cfg(all(feature = "testing", not(test)))]
+        crate::testing::record(self);
         let info = self.info();
         Finding {
             severity: match info.class {

@@ -7,6 +7,9 @@ mod accept;
 mod blocker;
 mod code;
 mod table;
+// This crate's own tests create findings without a check.
+#[cfg(all(feature = "testing", not(test)))]
+mod testing;
 #[cfg(test)]
 mod tests;
 
