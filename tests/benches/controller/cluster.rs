@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
-use kraft_bridge_harness::controllers::{Program, format, memory, wait_until_listening};
+use kraft_bridge_harness::controllers::{Program, format, memory};
 use kraft_bridge_harness::rpc::brokers::{register, registration};
 use kraft_bridge_harness::rpc::connection::Connection;
 use kraft_bridge_harness::rpc::leader::send_to_leader;
@@ -85,7 +85,7 @@ impl Cluster {
             .process
             .as_mut()
             .context("the controller is not running")?;
-        wait_until_listening(process, controller.port)
+        process.wait_until_listening(controller.port)
     }
 
     /// Sends `request` to the active controller. Returns the connection, response and its index.

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use kraft_bridge_harness::controllers::{Program, format, memory, wait_until_listening};
+use kraft_bridge_harness::controllers::{Program, format, memory};
 use kraft_bridge_harness::{Process, Properties, free_port, wait_for};
 use kraft_bridge_migration::online::driver::event;
 
@@ -43,7 +43,7 @@ impl Controllers {
         });
         let mut processes: Vec<Process> = processes.collect::<anyhow::Result<_>>()?;
         for (process, port) in processes.iter_mut().zip(&ports) {
-            wait_until_listening(process, *port)?;
+            process.wait_until_listening(*port)?;
         }
         Ok(Controllers { ports, processes })
     }

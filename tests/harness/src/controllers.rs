@@ -1,10 +1,8 @@
 //! Local controllers: configuration files, formatting and processes.
 
 use std::fmt;
-use std::net::{Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
@@ -12,7 +10,6 @@ use crate::{Process, Properties, kafka};
 
 /// Node id of the first controller. Ids are consecutive and do not overlap with broker ids.
 const FIRST_ID: usize = 3000;
-const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Writes a configuration file with the extra `settings` for each port and formats each log directory.
 pub fn format(
@@ -94,13 +91,6 @@ fn production_jvm_options() -> Vec<String> {
         "-XX:TieredStopAtLevel=4",
     ];
     arguments.map(str::to_owned).to_vec()
-}
-
-/// Waits until `process` accepts connections on `port`.
-pub fn wait_until_listening(process: &mut Process, port: u16) -> anyhow::Result<()> {
-    process.wait_until(START_TIMEOUT, |_| {
-        Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok())
-    })
 }
 
 /// Returns a field of `/proc/PID/status` in bytes: `VmRSS` is resident memory, `VmHWM` its peak.

@@ -20,7 +20,7 @@ use anyhow::{Context, ensure};
 use crate::brokers::{Broker, release};
 use crate::clock::{now, pause};
 use crate::fill::fill;
-use crate::kafka::Kafka;
+use crate::kafka;
 use crate::kraft::{KraftCluster, Voters};
 use crate::legacy::{ENCODER_SECRET, LegacyCluster, Shutdown};
 use crate::properties::Properties;
@@ -33,16 +33,13 @@ pub const RELEASE: &str = KAFKA_3_9;
 /// Timeout for the initial copy, and for ZooKeeper to catch up with the log.
 const MIGRATION_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A function that builds a controller's command from its configuration file, and its startup log message.
-pub type Program = (fn(&Path) -> Command, &'static str);
-
 /// The controllers that migrate a cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Migrator {
     /// Number of controllers.
     pub count: i32,
-    /// The controller program, or `None` for Apache Kafka.
-    pub program: Option<Program>,
+    /// A function that returns kraft-bridge's command for a configuration file, or `None` for Apache Kafka.
+    pub program: Option<fn(&Path) -> Command>,
     /// Message that the active controller logs when dual write starts.
     pub dual_write_message: &'static str,
 }
@@ -185,7 +182,7 @@ impl DualWrite {
 
     fn start_controllers(&mut self) -> anyhow::Result<()> {
         match self.migrator.program {
-            Some((program, ready)) => self.kraft.start_controllers_with(program, ready),
+            Some(program) => self.kraft.start_controllers_with(program),
             None => self.kraft.start_controllers(),
         }
     }
@@ -255,7 +252,8 @@ impl DualWrite {
         self.legacy.stop_broker(broker)?;
         let brokers = &self.legacy.brokers;
         let config = self.kraft.config_file(broker);
-        let mut early = Kafka::spawn(&brokers.version, &config, &brokers.jvm_arguments())?;
+        let command = kafka::command(&brokers.version, &config, &brokers.jvm_arguments())?;
+        let mut early = kafka::spawn(command, &config)?;
         early.wait_until_logged(logged)?;
         pause(duration);
         early.kill()?;

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::Context;
 
+use crate::Properties;
 use crate::install::{Product, libs};
-use crate::kafka::command_with;
+use crate::kafka::{STARTED, command_with, spawn};
 use crate::process::free_port;
-use crate::{Kafka, Properties};
 
 /// Options for fast startup and low memory use.
 pub(crate) const FAST_STARTUP: [&str; 3] = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
@@ -66,12 +66,8 @@ fn create_archive(version: &str, archive: &Path) -> anyhow::Result<()> {
     let new_archive = dir.path().join("classes.jsa");
     let mut arguments = FAST_STARTUP.map(str::to_owned).to_vec();
     arguments.push(format!("-XX:ArchiveClassesAtExit={}", new_archive.display()));
-    let mut node = Kafka::spawn_command(
-        "a node that archives its classes",
-        command_with(version, &config, arguments)?,
-        &config,
-    )?;
-    node.wait_until_ready()?;
+    let mut node = spawn(command_with(version, &config, arguments)?, &config)?;
+    node.wait_until_logged(STARTED)?;
     node.stop()?;
     std::fs::rename(&new_archive, archive)
         .with_context(|| format!("Kafka {version} did not write a class archive"))

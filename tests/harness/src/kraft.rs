@@ -1,6 +1,5 @@
 //! A cluster in KRaft mode: the former ZooKeeper-mode brokers and their controllers.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -9,9 +8,12 @@ use anyhow::{Context, ensure};
 
 use crate::brokers::{Broker, Brokers, TOKEN_KEY};
 use crate::clock::{now, pause};
-use crate::kafka::{Kafka, start_all, stop_all};
+use crate::nodes::Nodes;
 use crate::process::{free_port, tail};
 use crate::properties::Properties;
+
+/// Logged by a kraft-bridge controller that has started.
+const BRIDGE_STARTED: &str = "Controller started";
 
 /// The kind of voter configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,8 +47,8 @@ pub struct KraftCluster {
     /// The controllers: 3000, 3001, …
     pub controllers: Vec<Controller>,
     voters: Voters,
-    running_controllers: Vec<Kafka>,
-    running_brokers: BTreeMap<i32, Kafka>,
+    running_controllers: Nodes,
+    running_brokers: Nodes,
 }
 
 impl KraftCluster {
@@ -76,8 +78,8 @@ impl KraftCluster {
             brokers: brokers.clone(),
             controllers,
             voters,
-            running_controllers: Vec::new(),
-            running_brokers: BTreeMap::new(),
+            running_controllers: Nodes::default(),
+            running_brokers: Nodes::default(),
         };
         for controller in &cluster.controllers {
             cluster
@@ -115,32 +117,20 @@ impl KraftCluster {
     ///
     /// Fails if a controller does not start.
     pub fn start_controllers(&mut self) -> anyhow::Result<()> {
-        let configs = self
-            .controllers
-            .iter()
-            .map(|controller| controller.config_file.as_path());
-        self.running_controllers = start_all(&self.version, configs, &self.brokers.jvm_arguments())?;
-        Ok(())
+        let configs = self.controllers.iter().map(|c| (c.id, c.config_file.clone()));
+        self.running_controllers
+            .start(&self.version, configs, &self.brokers.jvm_arguments())
     }
 
-    /// Starts `program` as each controller and waits until all have logged `ready`.
+    /// Starts all controllers with `program`, which returns a `kraft-bridge serve` command.
     ///
     /// # Errors
     ///
     /// Fails if a controller does not start.
-    pub fn start_controllers_with(
-        &mut self,
-        program: impl Fn(&Path) -> Command,
-        ready: &str,
-    ) -> anyhow::Result<()> {
-        for controller in &self.controllers {
-            let name = format!("controller {}", controller.id);
-            let command = program(&controller.config_file);
-            let started = Kafka::spawn_command(&name, command, &controller.config_file)?;
-            self.running_controllers.push(started);
-        }
-        let mut started = self.running_controllers.iter_mut();
-        started.try_for_each(|controller| controller.wait_until_logged(ready))
+    pub fn start_controllers_with(&mut self, program: impl Fn(&Path) -> Command) -> anyhow::Result<()> {
+        let configs = self.controllers.iter().map(|c| (c.id, c.config_file.clone()));
+        self.running_controllers
+            .start_with(|config| Ok(program(config)), configs, BRIDGE_STARTED)
     }
 
     /// Kills a controller, waits for `downtime`, and restarts it with `program`.
@@ -153,21 +143,13 @@ impl KraftCluster {
         index: usize,
         downtime: Duration,
         program: impl Fn(&Path) -> Command,
-        ready: &str,
     ) -> anyhow::Result<()> {
-        ensure!(
-            index < self.running_controllers.len(),
-            "no running controller has this index"
-        );
-        self.running_controllers.remove(index).kill()?;
-        pause(downtime);
         let controller = &self.controllers[index];
-        let name = format!("controller {}", controller.id);
-        let command = program(&controller.config_file);
-        let mut started = Kafka::spawn_command(&name, command, &controller.config_file)?;
-        started.wait_until_logged(ready)?;
-        self.running_controllers.insert(index, started);
-        Ok(())
+        self.running_controllers.remove(controller.id)?.kill()?;
+        pause(downtime);
+        let configs = [(controller.id, controller.config_file.clone())];
+        self.running_controllers
+            .start_with(|config| Ok(program(config)), configs, BRIDGE_STARTED)
     }
 
     /// Shuts a broker down gracefully and restarts it.
@@ -188,7 +170,7 @@ impl KraftCluster {
     /// Fails if the broker is not running.
     pub fn kill_broker(&mut self, index: usize) -> anyhow::Result<()> {
         let id = self.broker_id(index)?;
-        self.take_broker(id)?.kill()
+        self.running_brokers.remove(id)?.kill()
     }
 
     /// Shuts a broker down gracefully.
@@ -197,17 +179,12 @@ impl KraftCluster {
     ///
     /// Fails if the broker is not running or does not stop.
     pub(crate) fn stop_broker(&mut self, id: i32) -> anyhow::Result<()> {
-        self.take_broker(id)?.stop()
+        self.running_brokers.remove(id)?.stop().map(drop)
     }
 
     fn broker_id(&self, index: usize) -> anyhow::Result<i32> {
         let member = self.brokers.members.get(index);
         Ok(member.context("broker index out of range")?.id)
-    }
-
-    fn take_broker(&mut self, id: i32) -> anyhow::Result<Kafka> {
-        let running = self.running_brokers.remove(&id);
-        running.with_context(|| format!("broker {id} is not running in KRaft mode"))
     }
 
     /// Starts brokers in parallel.
@@ -218,13 +195,9 @@ impl KraftCluster {
     pub fn start_brokers(&mut self, ids: &[i32]) -> anyhow::Result<()> {
         let members = self.brokers.members.iter();
         let started = members.filter(|broker| ids.contains(&broker.id));
-        let (ids, configs): (Vec<i32>, Vec<PathBuf>) = started
-            .map(|broker| (broker.id, self.config_file(broker)))
-            .unzip();
-        let configs = configs.iter().map(PathBuf::as_path);
-        let started = start_all(&self.version, configs, &self.brokers.jvm_arguments())?;
-        self.running_brokers.extend(ids.into_iter().zip(started));
-        Ok(())
+        let configs: Vec<_> = started.map(|b| (b.id, self.config_file(b))).collect();
+        self.running_brokers
+            .start(&self.version, configs, &self.brokers.jvm_arguments())
     }
 
     /// Waits until a controller has logged `text`.
@@ -234,11 +207,11 @@ impl KraftCluster {
     /// Fails if no running controller logs it before the timeout.
     pub fn wait_for_controller_log(&mut self, text: &str, timeout: Duration) -> anyhow::Result<()> {
         let deadline = now() + timeout;
-        while !outputs(&self.running_controllers)?.contains(text) {
+        while !self.running_controllers.output()?.contains(text) {
             ensure!(
                 now() < deadline,
                 "no controller has logged {text:?} after {timeout:?}:\n{}",
-                tail(&outputs(&self.running_controllers)?)
+                tail(&self.running_controllers.output()?)
             );
             pause(Duration::from_millis(100));
         }
@@ -251,7 +224,7 @@ impl KraftCluster {
     ///
     /// Fails if the signal cannot be sent.
     pub fn pause_controllers(&mut self) -> anyhow::Result<()> {
-        self.running_controllers.iter_mut().try_for_each(Kafka::pause)
+        self.running_controllers.signal_all("STOP")
     }
 
     /// Resumes the controllers.
@@ -260,7 +233,7 @@ impl KraftCluster {
     ///
     /// Fails if the signal cannot be sent.
     pub fn resume_controllers(&mut self) -> anyhow::Result<()> {
-        self.running_controllers.iter_mut().try_for_each(Kafka::resume)
+        self.running_controllers.signal_all("CONT")
     }
 
     /// Stops the controllers and leaves the brokers running.
@@ -269,7 +242,7 @@ impl KraftCluster {
     ///
     /// Fails if a controller does not stop.
     pub fn stop_controllers(&mut self) -> anyhow::Result<()> {
-        stop_all(std::mem::take(&mut self.running_controllers))
+        self.running_controllers.stop_all()
     }
 
     /// Stops the brokers, then the controllers.
@@ -278,7 +251,7 @@ impl KraftCluster {
     ///
     /// Fails if a node does not stop.
     pub fn stop(mut self) -> anyhow::Result<()> {
-        stop_all(std::mem::take(&mut self.running_brokers).into_values().collect())?;
+        self.running_brokers.stop_all()?;
         self.stop_controllers()
     }
 
@@ -288,11 +261,7 @@ impl KraftCluster {
     ///
     /// Fails if a file cannot be read.
     pub fn logs(&self) -> anyhow::Result<String> {
-        outputs(
-            self.running_controllers
-                .iter()
-                .chain(self.running_brokers.values()),
-        )
+        Ok(self.running_controllers.output()? + &self.running_brokers.output()?)
     }
 
     /// Returns the settings that controllers and brokers share.
@@ -346,10 +315,4 @@ impl KraftCluster {
                 self.brokers.security.protocol_map(),
             )
     }
-}
-
-/// Concatenates the log output of the nodes.
-fn outputs<'a>(nodes: impl IntoIterator<Item = &'a Kafka>) -> anyhow::Result<String> {
-    let outputs = nodes.into_iter().map(Kafka::output);
-    Ok(outputs.collect::<anyhow::Result<Vec<_>>>()?.concat())
 }

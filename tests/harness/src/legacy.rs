@@ -1,15 +1,14 @@
 //! A cluster in ZooKeeper mode.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 
 use crate::brokers::{Broker, Brokers, TOKEN_KEY, release};
 use crate::clock::{now, pause};
 use crate::install::Product;
-use crate::kafka::{Kafka, start_all, stop_all};
+use crate::nodes::Nodes;
 use crate::properties::Properties;
 use crate::secured::SecuredEnsemble;
 use crate::tools::{Call, Tool};
@@ -47,7 +46,7 @@ pub struct LegacyCluster {
     /// The brokers' `zookeeper.*` settings.
     zk_settings: Properties,
     shutdown: Shutdown,
-    running: BTreeMap<i32, Kafka>,
+    running: Nodes,
 }
 
 impl LegacyCluster {
@@ -110,7 +109,7 @@ impl LegacyCluster {
             others: servers,
             zk_settings,
             shutdown,
-            running: BTreeMap::new(),
+            running: Nodes::default(),
         }
     }
 
@@ -165,19 +164,14 @@ impl LegacyCluster {
     ///
     /// Fails if a broker does not start.
     pub fn start_brokers(&mut self) -> anyhow::Result<()> {
-        let configs: Vec<PathBuf> = self
-            .brokers
-            .members
-            .iter()
-            .map(|m| config_file(&self.brokers, m))
-            .collect();
-        for (broker, config) in self.brokers.members.iter().zip(&configs) {
-            self.settings(broker).write(config)?;
+        let mut configs = Vec::new();
+        for broker in &self.brokers.members {
+            let config = config_file(&self.brokers, broker);
+            self.settings(broker).write(&config)?;
+            configs.push((broker.id, config));
         }
-        let configs = configs.iter().map(PathBuf::as_path);
-        let started = start_all(&self.brokers.version, configs, &self.brokers.jvm_arguments())?;
-        self.running = self.brokers.members.iter().map(|m| m.id).zip(started).collect();
-        Ok(())
+        self.running
+            .start(&self.brokers.version, configs, &self.brokers.jvm_arguments())
     }
 
     /// Starts one broker with these settings.
@@ -188,10 +182,9 @@ impl LegacyCluster {
     pub(crate) fn start_broker(&mut self, broker: &Broker, settings: &Properties) -> anyhow::Result<()> {
         let config = config_file(&self.brokers, broker);
         settings.write(&config)?;
-        let mut started = Kafka::spawn(&self.brokers.version, &config, &self.brokers.jvm_arguments())?;
-        started.wait_until_ready()?;
-        self.running.insert(broker.id, started);
-        Ok(())
+        let configs = [(broker.id, config)];
+        self.running
+            .start(&self.brokers.version, configs, &self.brokers.jvm_arguments())
     }
 
     /// Stops one broker.
@@ -200,7 +193,7 @@ impl LegacyCluster {
     ///
     /// Fails if the broker is not running or does not stop.
     pub(crate) fn stop_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
-        self.take_broker(broker)?.stop()
+        self.running.remove(broker.id)?.stop().map(drop)
     }
 
     /// Rolls the brokers to a newer version, calling `wait` after each. They keep the old inter-broker
@@ -227,13 +220,12 @@ impl LegacyCluster {
     ///
     /// Fails if a broker does not stop.
     pub fn stop_brokers(&mut self) -> anyhow::Result<()> {
-        let brokers = std::mem::take(&mut self.running).into_values().collect();
         match self.shutdown {
-            Shutdown::Controlled => stop_all(brokers)?,
+            Shutdown::Controlled => self.running.stop_all()?,
             Shutdown::Abrupt => {
                 // Pause ZooKeeper until the slowest broker has exited, so that no controller sees one leave.
                 self.zookeeper.pause()?;
-                stop_all(brokers)?;
+                self.running.stop_all()?;
                 self.zookeeper.resume()?;
             }
         }
@@ -246,13 +238,8 @@ impl LegacyCluster {
     ///
     /// Fails if the broker is not running or ZooKeeper does not respond.
     pub(crate) fn kill_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
-        self.take_broker(broker)?.kill()?;
+        self.running.remove(broker.id)?.kill()?;
         self.wait_until_deregistered(std::slice::from_ref(broker))
-    }
-
-    fn take_broker(&mut self, broker: &Broker) -> anyhow::Result<Kafka> {
-        let running = self.running.remove(&broker.id);
-        running.with_context(|| format!("broker {} is not running in ZooKeeper mode", broker.id))
     }
 
     /// Waits until the brokers are deregistered, which takes until session expiry after an unclean exit.

@@ -1,7 +1,7 @@
 //! Runs a program as a direct child, so that signals reach it, with its output in a file.
 
 use std::fs::File;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
@@ -15,6 +15,9 @@ use crate::clock::{now, pause};
 
 /// Poll interval of waits.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Timeout for a server to start.
+const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Marker of a Rust panic in a process's output.
 const PANICKED: &str = " panicked at ";
@@ -117,6 +120,25 @@ impl Process {
             }
             pause(POLL_INTERVAL);
         }
+    }
+
+    /// Waits until the process has logged `text`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the process exits first, or after two minutes.
+    pub fn wait_until_logged(&mut self, text: &str) -> anyhow::Result<()> {
+        self.wait_until(START_TIMEOUT, |output| Ok(output.contains(text)))
+    }
+
+    /// Waits until `port` accepts connections.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the process exits first, or after two minutes.
+    pub fn wait_until_listening(&mut self, port: u16) -> anyhow::Result<()> {
+        let address = (Ipv4Addr::LOCALHOST, port);
+        self.wait_until(START_TIMEOUT, |_| Ok(TcpStream::connect(address).is_ok()))
     }
 
     /// Returns the process id.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use assert_cmd::Command;
-use kraft_bridge_harness::{Kafka, Properties, free_port};
+use kraft_bridge_harness::{Nodes, Process, Properties, free_port, kafka};
 
 use super::dump::PROGRAM;
 
@@ -27,7 +27,7 @@ pub(crate) enum Voters {
 pub(crate) struct Controllers {
     pub(crate) dir: tempfile::TempDir,
     ports: [u16; 3],
-    running: Vec<(i64, Kafka)>,
+    running: Nodes,
 }
 
 impl Controllers {
@@ -36,21 +36,20 @@ impl Controllers {
         let mut controllers = Controllers {
             dir: tempfile::tempdir().unwrap(),
             ports: std::array::from_fn(|_| free_port().unwrap()),
-            running: Vec::new(),
+            running: Nodes::default(),
         };
-        for id in 1..=3 {
+        let mut running = Nodes::default();
+        let configs = (1..=3).map(|id: usize| {
             let listener = format!("CONTROLLER://{}", controllers.addresses()[id - 1]);
             let settings = controllers
                 .settings(id, "controller", voters)
                 .with("listeners", listener);
             let initial = (voters == Voters::Dynamic).then(|| controllers.initial_controllers());
             let config = controllers.format(id, &settings, release, initial.as_deref());
-            let node = Kafka::spawn(version, &config, &[]).unwrap();
-            controllers.running.push((i64::try_from(id).unwrap(), node));
-        }
-        for (_, node) in &mut controllers.running {
-            node.wait_until_ready().unwrap();
-        }
+            (i32::try_from(id).unwrap(), config)
+        });
+        running.start(version, configs, &[]).unwrap();
+        controllers.running = running;
         controllers
     }
 
@@ -68,12 +67,12 @@ impl Controllers {
     }
 
     pub(crate) fn kill(&mut self, id: i64) {
-        let index = self.running.iter().position(|(node, _)| *node == id).unwrap();
-        self.running.remove(index).1.kill().unwrap();
+        let id = i32::try_from(id).unwrap();
+        self.running.remove(id).unwrap().kill().unwrap();
     }
 
     /// Starts a broker, which joins the quorum as an observer.
-    pub(crate) fn start_broker(&self, id: usize, version: &str, release: &str, voters: Voters) -> Kafka {
+    pub(crate) fn start_broker(&self, id: usize, version: &str, release: &str, voters: Voters) -> Process {
         let listener = format!("CLIENTS://127.0.0.1:{}", free_port().unwrap());
         let settings = self
             .settings(id, "broker", voters)
@@ -84,9 +83,7 @@ impl Controllers {
                 "CONTROLLER:PLAINTEXT,CLIENTS:PLAINTEXT",
             );
         let config = self.format(id, &settings, release, None);
-        let mut broker = Kafka::spawn(version, &config, &[]).unwrap();
-        broker.wait_until_ready().unwrap();
-        broker
+        kafka::start(version, &config, &[]).unwrap()
     }
 
     fn settings(&self, id: usize, role: &str, voters: Voters) -> Properties {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use kraft_bridge_harness::{Call, Kafka, Properties, Tool, Tools, free_port, keystore};
+use kraft_bridge_harness::{Call, Process, Properties, Tool, Tools, free_port, kafka, keystore};
 
 /// Password of all key stores and trust stores.
 pub(crate) const STORE_PASSWORD: &str = "made-up-secret";
@@ -36,7 +36,7 @@ pub(crate) struct Node {
     pub(crate) dir: tempfile::TempDir,
     ports: Vec<u16>,
     tools: Tools,
-    running: Option<Kafka>,
+    running: Option<Process>,
 }
 
 impl Node {
@@ -54,8 +54,7 @@ impl Node {
             config.display()
         );
         tools.call(Tool::Storage, &format).unwrap();
-        let mut running = Kafka::spawn(version, &config, &[]).unwrap();
-        running.wait_until_ready().unwrap();
+        let running = kafka::start(version, &config, &[]).unwrap();
         let node = Node {
             dir,
             ports,

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use kraft_bridge_harness::{Kafka, Product, kafka, libs};
+use kraft_bridge_harness::{Process, Product, kafka, libs};
 
 /// Starts a broker and waits until it is ready. The first word of `arguments` is its file in `dir`.
-pub(super) fn start(dir: &Path, release: &str, arguments: &str) -> Kafka {
+pub(super) fn start(dir: &Path, release: &str, arguments: &str) -> Process {
     let jars = format!("{}/*", libs(Product::Kafka, release).unwrap().display());
     let classes = dir.join("classes");
     compile(dir, &jars, &classes);
@@ -24,8 +24,8 @@ pub(super) fn start(dir: &Path, release: &str, arguments: &str) -> Kafka {
         }
     }
     command.args(words).current_dir(dir);
-    let mut broker = Kafka::spawn_command(&format!("Kafka {release}"), command, &config).unwrap();
-    broker.wait_until_ready().unwrap();
+    let mut broker = kafka::spawn(command, &config).unwrap();
+    broker.wait_until_logged(kafka::STARTED).unwrap();
     broker
 }
 

@@ -104,8 +104,7 @@ impl Side {
             kafka::command(release.version, &config, &[]).unwrap()
         };
         let mut process = Process::start(name, command, &dir.path().join("out")).unwrap();
-        let listens = |_: &str| Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok());
-        process.wait_until(START_TIMEOUT, listens).unwrap();
+        process.wait_until_listening(port).unwrap();
         let segment = data.join("__cluster_metadata-0/00000000000000000000.log");
         let connection = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).unwrap();
         connection.set_nodelay(true).unwrap();

@@ -12,7 +12,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Kafka, Product, free_port, libs};
+use kraft_bridge_harness::{Process, Product, free_port, kafka, libs};
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::control::{ControlRecord, LeaderChange, LeaderChangeVoter};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
@@ -67,9 +67,8 @@ impl Node {
     }
 
     /// Runs Kafka on the directory until it is ready, ends it with `stop`, and checks its output for errors.
-    fn run_jvm(&self, stop: fn(Kafka) -> anyhow::Result<()>) {
-        let mut kafka = Kafka::spawn(self.version, &self.config, &[]).unwrap();
-        kafka.wait_until_ready().unwrap();
+    fn run_jvm<T>(&self, stop: fn(Process) -> anyhow::Result<T>) {
+        let kafka = kafka::start(self.version, &self.config, &[]).unwrap();
         let output = kafka.output().unwrap();
         stop(kafka).unwrap();
         // Log4j 2 prints this for a Log4j 1 configuration, but continues.
@@ -183,7 +182,7 @@ fn end_offset(mut batches: &[u8]) -> Offset {
 
 fn alternate_with_kafka(version: &'static str) {
     let node = Node::formatted(version);
-    node.run_jvm(Kafka::kill);
+    node.run_jvm(Process::kill);
 
     let mut log = node.log();
     let kafka_bytes = bytes(&log);
@@ -201,7 +200,7 @@ fn alternate_with_kafka(version: &'static str) {
         }
     }
 
-    node.run_jvm(Kafka::stop);
+    node.run_jvm(Process::stop);
 
     let mut log = node.log();
     assert!(
@@ -214,7 +213,7 @@ fn alternate_with_kafka(version: &'static str) {
     // Drop without closing, as in a crash.
     drop(log);
 
-    node.run_jvm(Kafka::stop);
+    node.run_jvm(Process::stop);
 
     let log = node.log();
     assert!(

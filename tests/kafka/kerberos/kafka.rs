@@ -1,7 +1,7 @@
 //! Apache Kafka's client against the controller listener, and the client against Apache Kafka's listener.
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Call, Kafka, Properties, Tool, Tools, free_port};
+use kraft_bridge_harness::{Call, Properties, Tool, Tools, free_port, kafka};
 
 use super::realm::{LONG, Realm, fails, run, succeeds};
 
@@ -55,8 +55,7 @@ fn client_authenticates_to_kafka_as_the_configured_principal() {
         realm.kdc.jvm_option(),
         format!("-Djava.security.auth.login.config={jaas}"),
     ];
-    let mut controller = Kafka::spawn(KAFKA_NEWEST, &config, &options).unwrap();
-    controller.wait_until_ready().unwrap();
+    let _controller = kafka::start(KAFKA_NEWEST, &config, &options).unwrap();
 
     succeeds(realm.status(port, &alice.login_module(), "kafka"));
     fails(

@@ -1,14 +1,10 @@
 //! An Apache Kafka broker on the quorum, exercised with Kafka's tools and clients.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use kraft_bridge_harness::{Call, Process, Properties, Tool, free_port, kafka};
 
 use super::quorum::{BROKER, Quorum};
-
-/// Startup timeout.
-const START_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Maximum number of listings until a deleted topic must be gone.
 const DELETION_POLLS: u32 = 10;
@@ -47,19 +43,13 @@ impl Broker {
             .write(&client)
             .unwrap();
         let command = kafka::command(quorum.case.release.version, &config, &[]).unwrap();
-        let process = Process::start("the broker", command, &config.with_extension("out")).unwrap();
-        let mut broker = Broker {
+        let mut process = Process::start("the broker", command, &config.with_extension("out")).unwrap();
+        process.wait_until_logged(kafka::STARTED).unwrap();
+        Broker {
             process,
             port,
             client,
-        };
-        broker.wait_until_started();
-        broker
-    }
-
-    fn wait_until_started(&mut self) {
-        let started = |output: &str| Ok(output.contains("started (kafka.server.Kafka"));
-        self.process.wait_until(START_TIMEOUT, started).unwrap();
+        }
     }
 
     /// Shuts the broker down gracefully. A controller must be active.

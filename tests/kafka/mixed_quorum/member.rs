@@ -1,16 +1,11 @@
 //! One controller of a mixed quorum, and its output across restarts.
 
-use std::net::{Ipv4Addr, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
 
 use kraft_bridge_harness::{Process, kafka, process};
 
 use crate::PROGRAM;
-
-/// Timeout for the listener to accept connections.
-const START_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The implementation that runs a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,10 +63,7 @@ impl Member {
     /// Starts the process without waiting for it.
     pub(crate) fn spawn(&mut self) {
         assert!(self.running.is_none(), "node {} is already running", self.id);
-        let output = self.config.with_extension("out");
-        drop(std::fs::remove_file(&output));
-        let name = format!("node {} ({:?})", self.id, self.kind);
-        self.running = Some(Process::start(&name, self.command(), &output).unwrap());
+        self.running = Some(kafka::spawn(self.command(), &self.config).unwrap());
     }
 
     fn command(&self) -> Command {
@@ -92,14 +84,12 @@ impl Member {
     /// Waits until the listener accepts connections.
     pub(crate) fn wait_until_listening(&mut self) {
         let port = self.port;
-        let listens = |_: &str| Ok(TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok());
-        self.process().wait_until(START_TIMEOUT, listens).unwrap();
+        self.process().wait_until_listening(port).unwrap();
     }
 
     /// Waits until the node has logged `text`.
     pub(crate) fn wait_until_logged(&mut self, text: &str) {
-        let is_logged = |output: &str| Ok(output.contains(text));
-        self.process().wait_until(START_TIMEOUT, is_logged).unwrap();
+        self.process().wait_until_logged(text).unwrap();
     }
 
     fn process(&mut self) -> &mut Process {

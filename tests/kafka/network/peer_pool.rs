@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
-use kraft_bridge_harness::{Kafka, Properties, Tool, Tools, free_port, keystore};
+use kraft_bridge_harness::{Process, Properties, Tool, Tools, free_port, kafka, keystore};
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -31,7 +31,7 @@ struct JvmController {
     _dir: tempfile::TempDir,
     config: PathBuf,
     endpoint: Endpoint,
-    process: Kafka,
+    process: Process,
 }
 
 impl JvmController {
@@ -48,8 +48,7 @@ impl JvmController {
             config.display()
         );
         Tools::new(version).unwrap().call(Tool::Storage, &format).unwrap();
-        let mut process = Kafka::spawn(version, &config, &[]).unwrap();
-        process.wait_until_ready().unwrap();
+        let process = kafka::start(version, &config, &[]).unwrap();
         let host = "127.0.0.1".to_owned();
         JvmController {
             _dir: dir,

@@ -41,9 +41,7 @@ impl Case {
     /// Starts the controllers.
     pub(crate) fn start_controllers(&self, cluster: &mut KraftCluster) {
         if self.use_bridge {
-            cluster
-                .start_controllers_with(serve, "Controller started")
-                .unwrap();
+            cluster.start_controllers_with(serve).unwrap();
         } else {
             cluster.start_controllers().unwrap();
         }

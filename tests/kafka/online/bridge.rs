@@ -14,7 +14,7 @@ use crate::verify::support::{
 /// Three kraft-bridge controllers.
 pub(crate) const BRIDGE: Migrator = Migrator {
     count: 3,
-    program: Some((serve, "Controller started")),
+    program: Some(serve),
     dual_write_message: "ZooKeeper is in sync with the metadata log",
 };
 

@@ -69,7 +69,7 @@ fn live_cluster_is_migrated_broker_by_broker() {
         let downtime = Duration::from_secs(1);
         cluster
             .kraft
-            .kill_and_restart_controller(controller, downtime, serve_with_http, "Controller started")
+            .kill_and_restart_controller(controller, downtime, serve_with_http)
             .unwrap();
     }
     by_tools::assert_no_false_differences(&cluster, Duration::from_secs(10), 2);
@@ -163,12 +163,9 @@ fn assert_preflight_rejects_wrong_chroot(cluster: &mut DualWrite) {
     let wrong = correct.replace(&cluster.legacy.connect(), &cluster.legacy.zookeeper.address);
     for (config, expected) in [(wrong, 1), (correct, 0)] {
         std::fs::write(&file, config).unwrap();
-        let restarted = cluster.kraft.kill_and_restart_controller(
-            2,
-            Duration::ZERO,
-            serve_with_http,
-            "Controller started",
-        );
+        let restarted = cluster
+            .kraft
+            .kill_and_restart_controller(2, Duration::ZERO, serve_with_http);
         restarted.unwrap();
         let reported = wait_for(Duration::from_mins(1), || {
             let (status, report) = run_with_zk(cluster, "preflight", &["--target"]);

@@ -13,7 +13,7 @@ use super::bridge::{BRIDGE, run_json, serve};
 
 /// kraft-bridge controllers with JSON logs and an HTTP endpoint.
 pub(crate) const MONITORED: Migrator = Migrator {
-    program: Some((serve_with_http, "Controller started")),
+    program: Some(serve_with_http),
     ..BRIDGE
 };
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
-use kraft_bridge_harness::{Call, Kafka, Properties, Tool, Tools, free_port};
+use kraft_bridge_harness::{Call, Process, Properties, Tool, Tools, free_port, kafka};
 use kraft_bridge_metadata::release::MetadataVersion;
 
 use crate::PROGRAM;
@@ -48,7 +48,7 @@ fn format_node(dir: &Path, role: &str, id: i32, listener: &str, controller_port:
 }
 
 /// Starts a controller, and a broker that listens on `address`.
-fn start(dir: &Path, address: &str) -> [Kafka; 2] {
+fn start(dir: &Path, address: &str) -> [Process; 2] {
     let port = free_port().unwrap();
     let config = format_node(
         dir,
@@ -62,11 +62,10 @@ fn start(dir: &Path, address: &str) -> [Kafka; 2] {
         .args(["serve", "--config"])
         .arg(&config)
         .env("RUST_LOG", "info");
-    let mut controller = Kafka::spawn_command("the controller", serve, &config).unwrap();
+    let mut controller = kafka::spawn(serve, &config).unwrap();
     controller.wait_until_logged("Became active controller").unwrap();
     let config = format_node(dir, "broker", 2, &format!("PLAINTEXT://{address}"), port);
-    let mut broker = Kafka::spawn(KAFKA_NEWEST, &config, &[]).unwrap();
-    broker.wait_until_ready().unwrap();
+    let broker = kafka::start(KAFKA_NEWEST, &config, &[]).unwrap();
     [broker, controller]
 }
 

@@ -8,7 +8,7 @@ use kraft_bridge_config::oauth::BrokerOAuth;
 use kraft_bridge_harness::controllers::{self, Program};
 use kraft_bridge_harness::oauth::{CLIENT_SECRET, PACKAGE};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{IdentityProvider, Kafka, Process, Properties, free_port};
+use kraft_bridge_harness::{IdentityProvider, Process, Properties, free_port, kafka};
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::rpc::AnyResponse;
 
@@ -85,15 +85,14 @@ fn brokers_reauthenticate_across_token_expiry_and_key_rotation() {
     let mut command = Program::KraftBridge(PROGRAM).command(&configs[0]).unwrap();
     command.env("RUST_LOG", "info,kraft_bridge_network=debug");
     let mut controller = Process::start("the controller", command, &dir.join("controller.out")).unwrap();
-    controllers::wait_until_listening(&mut controller, port).unwrap();
+    controller.wait_until_listening(port).unwrap();
 
     for (id, version) in [(1, KAFKA_3_9), (2, KAFKA_NEWEST)] {
         // Only the controller meets an unknown key. Kafka 4.4 validates its own token, and keeps using the old
         // one until it has reloaded the keys.
         provider.rotate_key().unwrap();
         let config = broker(&dir.join(version), id, port, secured(&provider));
-        let mut broker = Kafka::spawn(version, &config, &[provider.jvm_argument()]).unwrap();
-        broker.wait_until_ready().unwrap();
+        let broker = kafka::start(version, &config, &[provider.jvm_argument()]).unwrap();
         let (start, issued) = (controller.output().unwrap().len(), provider.tokens_issued());
         let has_renewed = |log: &str| {
             Ok(log[start..].matches("Client re-authenticated").count() >= 6
@@ -113,8 +112,7 @@ fn brokers_reauthenticate_across_token_expiry_and_key_rotation() {
 async fn send_requests(version: &str, settings: Properties, jvm_arguments: &[String], duration: Duration) {
     let (dir, port) = (tempfile::tempdir().unwrap(), free_port().unwrap());
     let config = controller(dir.path(), port, settings);
-    let mut kafka = Kafka::spawn(version, &config, jvm_arguments).unwrap();
-    kafka.wait_until_ready().unwrap();
+    let _kafka = kafka::start(version, &config, jvm_arguments).unwrap();
     let (peers, _lost) =
         PeerPool::new(&KafkaConfig::load(&config).unwrap().quorum_client().unwrap()).unwrap();
     let peer = format!("127.0.0.1:{port}").parse().unwrap();
@@ -166,9 +164,10 @@ async fn default_validator_accepts_the_unsecured_token() {
 fn newest_kafka_does_not_start_with_the_reported_settings() {
     let provider = IdentityProvider::start(TIMEOUT).unwrap();
     let fails = |config: &Path, jvm_argument: String, message: &str| -> BrokerOAuth {
-        let mut kafka = Kafka::spawn(KAFKA_NEWEST, config, &[jvm_argument]).unwrap();
-        kafka.wait_until_logged(message).unwrap();
-        kafka.wait_until_ready().unwrap_err();
+        let command = kafka::command(KAFKA_NEWEST, config, &[jvm_argument]).unwrap();
+        let mut process = kafka::spawn(command, config).unwrap();
+        process.wait_until_logged(message).unwrap();
+        process.wait_until_logged(kafka::STARTED).unwrap_err();
         KafkaConfig::load(config).unwrap().broker_oauth()
     };
     let dir = tempfile::tempdir().unwrap();

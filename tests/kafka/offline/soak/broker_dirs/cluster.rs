@@ -1,16 +1,15 @@
 //! Two plaintext brokers, first in ZooKeeper mode and then in KRaft mode on the same directories.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_harness::kafka::stop_all;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{
-    Call, Kafka, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port, wait_for,
+    Call, Nodes, Process, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port,
+    kafka, wait_for,
 };
 
 /// Timeout of every wait.
@@ -27,8 +26,8 @@ pub(crate) struct Cluster {
     pub(crate) zookeeper: Zookeeper,
     /// The source arguments of kraft-bridge; initially the live ensemble.
     pub(crate) source: Vec<String>,
-    controller: Option<Kafka>,
-    pub(crate) brokers: BTreeMap<usize, Kafka>,
+    controller: Option<Process>,
+    pub(crate) brokers: Nodes,
 }
 
 impl Cluster {
@@ -55,7 +54,7 @@ impl Cluster {
             version,
             ports: [(); 3].map(|()| free_port().unwrap()),
             controller: None,
-            brokers: BTreeMap::new(),
+            brokers: Nodes::default(),
         };
         cluster.configure(old, new);
         cluster
@@ -139,24 +138,18 @@ impl Cluster {
     }
 
     /// Starts brokers, in KRaft mode if the controller is running.
-    pub(crate) fn start(&mut self, ids: &[usize]) {
+    pub(crate) fn start(&mut self, ids: &[i32]) {
         let (mode, version) = match self.controller {
             Some(_) => ("new", TARGET),
             None => ("old", self.version),
         };
-        for id in ids {
-            let config = self.path(&format!("{mode}-{id}.properties"));
-            let broker = Kafka::spawn(version, &config, &[]).unwrap();
-            self.brokers.insert(*id, broker);
-        }
-        for broker in self.brokers.values_mut() {
-            broker.wait_until_ready().unwrap();
-        }
+        let config = |id: &i32| (*id, self.dir.join(format!("{mode}-{id}.properties")));
+        self.brokers.start(version, ids.iter().map(config), &[]).unwrap();
     }
 
     /// Sends SIGTERM to these brokers at the same time, and waits until they have stopped.
-    pub(crate) fn stop(&mut self, ids: &[usize]) {
-        stop_all(ids.iter().map(|id| self.brokers.remove(id).unwrap()).collect()).unwrap();
+    pub(crate) fn stop(&mut self, ids: &[i32]) {
+        self.brokers.stop(ids).unwrap();
     }
 
     /// Stops both brokers while ZooKeeper is paused, so that the ISRs stay complete. Needs controlled
@@ -181,14 +174,13 @@ impl Cluster {
         })
         .unwrap();
         self.kraft_bridge(&["migrate"], "controller.properties");
-        let mut controller = Kafka::spawn(TARGET, &self.path("controller.properties"), &[]).unwrap();
-        controller.wait_until_ready().unwrap();
+        let controller = kafka::start(TARGET, &self.path("controller.properties"), &[]).unwrap();
         self.controller = Some(controller);
     }
 
     /// Kills the brokers and the controller.
     pub(crate) fn kill(&mut self) {
-        self.brokers.clear();
+        self.brokers = Nodes::default();
         self.controller = None;
     }
 

@@ -73,7 +73,7 @@ fn migrate(cluster: &mut Cluster) {
 fn records_after_failover(cluster: &mut Cluster) -> usize {
     cluster.start(&[2]);
     cluster.start(&[1]);
-    let follower = cluster.brokers.get_mut(&1).unwrap();
+    let follower = cluster.brokers.get_mut(1).unwrap();
     follower.wait_until_logged("Truncating to").unwrap();
     cluster.stop(&[2]);
     let contents = cluster.witness(&["await 1 120 leaders", "contents"]);

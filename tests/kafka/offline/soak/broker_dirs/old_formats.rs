@@ -124,7 +124,7 @@ fn check_replication(cluster: &mut Cluster) {
     let arguments = format!("--execute --reassignment-json-file {}", file.display());
     cluster.tool(Tool::Reassign, &arguments);
 
-    let follower = cluster.brokers.get_mut(&2).unwrap();
+    let follower = cluster.brokers.get_mut(2).unwrap();
     follower
         .wait_until_logged("Partition untreated-0 marked as failed")
         .unwrap();

@@ -69,9 +69,8 @@ fn restored_strays_serve_all_messages() {
 
     assert_eq!(cluster.witness(&["await 2 120 isr", "contents"]), before);
     cluster.verify(0);
-    for broker in cluster.brokers.values() {
-        assert!(!broker.output().unwrap().contains("Truncating to offset 0"));
-    }
+    let output = cluster.brokers.output().unwrap();
+    assert!(!output.contains("Truncating to offset 0"));
     let after = cluster.witness(&["produce orders 1 100 1", "produce old 1 100 1", "contents"]);
     assert_eq!(records(&after, "o"), 3003);
 }

@@ -85,7 +85,7 @@ fn inject_faults(cluster: &mut KraftCluster, stopped: &StoppedCluster, duration:
     while rounds == 0 || now() - start < duration {
         for index in 0..3 {
             cluster
-                .kill_and_restart_controller(index, DOWNTIME, serve, "Controller started")
+                .kill_and_restart_controller(index, DOWNTIME, serve)
                 .unwrap();
             kills += 1;
             pause(FAULT_INTERVAL);

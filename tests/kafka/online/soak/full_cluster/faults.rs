@@ -132,9 +132,7 @@ fn restart_servers(cluster: &mut DualWrite, is_selected: impl Fn(usize) -> bool,
 }
 
 fn restart_controller(cluster: &mut DualWrite, index: usize, downtime: Duration) {
-    let result = cluster
-        .kraft
-        .kill_and_restart_controller(index, downtime, serve, "Controller started");
+    let result = cluster.kraft.kill_and_restart_controller(index, downtime, serve);
     result.unwrap();
 }
 

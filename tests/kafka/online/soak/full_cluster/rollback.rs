@@ -197,7 +197,7 @@ fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
     for controller in 0..3 {
         let kraft = &mut cluster.kraft;
         kraft
-            .kill_and_restart_controller(controller, Duration::ZERO, serve, "Controller started")
+            .kill_and_restart_controller(controller, Duration::ZERO, serve)
             .unwrap();
     }
     cluster.legacy.zookeeper.resume().unwrap();
@@ -244,7 +244,7 @@ fn wait_for_full_isr(cluster: &DualWrite) {
 fn assert_rolled_back_log_is_unusable(cluster: &mut DualWrite) {
     let kraft = &mut cluster.kraft;
     kraft.stop_controllers().unwrap();
-    kraft.start_controllers_with(serve, "Controller started").unwrap();
+    kraft.start_controllers_with(serve).unwrap();
     kraft
         .wait_for_controller_log(ROLLED_BACK_MESSAGE, TIMEOUT)
         .unwrap();

@@ -57,7 +57,7 @@ impl Case {
 
 /// Controllers that authenticate to ZooKeeper with the brokers' JAAS file.
 const AUTHENTICATED: Migrator = Migrator {
-    program: Some((serve_with_jaas, "Controller started")),
+    program: Some(serve_with_jaas),
     ..BRIDGE
 };
 
@@ -106,7 +106,7 @@ pub(crate) fn migrate_under_load(case: &Case) {
     for controller in 0..cluster.controllers.len() {
         let downtime = Duration::ZERO;
         cluster
-            .kill_and_restart_controller(controller, downtime, serve, "Controller started")
+            .kill_and_restart_controller(controller, downtime, serve)
             .unwrap();
     }
     if let Some(version) = case.to {

@@ -157,9 +157,7 @@ fn assert_newest_metadata_version(brokers: &Brokers) {
 fn start_controller(cluster: &mut KraftCluster) {
     let brokers = cluster.brokers.clone();
     let serve = |config: &Path| controller_command(&brokers, "serve", config);
-    cluster
-        .start_controllers_with(serve, "Controller started")
-        .unwrap();
+    cluster.start_controllers_with(serve).unwrap();
 }
 
 /// Stops the controller, and checks its log before the next start replaces it.

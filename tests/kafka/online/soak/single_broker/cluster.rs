@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{
-    Kafka, Process, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port,
+    Process, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port, kafka,
     wait_for,
 };
 use serde_json::Value;
@@ -34,7 +34,7 @@ pub(crate) struct Cluster {
     pub(crate) controller_settings: Properties,
     plain_port: u16,
     controller_port: u16,
-    broker: Option<Kafka>,
+    broker: Option<Process>,
     controller: Option<Process>,
 }
 
@@ -88,8 +88,7 @@ impl Cluster {
         if let Some(broker) = self.broker.take() {
             broker.stop().unwrap();
         }
-        let mut broker = Kafka::spawn(release, &self.broker_config(mode), &[]).unwrap();
-        broker.wait_until_ready().unwrap();
+        let broker = kafka::start(release, &self.broker_config(mode), &[]).unwrap();
         self.broker = Some(broker);
     }
 
