@@ -6,10 +6,10 @@ use std::process::Command;
 
 use anyhow::{Context, ensure};
 
-use crate::{Process, Properties, kafka};
+use crate::{Process, Properties, QuorumConfig, Voters, kafka};
 
 /// Node id of the first controller. Ids are consecutive and do not overlap with broker ids.
-const FIRST_ID: usize = 3000;
+const FIRST_ID: i32 = 3000;
 
 /// Writes a configuration file with the extra `settings` for each port and formats each log directory.
 pub fn format(
@@ -20,21 +20,12 @@ pub fn format(
     release: &str,
     settings: &Properties,
 ) -> anyhow::Result<Vec<PathBuf>> {
-    let ids = FIRST_ID..;
-    let voters = ids.clone().zip(ports);
-    let voters: Vec<String> = voters
-        .map(|(id, port)| format!("{id}@127.0.0.1:{port}"))
-        .collect();
-    let voters = voters.join(",");
-    let configs = ids.zip(ports).map(|(id, port)| {
+    let voters = (FIRST_ID..).zip(ports.iter().copied());
+    let quorum = QuorumConfig::new(Voters::Static, "127.0.0.1", voters.clone());
+    let configs = voters.map(|(id, _)| {
         let config = dir.join(format!("{id}.properties"));
-        Properties::new()
-            .with("process.roles", "controller")
-            .with("node.id", id)
-            .with("controller.listener.names", "CONTROLLER")
-            .with("listeners", format!("CONTROLLER://127.0.0.1:{port}"))
-            .with("controller.quorum.voters", &voters)
-            .with("log.dirs", dir.join(format!("node-{id}")).display())
+        quorum
+            .controller(id, &dir.join(format!("node-{id}")))
             .with("broker.session.timeout.ms", 600_000)
             .and(settings.clone())
             .write(&config)?;

@@ -21,9 +21,10 @@ use crate::brokers::{Broker, release};
 use crate::clock::{now, pause};
 use crate::fill::fill;
 use crate::kafka;
-use crate::kraft::{KraftCluster, Voters};
+use crate::kraft::KraftCluster;
 use crate::legacy::{ENCODER_SECRET, LegacyCluster, Shutdown};
 use crate::properties::Properties;
+use crate::quorum::Voters;
 use crate::tools::{Tool, Tools};
 use crate::versions::KAFKA_3_9;
 

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use anyhow::Context;
 
-use crate::Properties;
 use crate::install::{Product, libs};
 use crate::kafka::{STARTED, command_with, spawn};
 use crate::process::free_port;
+use crate::{Properties, QuorumConfig};
 
 /// Options for fast startup and low memory use.
 pub(crate) const FAST_STARTUP: [&str; 3] = ["-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
@@ -55,12 +55,9 @@ fn create_archive(version: &str, archive: &Path) -> anyhow::Result<()> {
         .write(&logs.join("meta.properties"))?;
     let config = dir.path().join("node.properties");
     let listeners = format!("PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}");
-    Properties::new()
-        .with("process.roles", "broker,controller")
-        .with("node.id", 1)
+    QuorumConfig::single(1, controller)
+        .node("broker,controller", 1)
         .with("listeners", listeners)
-        .with("controller.listener.names", "CONTROLLER")
-        .with("controller.quorum.voters", format!("1@127.0.0.1:{controller}"))
         .with("log.dirs", logs.display())
         .write(&config)?;
     let new_archive = dir.path().join("classes.jsa");

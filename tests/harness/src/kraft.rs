@@ -11,18 +11,10 @@ use crate::clock::{now, pause};
 use crate::nodes::Nodes;
 use crate::process::{free_port, tail};
 use crate::properties::Properties;
+use crate::quorum::{QuorumConfig, Voters};
 
 /// Logged by a kraft-bridge controller that has started.
 const BRIDGE_STARTED: &str = "Controller started";
-
-/// The kind of voter configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Voters {
-    /// `controller.quorum.voters`
-    Static,
-    /// KIP-853: `controller.quorum.bootstrap.servers`, with the voter set in the log.
-    Dynamic,
-}
 
 /// A controller's id, port and files.
 #[derive(Clone, Debug)]
@@ -103,12 +95,12 @@ impl KraftCluster {
 
     /// Returns the `host:port` list of the controller listeners.
     pub fn controller_addresses(&self) -> String {
-        let addresses: Vec<_> = self.controllers.iter().map(|c| self.address(c)).collect();
-        addresses.join(",")
+        self.quorum().addresses().join(",")
     }
 
-    fn address(&self, controller: &Controller) -> String {
-        self.brokers.security.address(controller.port)
+    fn quorum(&self) -> QuorumConfig {
+        let ports = self.controllers.iter().map(|c| (c.id, c.port));
+        QuorumConfig::new(self.voters, self.brokers.security.host, ports)
     }
 
     /// Starts all controllers.
@@ -266,22 +258,8 @@ impl KraftCluster {
 
     /// Returns the settings that controllers and brokers share.
     pub(crate) fn quorum_settings(&self) -> Properties {
-        let (key, list) = match self.voters {
-            Voters::Static => (
-                "controller.quorum.voters",
-                self.controllers
-                    .iter()
-                    .map(|c| format!("{}@{}", c.id, self.address(c)))
-                    .collect::<Vec<_>>(),
-            ),
-            Voters::Dynamic => (
-                "controller.quorum.bootstrap.servers",
-                vec![self.controller_addresses()],
-            ),
-        };
-        Properties::new()
-            .with(key, list.join(","))
-            .with("controller.listener.names", "CONTROLLER")
+        self.quorum()
+            .settings()
             .with(
                 "authorizer.class.name",
                 "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -293,14 +271,11 @@ impl KraftCluster {
     pub(crate) fn controller_settings(&self, controller: &Controller) -> Properties {
         let security = &self.brokers.security;
         self.quorum_settings()
-            .with("process.roles", "controller")
-            .with("node.id", controller.id)
-            .with("listeners", format!("CONTROLLER://{}", self.address(controller)))
+            .and(self.quorum().controller(controller.id, &controller.log_dir))
             .with(
                 "listener.security.protocol.map",
                 format!("CONTROLLER:{}", security.controller_protocol),
             )
-            .with("log.dirs", controller.log_dir.display())
             .and(security.controller.clone())
     }
 
@@ -308,8 +283,7 @@ impl KraftCluster {
         self.brokers
             .settings(broker)
             .and(self.quorum_settings())
-            .with("process.roles", "broker")
-            .with("node.id", broker.id)
+            .and(self.quorum().node("broker", broker.id))
             .with(
                 "listener.security.protocol.map",
                 self.brokers.security.protocol_map(),

@@ -8,6 +8,8 @@
 //! non-Java client. [`Znodes`] edits ZooKeeper directly, [`Proxy`] cuts connections, and [`describe()`]
 //! collects the output of Kafka's tools. [`Kdc`] is a Kerberos realm, and [`IdentityProvider`] issues
 //! OAuth tokens. [`HookedCluster`] is a secured cluster that `kraft-bridge apply --hook` can migrate.
+//!
+//! A test that needs another shape of cluster configures it with [`QuorumConfig`] and runs it with [`Nodes`].
 
 pub mod brokers;
 pub mod churn;
@@ -33,6 +35,7 @@ mod old_tools;
 pub mod process;
 pub mod properties;
 pub mod proxy;
+mod quorum;
 pub mod rpc;
 pub mod secured;
 pub mod security;
@@ -62,6 +65,7 @@ pub use old_tools::OldTools;
 pub use process::{Process, free_port, wait_for};
 pub use properties::Properties;
 pub use proxy::Proxy;
+pub use quorum::{QuorumConfig, Voters};
 pub use security::Security;
 pub use snapshot::assert_snapshot;
 pub use stopped::{StoppedCluster, ZkPartitionState};

@@ -9,7 +9,8 @@ mod node;
 mod records;
 mod status;
 
-use controllers::{Controllers, Voters};
+use controllers::Controllers;
+use kraft_bridge_harness::Voters;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
 use leaders::Follower;
 use node::Node;

@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use kraft_bridge_harness::{Call, Process, Properties, Tool, Tools, free_port, kafka, keystore};
+use kraft_bridge_harness::{
+    Call, Process, Properties, QuorumConfig, Tool, Tools, free_port, kafka, keystore,
+};
 
 /// Password of all key stores and trust stores.
 pub(crate) const STORE_PASSWORD: &str = "made-up-secret";
@@ -102,11 +104,9 @@ fn settings(dir: &Path, ports: &[u16]) -> Properties {
     };
     let module = |kind: &str, rest: &str| format!("org.apache.kafka.common.security.{kind} required {rest};");
     let users = "user_admin=\"admin-password\" user_alice=\"alice-password\"";
-    Properties::new()
-        .with("process.roles", "broker,controller")
-        .with("node.id", 1)
+    QuorumConfig::single(1, ports[0])
+        .node("broker,controller", 1)
         .with("controller.listener.names", "CONTROLLER,TLS,PASSWORDS,SCRAM")
-        .with("controller.quorum.voters", format!("1@127.0.0.1:{}", ports[0]))
         .with("inter.broker.listener.name", "CLIENTS")
         .with(
             "listeners",

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use assert_cmd::Command;
-use kraft_bridge_harness::{Call, Properties, Tool, Tools};
+use kraft_bridge_harness::{Call, Properties, Tool, Tools, Voters};
 use serde_json::Value;
 
-use super::controllers::{Controllers, Voters};
+use super::controllers::Controllers;
 use super::dump::PROGRAM;
 
-const BROKER: usize = 11;
+const BROKER: i32 = 11;
 
 /// Returns the JSON output of `status`, or its stderr if it fails.
 pub(crate) fn status(quorum: &str, command_config: Option<&Path>) -> Result<Value, String> {
@@ -79,7 +79,7 @@ pub(crate) fn assert_matches_kafka_tool(
     release: &str,
     voters: Voters,
 ) {
-    let _broker = controllers.start_broker(BROKER, version, release, voters);
+    let _broker = controllers.start_broker(BROKER, version, release);
     let uri = controllers.uri();
     let before = status(&uri, None).unwrap();
     let kafka = KafkaStatus::query(version, &controllers.addresses().join(","));

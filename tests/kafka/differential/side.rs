@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::process::tail;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE, controller_api_versions};
-use kraft_bridge_harness::{Process, Properties, free_port, kafka, pause};
+use kraft_bridge_harness::{Process, Properties, QuorumConfig, free_port, kafka, pause};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_metadata::release;
@@ -202,17 +202,9 @@ fn settings(port: u16, data: &std::path::Path, permissions: Permissions) -> Prop
         Permissions::SuperUser => "User:ANONYMOUS",
         Permissions::Unauthorized | Permissions::ByAcls => "User:other",
     };
-    Properties::new()
-        .with("process.roles", "controller")
-        .with("node.id", CONTROLLER)
-        .with("controller.listener.names", "CONTROLLER")
-        .with("listeners", format!("CONTROLLER://127.0.0.1:{port}"))
+    QuorumConfig::single(CONTROLLER.0, port)
+        .controller(CONTROLLER.0, data)
         .with("listener.security.protocol.map", "CONTROLLER:PLAINTEXT")
-        .with(
-            "controller.quorum.voters",
-            format!("{CONTROLLER}@127.0.0.1:{port}"),
-        )
-        .with("log.dirs", data.display())
         .with(
             "authorizer.class.name",
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

@@ -13,7 +13,9 @@ use std::time::Duration;
 
 use assert_cmd::Command as Program;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
-use kraft_bridge_harness::{Process, Product, free_port, libs, output_with_timeout, process};
+use kraft_bridge_harness::{
+    Process, Product, QuorumConfig, Voters, free_port, libs, output_with_timeout, process,
+};
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
 use kraft_bridge_migration::znode::{Stat, Znode, ZnodeSink};
@@ -103,15 +105,6 @@ fn capture(path: &Path) {
     writer.finish(&summary).unwrap();
 }
 
-/// Source of the voter set.
-#[derive(Clone, Copy, Debug)]
-enum Voters {
-    /// Each controller's configuration file.
-    Static,
-    /// The log (KIP-853).
-    Dynamic,
-}
-
 /// A controller whose log directory was created by `migrate`.
 struct Controller {
     dir: tempfile::TempDir,
@@ -122,19 +115,14 @@ impl Controller {
     fn migrated(release: &str, voters: Voters) -> Controller {
         let dir = tempfile::tempdir().unwrap();
         let port = free_port().unwrap();
-        let quorum = match voters {
-            Voters::Static => format!("controller.quorum.voters=3000@127.0.0.1:{port}"),
-            Voters::Dynamic => format!("controller.quorum.bootstrap.servers=127.0.0.1:{port}"),
-        };
         let config = dir.path().join("controller.properties");
-        let text = format!(
-            "process.roles=controller\nnode.id=3000\ncontroller.listener.names=CONTROLLER\n\
-             listeners=CONTROLLER://127.0.0.1:{port}\nlog.dirs={}\n{quorum}\n\
-             metadata.log.max.record.bytes.between.snapshots=1\n\
-             authorizer.class.name=\ndelegation.token.secret.key=made-up\n",
-            dir.path().join("data").display()
-        );
-        fs::write(&config, text).unwrap();
+        QuorumConfig::new(voters, "127.0.0.1", [(3000, port)])
+            .controller(3000, &dir.path().join("data"))
+            .with("metadata.log.max.record.bytes.between.snapshots", 1)
+            .with("authorizer.class.name", "")
+            .with("delegation.token.secret.key", "made-up")
+            .write(&config)
+            .unwrap();
         let znodes = dir.path().join("capture");
         capture(&znodes);
         Program::new(crate::PROGRAM)

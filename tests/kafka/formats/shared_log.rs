@@ -12,7 +12,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Process, Product, free_port, kafka, libs};
+use kraft_bridge_harness::{Process, Product, QuorumConfig, free_port, kafka, libs};
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::control::{ControlRecord, LeaderChange, LeaderChangeVoter};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Timestamp, Uuid};
@@ -52,13 +52,8 @@ impl Node {
         format_empty(&format).unwrap();
         let port = free_port().unwrap();
         let config = dir.path().join("controller.properties");
-        let text = format!(
-            "process.roles=controller\nnode.id={NODE}\ncontroller.listener.names=CONTROLLER\n\
-             listeners=CONTROLLER://127.0.0.1:{port}\ncontroller.quorum.voters={NODE}@127.0.0.1:{port}\n\
-             log.dirs={}\n",
-            data.display()
-        );
-        fs::write(&config, text).unwrap();
+        let settings = QuorumConfig::single(NODE.0, port).controller(NODE.0, &data);
+        settings.write(&config).unwrap();
         Node { dir, config, version }
     }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_harness::{Kdc, Keytab, Process, Properties, free_port};
+use kraft_bridge_harness::{Kdc, Keytab, Process, Properties, QuorumConfig, Voters, free_port};
 
 use crate::PROGRAM;
 
@@ -82,22 +82,13 @@ impl Realm {
 
     /// Returns the settings of controller `id`, in a quorum whose nodes 1, 2, … listen on `ports`.
     pub(super) fn settings(&self, id: usize, ports: &[u16]) -> Properties {
-        let voters: Vec<String> = (1..)
-            .zip(ports)
-            .map(|(id, port)| format!("{id}@localhost:{port}"))
-            .collect();
-        Properties::new()
-            .with("process.roles", "controller")
-            .with("node.id", id)
-            .with("controller.quorum.voters", voters.join(","))
-            .with("controller.listener.names", "CONTROLLER")
-            .with("listeners", format!("CONTROLLER://localhost:{}", ports[id - 1]))
+        QuorumConfig::new(Voters::Static, "localhost", (1..).zip(ports.iter().copied()))
+            .controller(i32::try_from(id).unwrap(), &self.path(&format!("data-{id}")))
             .with(
                 "listener.security.protocol.map",
                 "CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT",
             )
             .with("sasl.kerberos.service.name", "kafka")
-            .with("log.dirs", self.path(&format!("data-{id}")).display())
     }
 
     /// Writes a controller's configuration file, formats its directory, and returns the file.

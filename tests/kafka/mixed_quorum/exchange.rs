@@ -4,12 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use kraft_bridge_harness::{Call, Tool, pause};
+use kraft_bridge_harness::{Call, Tool, Voters, pause};
 
 use super::broker::Broker;
 use super::faults::VOTERS;
 use super::logs::files;
-use super::quorum::{Case, Quorum, Release, Voters};
+use super::quorum::{Case, Quorum, Release};
 use super::teardown::stop_and_verify;
 
 /// Bytes between snapshots: about what an idle leader commits in ten seconds.

@@ -3,12 +3,12 @@
 use std::fs;
 use std::time::Duration;
 
-use kraft_bridge_harness::{Tool, pause};
+use kraft_bridge_harness::{Tool, Voters, pause};
 
 use super::broker::Broker;
 use super::leaders::make_leader;
 use super::member::Implementation;
-use super::quorum::{Case, Quorum, Voters};
+use super::quorum::{Case, Quorum};
 use super::teardown::stop_and_verify;
 
 /// Longer than every quorum timeout.

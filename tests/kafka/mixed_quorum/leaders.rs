@@ -3,12 +3,12 @@
 use std::process::Command;
 use std::time::Duration;
 
-use kraft_bridge_harness::pause;
+use kraft_bridge_harness::{Voters, pause};
 use serde_json::Value;
 
 use super::broker::Broker;
 use super::faults::VOTERS;
-use super::quorum::{Case, Quorum, Release, Voters};
+use super::quorum::{Case, Quorum, Release};
 use super::teardown::stop_and_verify;
 use crate::PROGRAM;
 

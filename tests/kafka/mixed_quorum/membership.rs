@@ -1,9 +1,11 @@
 //! Adds and removes voters (KIP-853) with Kafka's tool: kraft-bridge under a Kafka leader, and the reverse.
 
+use kraft_bridge_harness::Voters;
+
 use super::faults::{VOTERS, add_controller, directory_id, remove_controller};
 use super::leaders::make_leader;
 use super::member::Implementation;
-use super::quorum::{Case, Quorum, Release, Voters};
+use super::quorum::{Case, Quorum, Release};
 use super::teardown::stop_and_verify;
 
 const BRIDGE: i32 = 1;

@@ -20,7 +20,8 @@ mod stable_leader;
 mod teardown;
 mod watch;
 
-use quorum::{Case, NEWEST, V3_9, Voters};
+use kraft_bridge_harness::Voters;
+use quorum::{Case, NEWEST, V3_9};
 
 #[test]
 fn static_quorum_with_kafka_3_9_survives_faults() {

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
-use kraft_bridge_harness::{Properties, Tool, Tools, free_port};
+use kraft_bridge_harness::{Properties, QuorumConfig, Tool, Tools, Voters, free_port};
 use tempfile::TempDir;
 
 use super::fault_scan;
@@ -12,11 +12,6 @@ use super::member::{Implementation, Member};
 use crate::PROGRAM;
 
 pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
-const DIRECTORIES: [&str; 3] = [
-    "3Db5QLSqSZieL3rJBUUegA",
-    "Yk3vWq1xTLa0hM6tPz8sCg",
-    "ISIjJCUmJygpKissLS4vMA",
-];
 /// Node id of the broker, if the test has one.
 pub(crate) const BROKER: i32 = 11;
 
@@ -39,15 +34,6 @@ pub(crate) const NEWEST: Release = Release {
     version: KAFKA_NEWEST,
     name: NEWEST_RELEASE,
 };
-
-/// The kind of voter configuration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Voters {
-    /// In the configuration files (kraft.version 0).
-    Static,
-    /// In the log (KIP-853, kraft.version 1).
-    Dynamic,
-}
 
 /// Composition and configuration of a quorum.
 #[derive(Clone, Debug)]
@@ -129,10 +115,10 @@ impl Quorum {
         for (id, kind) in (1..).zip(quorum.case.kinds) {
             quorum.add_member(id, kind);
         }
-        for index in 0..quorum.members.len() {
-            quorum.write_config(&quorum.members[index]);
-            let initial = (quorum.case.voters == Voters::Dynamic).then(|| quorum.initial_controllers());
-            quorum.format_member(&quorum.members[index], initial.as_deref());
+        let initial = quorum.config().initial_controllers();
+        for member in &quorum.members {
+            quorum.write_config(member);
+            quorum.format_member(member, Some(&initial));
         }
         quorum
     }
@@ -199,36 +185,13 @@ impl Quorum {
 
     /// Returns the settings that every node has.
     pub(crate) fn settings(&self, id: i32, role: &str) -> Properties {
-        let voters: Vec<&Member> = self.members.iter().filter(|member| member.id <= 3).collect();
-        let (key, list): (_, Vec<String>) = match self.case.voters {
-            Voters::Static => (
-                "controller.quorum.voters",
-                voters
-                    .iter()
-                    .map(|voter| format!("{}@{}", voter.id, address(voter)))
-                    .collect(),
-            ),
-            Voters::Dynamic => (
-                "controller.quorum.bootstrap.servers",
-                voters.iter().map(|voter| address(voter)).collect(),
-            ),
-        };
-        Properties::new()
-            .with("process.roles", role)
-            .with("node.id", id)
-            .with("controller.listener.names", "CONTROLLER")
-            .with(key, list.join(","))
-            .and(self.case.settings.clone())
+        self.config().node(role, id).and(self.case.settings.clone())
     }
 
-    fn initial_controllers(&self) -> String {
-        let initial: Vec<String> = self
-            .members
-            .iter()
-            .zip(DIRECTORIES)
-            .map(|(member, directory)| format!("{}@{}:{directory}", member.id, address(member)))
-            .collect();
-        initial.join(",")
+    fn config(&self) -> QuorumConfig {
+        let voters = self.members.iter().filter(|member| member.id <= 3);
+        let ports = voters.map(|voter| (voter.id, voter.port));
+        QuorumConfig::new(self.case.voters, "127.0.0.1", ports)
     }
 
     /// Formats a node's directory.

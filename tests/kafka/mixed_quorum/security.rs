@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
-use kraft_bridge_harness::{Properties, Tool, keystore};
+use kraft_bridge_harness::{Properties, Tool, Voters, keystore};
 use tempfile::TempDir;
 
 use super::broker::Broker;
 use super::faults::VOTERS;
-use super::quorum::{Case, Quorum, Release, Voters};
+use super::quorum::{Case, Quorum, Release};
 use super::teardown::stop_and_verify;
 
 /// Password of all key stores and trust stores.

@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
-use kraft_bridge_harness::pause;
+use kraft_bridge_harness::{Voters, pause};
 
 use super::broker::Broker;
 use super::faults::wipe_and_restart;
 use super::leaders::make_leader;
-use super::quorum::{Case, Quorum, Release, Voters};
+use super::quorum::{Case, Quorum, Release};
 use super::teardown::stop_and_verify;
 
 const BRIDGE: i32 = 1;

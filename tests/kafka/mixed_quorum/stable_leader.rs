@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use kraft_bridge_harness::{Tool, pause};
+use kraft_bridge_harness::{Tool, Voters, pause};
 
 use super::broker::Broker;
 use super::faults::VOTERS;
 use super::leaders::make_leader;
 use super::member::Implementation;
-use super::quorum::{BROKER, Case, Quorum, Release, Voters, address};
+use super::quorum::{BROKER, Case, Quorum, Release, address};
 use super::teardown::stop_and_verify;
 
 /// The kraft-bridge node that leads.

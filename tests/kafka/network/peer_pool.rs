@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
-use kraft_bridge_harness::{Process, Properties, Tool, Tools, free_port, kafka, keystore};
+use kraft_bridge_harness::{Process, Properties, QuorumConfig, Tool, Tools, free_port, kafka, keystore};
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::{ConnectionLost, Lane, PeerPool};
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -65,11 +65,9 @@ fn settings(dir: &Path, port: u16) -> Properties {
     keystore::create_for_localhost(&store, PASSWORD, KEY_PASSWORD).unwrap();
     keystore::create_truststore(&trust, &store, PASSWORD).unwrap();
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-    Properties::new()
-        .with("process.roles", "controller")
-        .with("node.id", 1)
+    QuorumConfig::single(1, port)
+        .node("controller", 1)
         .with("controller.listener.names", "QUORUM")
-        .with("controller.quorum.voters", format!("1@127.0.0.1:{port}"))
         .with("listeners", format!("QUORUM://127.0.0.1:{port}"))
         .with("listener.security.protocol.map", "QUORUM:SASL_SSL")
         .with("log.dirs", dir.join("data").display())

@@ -3,8 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use kraft_bridge_harness::kraft::Voters;
-use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster, release};
+use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster, Voters, release};
 
 use crate::fresh_dir;
 

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use kraft_bridge_harness::{Tool, pause};
+use kraft_bridge_harness::{Tool, Voters, pause};
 
 use crate::mixed_quorum::faults::{
     VOTERS, add_controller, directory_id, kill_and_restart, remove_controller,
 };
 use crate::mixed_quorum::leaders::make_leader;
 use crate::mixed_quorum::member::Implementation;
-use crate::mixed_quorum::quorum::{Case, NEWEST, Quorum, Voters};
+use crate::mixed_quorum::quorum::{Case, NEWEST, Quorum};
 use crate::mixed_quorum::teardown::stop_and_verify;
 
 const BRIDGE: i32 = 1;

@@ -1,8 +1,10 @@
 //! Controllers that require mutual TLS.
 
+use kraft_bridge_harness::Voters;
+
 use crate::mixed_quorum::broker::Broker;
 use crate::mixed_quorum::faults::{VOTERS, kill_and_restart};
-use crate::mixed_quorum::quorum::{Case, Quorum, Release, Voters};
+use crate::mixed_quorum::quorum::{Case, Quorum, Release};
 use crate::mixed_quorum::security::{authorized, stores};
 use crate::mixed_quorum::teardown::stop_and_verify;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
-use kraft_bridge_harness::{Call, Process, Properties, Tool, Tools, free_port, kafka};
+use kraft_bridge_harness::{Call, Process, QuorumConfig, Tool, Tools, free_port, kafka};
 use kraft_bridge_metadata::release::MetadataVersion;
 
 use crate::PROGRAM;
@@ -23,16 +23,10 @@ const ACLS: [(&str, &str, &str, &str); 5] = [
 /// Formats a node at a metadata version without ranges, and returns its configuration file.
 fn format_node(dir: &Path, role: &str, id: i32, listener: &str, controller_port: u16) -> PathBuf {
     let config = dir.join(format!("{role}.properties"));
-    Properties::new()
-        .with("process.roles", role)
-        .with("node.id", id)
+    QuorumConfig::single(1, controller_port)
+        .node(role, id)
         .with("listeners", listener)
         .with("log.dirs", dir.join(role).display())
-        .with("controller.listener.names", "CONTROLLER")
-        .with(
-            "controller.quorum.voters",
-            format!("1@127.0.0.1:{controller_port}"),
-        )
         .with(
             "authorizer.class.name",
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",

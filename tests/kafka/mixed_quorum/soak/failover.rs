@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use kraft_bridge_harness::churn::{acknowledged, contradictions};
-use kraft_bridge_harness::{Churn, Load, Tool, pause};
+use kraft_bridge_harness::{Churn, Load, Tool, Voters, pause};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::{
     ConfigResource, MetadataRecord, RegisterBrokerRecord, RegisterControllerRecord,
@@ -16,7 +16,7 @@ use crate::mixed_quorum::broker::Broker;
 use crate::mixed_quorum::faults::VOTERS;
 use crate::mixed_quorum::leaders::make_leader;
 use crate::mixed_quorum::logs::files;
-use crate::mixed_quorum::quorum::{BROKER, Case, Quorum, Release, Voters};
+use crate::mixed_quorum::quorum::{BROKER, Case, Quorum, Release};
 use crate::mixed_quorum::teardown::stop_and_verify;
 
 const TOPIC: &str = "under-load";

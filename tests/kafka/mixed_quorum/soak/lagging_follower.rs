@@ -5,13 +5,13 @@
 use std::fs;
 use std::time::Duration;
 
-use kraft_bridge_harness::pause;
+use kraft_bridge_harness::{Voters, pause};
 
 use crate::mixed_quorum::broker::Broker;
 use crate::mixed_quorum::faults::VOTERS;
 use crate::mixed_quorum::leaders::make_leader;
 use crate::mixed_quorum::logs::LogBytes;
-use crate::mixed_quorum::quorum::{Case, Quorum, Release, Voters};
+use crate::mixed_quorum::quorum::{Case, Quorum, Release};
 use crate::mixed_quorum::teardown::stop_and_verify;
 
 const BRIDGE: i32 = 1;

@@ -13,8 +13,10 @@ mod failover;
 mod lagging_follower;
 mod retired;
 
+use kraft_bridge_harness::Voters;
+
 use crate::mixed_quorum::member::Implementation;
-use crate::mixed_quorum::quorum::{Case, NEWEST, Release, V3_9, Voters};
+use crate::mixed_quorum::quorum::{Case, NEWEST, Release, V3_9};
 use crate::mixed_quorum::{exchange, faults, leaders, membership, security, snapshots, stable_leader};
 
 /// Runs a scenario for both releases and both kinds of quorum.

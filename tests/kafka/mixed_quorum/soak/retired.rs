@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
-use kraft_bridge_harness::{Tool, wait_for};
+use kraft_bridge_harness::{Tool, Voters, wait_for};
 use serde_json::Value;
 
 use crate::mixed_quorum::fault_scan::assert_no_faults;
 use crate::mixed_quorum::faults::{add_controller, directory_id, remove_controller};
 use crate::mixed_quorum::member::Implementation;
-use crate::mixed_quorum::quorum::{Case, NEWEST, Quorum, Release, V3_9, Voters};
+use crate::mixed_quorum::quorum::{Case, NEWEST, Quorum, Release, V3_9};
 
 const BRIDGE: i32 = 1;
 const REPLACEMENT: i32 = 4;

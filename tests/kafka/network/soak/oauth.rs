@@ -8,7 +8,7 @@ use kraft_bridge_config::oauth::BrokerOAuth;
 use kraft_bridge_harness::controllers::{self, Program};
 use kraft_bridge_harness::oauth::{CLIENT_SECRET, PACKAGE};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{IdentityProvider, Process, Properties, free_port, kafka};
+use kraft_bridge_harness::{IdentityProvider, Process, Properties, QuorumConfig, free_port, kafka};
 use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::rpc::AnyResponse;
 
@@ -32,7 +32,7 @@ fn secured(provider: &IdentityProvider) -> Properties {
 }
 
 /// Writes the files of an Apache Kafka node in `dir`, and returns the path of its configuration.
-fn node(dir: &Path, id: u16, settings: Properties) -> PathBuf {
+fn node(dir: &Path, id: i32, settings: Properties) -> PathBuf {
     let logs = dir.join("logs");
     std::fs::create_dir_all(&logs).unwrap();
     let meta = Properties::new()
@@ -42,35 +42,22 @@ fn node(dir: &Path, id: u16, settings: Properties) -> PathBuf {
         .write(&logs.join("meta.properties"))
         .unwrap();
     let config = dir.join("node.properties");
-    let settings = settings.with("node.id", id).with("log.dirs", logs.display());
-    settings
-        .with("controller.listener.names", "CONTROLLER")
-        .write(&config)
-        .unwrap();
+    settings.with("log.dirs", logs.display()).write(&config).unwrap();
     config
 }
 
 fn controller(dir: &Path, port: u16, settings: Properties) -> PathBuf {
     let settings = settings
-        .with("process.roles", "controller")
+        .and(QuorumConfig::single(1, port).node("controller", 1))
         .with("listeners", format!("CONTROLLER://127.0.0.1:{port}"))
-        .with("controller.quorum.voters", format!("1@127.0.0.1:{port}"))
         .with("controller.quorum.request.timeout.ms", TIMEOUT.as_millis());
     node(dir, 1, settings)
 }
 
-fn broker(dir: &Path, id: u16, controller_port: u16, settings: Properties) -> PathBuf {
-    let settings = settings
-        .with("process.roles", "broker")
-        .with(
-            "listeners",
-            format!("PLAINTEXT://127.0.0.1:{}", free_port().unwrap()),
-        )
-        .with(
-            "controller.quorum.voters",
-            format!("3000@127.0.0.1:{controller_port}"),
-        );
-    node(dir, id, settings)
+fn broker(dir: &Path, id: i32, controller_port: u16, settings: Properties) -> PathBuf {
+    let listener = format!("PLAINTEXT://127.0.0.1:{}", free_port().unwrap());
+    let broker = QuorumConfig::single(3000, controller_port).node("broker", id);
+    node(dir, id, settings.and(broker).with("listeners", listener))
 }
 
 #[test]

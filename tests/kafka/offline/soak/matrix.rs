@@ -4,9 +4,8 @@
 //! ./test soak matrix
 //! ```
 
-use kraft_bridge_harness::Shutdown;
-use kraft_bridge_harness::kraft::Voters;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+use kraft_bridge_harness::{Shutdown, Voters};
 
 use super::old_releases;
 use crate::offline::migration::Case;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{
-    Call, Nodes, Process, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port,
-    kafka, wait_for,
+    Call, Nodes, Process, Product, Properties, QuorumConfig, Tool, Tools, Znodes, Zookeeper,
+    ZookeeperOptions, free_port, kafka, wait_for,
 };
 
 /// Timeout of every wait.
@@ -63,9 +63,8 @@ impl Cluster {
     /// Writes all configuration files.
     pub(crate) fn configure(&self, old: &Properties, new: &Properties) {
         let write = |file: &str, settings: Properties| settings.write(&self.path(file)).unwrap();
-        let quorum = Properties::new()
-            .with("controller.listener.names", "CONTROLLER")
-            .with("controller.quorum.voters", format!("3000@{}", self.address(0)))
+        let quorum = QuorumConfig::single(3000, self.ports[0]);
+        let kraft = Properties::new()
             .with("authorizer.class.name", "")
             .with("broker.session.timeout.ms", 30_000)
             .with("auto.leader.rebalance.enable", false);
@@ -90,21 +89,16 @@ impl Cluster {
                 zookeeper_mode.and(common.clone()).and(old.clone()),
             );
             let kraft_mode = quorum
-                .clone()
-                .with("node.id", id)
-                .with("process.roles", "broker")
+                .node("broker", i32::try_from(id).unwrap())
+                .and(kraft.clone())
                 .and(self.listener(id));
             write(
                 &format!("new-{id}.properties"),
                 kraft_mode.and(common).and(new.clone()),
             );
         }
-        let controller = quorum
-            .with("node.id", 3000)
-            .with("process.roles", "controller")
-            .with("listeners", format!("CONTROLLER://{}", self.address(0)))
-            .with("log.dirs", self.path("data/controller").display());
-        write("controller.properties", controller);
+        let controller = quorum.controller(3000, &self.path("data/controller"));
+        write("controller.properties", controller.and(kraft));
         let client = Properties::new()
             .with(
                 "bootstrap.servers",

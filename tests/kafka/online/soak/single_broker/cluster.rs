@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{
-    Process, Product, Properties, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port, kafka,
-    wait_for,
+    Process, Product, Properties, QuorumConfig, Tool, Tools, Znodes, Zookeeper, ZookeeperOptions, free_port,
+    kafka, wait_for,
 };
 use serde_json::Value;
 
@@ -113,10 +113,7 @@ impl Cluster {
                 .with("zookeeper.connect", self.connect("/kafka"))
                 .with("broker.id", 1),
             Mode::Migration => self.migration_settings("/kafka").with("broker.id", 1),
-            Mode::Kraft => self
-                .quorum_settings()
-                .with("process.roles", "broker")
-                .with("node.id", 1),
+            Mode::Kraft => self.quorum_settings().and(self.voters().node("broker", 1)),
         };
         let path = self.dir.join(format!("broker-{mode:?}.properties"));
         settings.and(mode_settings).write(&path).unwrap();
@@ -127,13 +124,7 @@ impl Cluster {
     pub(crate) fn controller_config(&self, chroot: &str) -> PathBuf {
         let path = self.dir.join("controller.properties");
         self.migration_settings(chroot)
-            .with("process.roles", "controller")
-            .with("node.id", 3000)
-            .with(
-                "listeners",
-                format!("CONTROLLER://127.0.0.1:{}", self.controller_port),
-            )
-            .with("log.dirs", self.dir.join("controller").display())
+            .and(self.voters().controller(3000, &self.dir.join("controller")))
             .and(self.controller_settings.clone())
             .write(&path)
             .unwrap();
@@ -191,17 +182,15 @@ impl Cluster {
         output
     }
 
+    fn voters(&self) -> QuorumConfig {
+        QuorumConfig::single(3000, self.controller_port)
+    }
+
     fn quorum_settings(&self) -> Properties {
-        Properties::new()
-            .with(
-                "controller.quorum.voters",
-                format!("3000@127.0.0.1:{}", self.controller_port),
-            )
-            .with("controller.listener.names", "CONTROLLER")
-            .with(
-                "listener.security.protocol.map",
-                "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-            )
+        self.voters().settings().with(
+            "listener.security.protocol.map",
+            "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+        )
     }
 
     fn migration_settings(&self, chroot: &str) -> Properties {
