@@ -37,9 +37,29 @@ mod verify;
 mod zookeeper;
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// Path of the binary.
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
+
+/// Id of the clusters that start in KRaft mode.
+const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
+
+/// Runs `kraft-bridge format` for [`CLUSTER_ID`] with this configuration file, which must succeed.
+fn format_storage(config: &Path, release: &str, arguments: &[&str]) {
+    let mut command = assert_cmd::Command::new(PROGRAM);
+    command.args(["format", "--cluster-id", CLUSTER_ID, "--release-version", release]);
+    command.arg("--config").arg(config).args(arguments);
+    command.assert().success();
+}
+
+/// Returns the command that runs a kraft-bridge controller with this configuration file.
+fn serve(config: &Path) -> Command {
+    let mut command = Command::new(PROGRAM);
+    command.args(["serve", "--config"]).arg(config);
+    command.env("RUST_LOG", "info");
+    command
+}
 
 /// Returns a path in the target directory, after removing anything that exists there.
 ///

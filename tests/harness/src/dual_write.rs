@@ -135,7 +135,7 @@ impl DualWrite {
     ///
     /// Fails if a directory cannot be formatted or a controller does not start.
     pub fn start_new_quorum(&mut self) -> anyhow::Result<()> {
-        let cluster_id = self.cluster_id()?;
+        let cluster_id = self.legacy.znodes().cluster_id()?;
         for controller in &self.kraft.controllers {
             if controller.log_dir.exists() {
                 // Left over from a previous attempt.
@@ -351,18 +351,6 @@ impl DualWrite {
         let settings = self.legacy.settings(broker);
         self.legacy.stop_broker(broker)?;
         self.legacy.start_broker(broker, &settings)
-    }
-
-    /// Reads the cluster id from ZooKeeper.
-    fn cluster_id(&self) -> anyhow::Result<String> {
-        let text = self.legacy.znodes().get("/cluster/id")?;
-        let id = text
-            .split("\"id\":\"")
-            .nth(1)
-            .and_then(|rest| rest.split('"').next());
-        Ok(id
-            .with_context(|| format!("/cluster/id contains no id: {text}"))?
-            .to_owned())
     }
 
     /// Returns the additional settings that a node needs during the migration.

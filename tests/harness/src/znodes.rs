@@ -1,6 +1,6 @@
 //! Reads and modifies znodes directly, bypassing Kafka.
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
@@ -45,6 +45,16 @@ impl Znodes {
     /// Fails if the znode does not exist.
     pub fn get(&self, path: &str) -> anyhow::Result<String> {
         Ok(self.run(&["get", path])?.trim_end_matches('\n').to_owned())
+    }
+
+    /// Returns the cluster id.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `/cluster/id` is missing or malformed.
+    pub fn cluster_id(&self) -> anyhow::Result<String> {
+        let znode: serde_json::Value = serde_json::from_str(&self.get("/cluster/id")?)?;
+        Ok(znode["id"].as_str().context("/cluster/id has no id")?.to_owned())
     }
 
     /// Returns the sorted names of a znode's children.

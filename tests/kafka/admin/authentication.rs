@@ -5,8 +5,9 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_harness::{Properties, keystore};
 
 use super::dump::{dump, dump_with, of_type};
-use super::node::{CLUSTER_ID, Node, STORE_PASSWORD, STORES};
+use super::node::{Node, STORE_PASSWORD, STORES};
 use super::status::status;
+use crate::CLUSTER_ID;
 
 fn config(protocol: &str) -> Properties {
     Properties::new()

@@ -2,12 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use assert_cmd::Command;
 use kraft_bridge_harness::{Nodes, Process, Properties, QuorumConfig, Voters, free_port, kafka};
 
-use super::dump::PROGRAM;
-
-const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
+use crate::format_storage;
 
 /// Nodes 1, 2 and 3.
 pub(crate) struct Controllers {
@@ -73,13 +70,6 @@ impl Controllers {
 fn configure(dir: &Path, id: i32, settings: &Properties, release: &str, arguments: &[&str]) -> PathBuf {
     let config = dir.join(format!("{id}.properties"));
     settings.write(&config).unwrap();
-    let mut format = Command::new(PROGRAM);
-    format.args(["format", "--cluster-id", CLUSTER_ID, "--release-version", release]);
-    format
-        .arg("--config")
-        .arg(&config)
-        .args(arguments)
-        .assert()
-        .success();
+    format_storage(&config, release, arguments);
     config
 }

@@ -7,10 +7,10 @@ use kraft_bridge_harness::{
     Call, Process, Properties, QuorumConfig, Tool, Tools, free_port, kafka, keystore,
 };
 
+use crate::CLUSTER_ID;
+
 /// Password of all key stores and trust stores.
 pub(crate) const STORE_PASSWORD: &str = "made-up-secret";
-/// Id of the node's cluster.
-pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 
 /// Listeners: name, protocol.
 const LISTENERS: [(&str, &str); 5] = [

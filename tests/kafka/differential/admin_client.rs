@@ -19,7 +19,8 @@ use kraft_bridge_harness::{Call, Tool, Tools};
 use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersion, RequestHeader};
 use kraft_bridge_protocol::wire::Reader;
 
-use super::side::{CLUSTER_ID, Release, Side};
+use super::side::{Release, Side};
+use crate::CLUSTER_ID;
 
 const METADATA: i16 = 3;
 /// The only version of Metadata that the relay supports.

@@ -7,7 +7,8 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{BrokerEpoch, NodeId, Offset, Uuid};
 
 use super::generator::{BROKERS, Generator, RequestBuilder};
-use super::side::{CLUSTER_ID, Release, Side, newest_metadata_version};
+use super::side::{Release, Side, newest_metadata_version};
+use crate::CLUSTER_ID;
 
 /// The only broker that shuts down when brokers cannot be re-registered (Kafka 4).
 const LAST_BROKER: i32 = *BROKERS.end();

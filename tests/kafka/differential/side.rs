@@ -6,7 +6,6 @@ use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
-use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::process::tail;
@@ -20,9 +19,8 @@ use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, Api};
 use kraft_bridge_protocol::{NodeId, Offset};
 use tempfile::TempDir;
 
-use crate::PROGRAM;
+use crate::{format_storage, serve};
 
-pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 /// Node id of the controller.
 pub(crate) const CONTROLLER: NodeId = NodeId(3000);
 const START_TIMEOUT: Duration = Duration::from_secs(90);
@@ -88,18 +86,9 @@ impl Side {
         let config = dir.path().join("controller.properties");
         let data = dir.path().join("data");
         settings(port, &data, permissions).write(&config).unwrap();
-        let mut format = Command::new(PROGRAM);
-        format.args([
-            "format",
-            "--cluster-id",
-            CLUSTER_ID,
-            "--release-version",
-            release.name,
-        ]);
-        let formatted = format.arg("--config").arg(&config).output().unwrap();
-        assert!(formatted.status.success(), "{formatted:?}");
+        format_storage(&config, release.name, &[]);
         let command = if is_bridge {
-            bridge_command(&config)
+            serve(&config)
         } else {
             kafka::command(release.version, &config, &[]).unwrap()
         };
@@ -224,13 +213,6 @@ fn settings(port: u16, data: &std::path::Path, permissions: Permissions) -> Prop
         .with("broker.session.timeout.ms", 3_600_000)
         .with("auto.leader.rebalance.enable", false)
         .with("controller.quorum.append.linger.ms", 0)
-}
-
-fn bridge_command(config: &std::path::Path) -> Command {
-    let mut command = Command::new(PROGRAM);
-    command.arg("serve").arg("--config").arg(config);
-    command.env("RUST_LOG", "info");
-    command
 }
 
 /// Returns the API versions that both kraft-bridge and the release support.

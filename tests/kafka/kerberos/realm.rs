@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use kraft_bridge_harness::{Kdc, Keytab, Process, Properties, QuorumConfig, Voters, free_port};
 
-use crate::PROGRAM;
+use crate::{CLUSTER_ID, PROGRAM};
 
-pub(super) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// A ticket lifetime that outlasts a test, and one that a test waits for.
 pub(super) const LONG: Duration = Duration::from_hours(1);

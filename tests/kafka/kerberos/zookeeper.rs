@@ -6,7 +6,8 @@ use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{Keytab, Product, Zookeeper, free_port, wait_for};
 use zookeeper_client::{Acl, Acls, AuthId, CreateMode, Permission};
 
-use super::realm::{CLUSTER_ID, LONG, Realm, SHORT, TIMEOUT, fails, run, succeeds, wait_for_log};
+use super::realm::{LONG, Realm, SHORT, TIMEOUT, fails, run, succeeds, wait_for_log};
+use crate::CLUSTER_ID;
 use crate::zookeeper::common::{Server, Writer, start};
 
 /// Starts a server. Returns it and its address, with the host name of its principal.

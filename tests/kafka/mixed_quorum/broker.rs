@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_harness::{Call, Process, Properties, Tool, free_port, kafka};
 
 use super::quorum::{BROKER, Quorum};
+use crate::format_storage;
 
 /// Maximum number of listings until a deleted topic must be gone.
 const DELETION_POLLS: u32 = 10;
@@ -35,7 +36,7 @@ impl Broker {
             .write(&config)
             .unwrap();
         if !data.exists() {
-            quorum.format_with(&config, &[]);
+            format_storage(&config, quorum.case.release.name, &[]);
         }
         let client = dir.join("client.properties");
         Properties::new()

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use kraft_bridge_harness::{Process, kafka, process};
 
-use crate::PROGRAM;
+use crate::serve;
 
 /// The implementation that runs a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,8 +70,7 @@ impl Member {
         match self.kind {
             Implementation::Kafka(version) => kafka::command(version, &self.config, &[]).unwrap(),
             Implementation::Bridge { keeps_leadership } => {
-                let mut command = Command::new(PROGRAM);
-                command.arg("serve").arg("--config").arg(&self.config);
+                let mut command = serve(&self.config);
                 if !keeps_leadership {
                     command.arg("--resign-when-elected");
                 }

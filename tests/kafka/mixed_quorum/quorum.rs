@@ -1,7 +1,6 @@
 //! A quorum of three kraft-bridge and Apache Kafka controllers, formatted by `kraft-bridge format`.
 
 use std::path::PathBuf;
-use std::process::Command;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST, NEWEST_RELEASE};
 use kraft_bridge_harness::{Properties, QuorumConfig, Tool, Tools, Voters, free_port};
@@ -9,9 +8,8 @@ use tempfile::TempDir;
 
 use super::fault_scan;
 use super::member::{Implementation, Member};
-use crate::PROGRAM;
+use crate::format_storage;
 
-pub(crate) const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 /// Node id of the broker, if the test has one.
 pub(crate) const BROKER: i32 = 11;
 
@@ -201,24 +199,7 @@ impl Quorum {
             (Voters::Dynamic, Some(initial)) => &["--initial-controllers", initial],
             (Voters::Dynamic, None) => &["--no-initial-controllers"],
         };
-        self.format_with(&member.config, voters);
-    }
-
-    /// Runs `kraft-bridge format` with this configuration file.
-    pub(crate) fn format_with(&self, config: &std::path::Path, arguments: &[&str]) {
-        let release = self.case.release.name;
-        let output = Command::new(PROGRAM)
-            .args(["format", "--cluster-id", CLUSTER_ID, "--release-version", release])
-            .arg("--config")
-            .arg(config)
-            .args(arguments)
-            .output()
-            .unwrap();
-        assert!(
-            output.status.success(),
-            "{}",
-            String::from_utf8_lossy(&output.stderr)
-        );
+        format_storage(&member.config, self.case.release.name, voters);
     }
 
     pub(crate) fn member(&self, id: i32) -> &Member {

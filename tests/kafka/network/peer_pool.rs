@@ -19,10 +19,10 @@ use kraft_bridge_protocol::{Epoch, NodeId};
 use tokio::time::timeout;
 
 use super::old_certificates::OldListeners;
+use crate::CLUSTER_ID;
 
 const PASSWORD: &str = "made-up-secret";
 const KEY_PASSWORD: &str = "made-up-key-secret";
-const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 /// Timeout for events that are expected immediately.
 const TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -1,11 +1,10 @@
 //! Runs an offline migration like an operator: stop, `migrate`, `prepare-broker`, start.
 
 use std::path::Path;
-use std::process::Command;
 
 use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster, Voters, release};
 
-use crate::fresh_dir;
+use crate::{fresh_dir, serve};
 
 /// Source release, target release and controller setup of a migration.
 #[derive(Clone, Copy, Debug)]
@@ -45,14 +44,6 @@ impl Case {
             cluster.start_controllers().unwrap();
         }
     }
-}
-
-/// Returns the command that runs a kraft-bridge controller with this configuration file.
-pub(crate) fn serve(config: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
-    command.args(["serve", "--config"]).arg(config);
-    command.env("RUST_LOG", "info");
-    command
 }
 
 /// Creates a stopped cluster of a release, in a directory with the name of the calling test.

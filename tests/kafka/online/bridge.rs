@@ -1,12 +1,11 @@
 //! Runs an online migration with kraft-bridge controllers.
 
-use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::{DualWrite, Migrator, wait_for};
 use serde_json::Value;
 
+use crate::serve;
 use crate::verify::support::{
     admin_command, ensemble, old_config, quorum, report, verify_with_settle, zookeeper_jaas,
 };
@@ -17,14 +16,6 @@ pub(crate) const BRIDGE: Migrator = Migrator {
     program: Some(serve),
     dual_write_message: "ZooKeeper is in sync with the metadata log",
 };
-
-/// Returns the command that runs a kraft-bridge controller with this configuration file.
-pub(crate) fn serve(config: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
-    command.args(["serve", "--config"]).arg(config);
-    command.env("RUST_LOG", "info");
-    command
-}
 
 /// Timeout for the initial copy.
 const COPY_TIMEOUT: Duration = Duration::from_mins(1);

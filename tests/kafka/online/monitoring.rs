@@ -9,7 +9,8 @@ use std::time::Duration;
 use kraft_bridge_harness::{DualWrite, Migrator, free_port, wait_for};
 use serde_json::{Value, json};
 
-use super::bridge::{BRIDGE, run_json, serve};
+use super::bridge::{BRIDGE, run_json};
+use crate::serve;
 
 /// kraft-bridge controllers with JSON logs and an HTTP endpoint.
 pub(crate) const MONITORED: Migrator = Migrator {

@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use kraft_bridge_harness::{DualWrite, wait_for};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use crate::verify::support::report;
 
@@ -24,9 +24,9 @@ pub(super) fn write_plan(cluster: &DualWrite) -> PathBuf {
     }
     let controllers = cluster.kraft.controllers.iter();
     nodes.extend(controllers.map(|controller| node(controller.id, "controller", controller.port)));
-    let id: Value = serde_json::from_str(&cluster.legacy.znodes().get("/cluster/id").unwrap()).unwrap();
+    let id = cluster.legacy.znodes().cluster_id().unwrap();
     let manifest = json!({
-        "format": 1, "clusterId": id["id"], "method": "online", "release": "3.9", "sourceRelease": "3.9",
+        "format": 1, "clusterId": id, "method": "online", "release": "3.9", "sourceRelease": "3.9",
         "upgradesBrokers": false, "keepsControllers": true, "hasDynamicQuorum": false, "accepted": [],
         "nodes": nodes,
     });

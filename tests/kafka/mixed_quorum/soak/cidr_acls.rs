@@ -2,14 +2,12 @@
 //! describe every topic, so the broker forwards each change and the controller authorizes it.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
 use kraft_bridge_harness::{Call, Process, QuorumConfig, Tool, Tools, free_port, kafka};
 use kraft_bridge_metadata::release::MetadataVersion;
 
-use crate::PROGRAM;
-use crate::mixed_quorum::quorum::CLUSTER_ID;
+use crate::{format_storage, serve};
 
 /// The topic, permission, host and operations of each ACL. The client connects from 127.0.0.1.
 const ACLS: [(&str, &str, &str, &str); 5] = [
@@ -34,10 +32,7 @@ fn format_node(dir: &Path, role: &str, id: i32, listener: &str, controller_port:
         .with("allow.everyone.if.no.acl.found", true)
         .write(&config)
         .unwrap();
-    let mut command = Command::new(PROGRAM);
-    command.args(["format", "--cluster-id", CLUSTER_ID, "--release-version", "4.3"]);
-    let output = command.arg("--config").arg(&config).output().unwrap();
-    assert!(output.status.success(), "{output:?}");
+    format_storage(&config, "4.3", &[]);
     config
 }
 
@@ -51,12 +46,7 @@ fn start(dir: &Path, address: &str) -> [Process; 2] {
         &format!("CONTROLLER://127.0.0.1:{port}"),
         port,
     );
-    let mut serve = Command::new(PROGRAM);
-    serve
-        .args(["serve", "--config"])
-        .arg(&config)
-        .env("RUST_LOG", "info");
-    let mut controller = kafka::spawn(serve, &config).unwrap();
+    let mut controller = kafka::spawn(serve(&config), &config).unwrap();
     controller.wait_until_logged("Became active controller").unwrap();
     let config = format_node(dir, "broker", 2, &format!("PLAINTEXT://{address}"), port);
     let broker = kafka::start(KAFKA_NEWEST, &config, &[]).unwrap();

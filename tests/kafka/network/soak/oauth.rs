@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::oauth::BrokerOAuth;
-use kraft_bridge_harness::controllers::{self, Program};
+use kraft_bridge_harness::controllers;
 use kraft_bridge_harness::oauth::{CLIENT_SECRET, PACKAGE};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{IdentityProvider, Process, Properties, QuorumConfig, free_port, kafka};
@@ -13,9 +13,8 @@ use kraft_bridge_network::client::PeerPool;
 use kraft_bridge_protocol::rpc::AnyResponse;
 
 use crate::network::peer_pool::describe_quorum;
-use crate::{PROGRAM, fresh_dir};
+use crate::{CLUSTER_ID, PROGRAM, fresh_dir, serve};
 
-const CLUSTER_ID: &str = "bXktY2x1c3Rlci1pZC0xMg";
 const TOKEN_LIFETIME: Duration = Duration::from_secs(6);
 const TIMEOUT: Duration = Duration::from_secs(120);
 const PREFIX: &str = "listener.name.controller.oauthbearer.";
@@ -69,7 +68,7 @@ fn brokers_reauthenticate_across_token_expiry_and_key_rotation() {
     let port = free_port().unwrap();
     let configs =
         controllers::format(PROGRAM, &dir, &[port], CLUSTER_ID, "3.9", &secured(&provider)).unwrap();
-    let mut command = Program::KraftBridge(PROGRAM).command(&configs[0]).unwrap();
+    let mut command = serve(&configs[0]);
     command.env("RUST_LOG", "info,kraft_bridge_network=debug");
     let mut controller = Process::start("the controller", command, &dir.join("controller.out")).unwrap();
     controller.wait_until_listening(port).unwrap();

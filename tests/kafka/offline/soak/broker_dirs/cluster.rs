@@ -12,6 +12,8 @@ use kraft_bridge_harness::{
     ZookeeperOptions, free_port, kafka, wait_for,
 };
 
+use crate::fresh_dir;
+
 /// Timeout of every wait.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(180);
 /// The release that the cluster is migrated to.
@@ -33,10 +35,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts ZooKeeper, and writes the brokers' configuration files with these extra settings for each mode.
     pub(crate) fn new(name: &str, version: &'static str, old: &Properties, new: &Properties) -> Cluster {
-        let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("broker-dirs-{name}"));
-        if dir.exists() {
-            fs::remove_dir_all(&dir).unwrap();
-        }
+        let dir = fresh_dir(&format!("broker-dirs-{name}"));
         let options = ZookeeperOptions {
             config: vec!["maxSessionTimeout=30000".to_owned()],
             ..ZookeeperOptions::default()

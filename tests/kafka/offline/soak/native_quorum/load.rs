@@ -10,7 +10,8 @@ use kraft_bridge_harness::{
 
 use crate::fencing::assert_no_spurious_fencing;
 use crate::offline::administration;
-use crate::offline::migration::{Case, migrate, serve, stopped_cluster};
+use crate::offline::migration::{Case, migrate, stopped_cluster};
+use crate::serve;
 
 const TOPIC: &str = "under-load";
 /// Topic that kcat produces to.

@@ -11,11 +11,11 @@ use kraft_bridge_harness::{
 };
 
 use super::traffic::Traffic;
-use crate::fresh_dir;
-use crate::online::bridge::{BRIDGE, run_json, serve};
+use crate::online::bridge::{BRIDGE, run_json};
 use crate::online::soak::rolling::wait_for_replicas;
 use crate::verify::support::{ensemble, quorum, verify};
 use crate::verify::watching::VerifyWatch;
+use crate::{fresh_dir, serve};
 
 /// Duration of the random faults.
 const FAULT_DURATION: Duration = Duration::from_mins(15);

@@ -12,9 +12,9 @@ use kraft_bridge_harness::{DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill
 use serde_json::{Value, json};
 
 use super::rehearsal::{roll_back, roll_back_as_predicted, tree};
-use crate::fresh_dir;
-use crate::online::bridge::{BRIDGE, run_json, serve};
+use crate::online::bridge::{BRIDGE, run_json};
 use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, report, verify};
+use crate::{fresh_dir, serve};
 
 /// Message logged by the leader of a quorum that was rolled back.
 const ROLLED_BACK_MESSAGE: &str = "The cluster was rolled back to ZooKeeper, and this quorum no longer";

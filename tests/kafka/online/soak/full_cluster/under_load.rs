@@ -9,11 +9,11 @@ use kraft_bridge_harness::{DualWrite, LegacyCluster, Migrator, Shutdown, fill};
 
 use super::traffic::Traffic;
 use crate::fencing::assert_no_spurious_fencing;
-use crate::fresh_dir;
-use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize, serve};
+use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize};
 use crate::online::soak::rolling::{upgrade, wait_for_replicas};
 use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, verify};
 use crate::verify::watching::VerifyWatch;
+use crate::{fresh_dir, serve};
 
 /// Versions and security settings of a migration.
 pub(crate) struct Case {

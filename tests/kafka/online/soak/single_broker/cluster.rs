@@ -1,6 +1,6 @@
 //! One ZooKeeper server, one broker and one kraft-bridge controller.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
@@ -11,9 +11,10 @@ use kraft_bridge_harness::{
 };
 use serde_json::Value;
 
+use crate::{PROGRAM, fresh_dir};
+
 /// Release of the broker during the migration, and of all tools.
 pub(crate) const BRIDGE_RELEASE: &str = KAFKA_3_9;
-const PROGRAM: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 const TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Mode that the broker is configured for.
@@ -41,10 +42,7 @@ pub(crate) struct Cluster {
 impl Cluster {
     /// Starts ZooKeeper, and the broker in ZooKeeper mode with one topic.
     pub(crate) fn start(name: &str) -> Cluster {
-        let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("single-broker-{name}"));
-        if dir.exists() {
-            std::fs::remove_dir_all(&dir).unwrap();
-        }
+        let dir = fresh_dir(&format!("single-broker-{name}"));
         std::fs::create_dir_all(&dir).unwrap();
         let zookeeper = Zookeeper::start(Product::Kafka, BRIDGE_RELEASE, &dir, &ZookeeperOptions::default());
         let mut cluster = Cluster {
@@ -74,9 +72,7 @@ impl Cluster {
     }
 
     pub(crate) fn cluster_id(&self) -> String {
-        let znode = Znodes::new(self.connect("/kafka")).get("/cluster/id").unwrap();
-        let znode: Value = serde_json::from_str(&znode).unwrap();
-        znode["id"].as_str().unwrap().to_owned()
+        Znodes::new(self.connect("/kafka")).cluster_id().unwrap()
     }
 
     pub(crate) fn quorum(&self) -> String {
