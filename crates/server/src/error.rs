@@ -17,7 +17,7 @@ use kraft_bridge_protocol::wire::WireError;
 use kraft_bridge_raft::log::LogError;
 use kraft_bridge_raft::node::NodeError;
 use kraft_bridge_raft::storage::batch_reader::ReadError;
-use kraft_bridge_raft::storage::meta_properties::MetaPropertiesError;
+use kraft_bridge_raft::storage::meta_properties::ReadIdentityError;
 
 /// A startup failure or fatal error of a controller.
 #[derive(Debug, thiserror::Error)]
@@ -41,14 +41,9 @@ pub enum ServeError {
         /// Path of `meta.properties`.
         path: PathBuf,
     },
-    /// `meta.properties` is malformed.
-    #[error("{}: {source}", path.display())]
-    Identity {
-        /// Path of `meta.properties`.
-        path: PathBuf,
-        /// The parse error.
-        source: MetaPropertiesError,
-    },
+    /// An existing `meta.properties` is unreadable or malformed.
+    #[error(transparent)]
+    Identity(#[from] ReadIdentityError),
     /// The directory belongs to another node or a ZooKeeper-mode broker, or its IDs are missing.
     #[error("{}: {problem}", path.display())]
     WrongDirectory {

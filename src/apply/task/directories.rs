@@ -144,10 +144,9 @@ fn identities(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<Vec<(Pat
     let mut identities = Vec::new();
     for path in log_dir_paths(config) {
         let file = path.join(META_PROPERTIES);
-        let Some(content) = if_exists(fs::read(&file)).map_err(FileError::at(&file, "read"))? else {
+        let Some(identity) = MetaProperties::read(&path)? else {
             continue;
         };
-        let identity = MetaProperties::decode(&content).with_context(|| file.display().to_string())?;
         // Brokers before Kafka 2.4 do not store the cluster id.
         let is_in_cluster = identity
             .cluster_id

@@ -1,8 +1,7 @@
 //! Builds the controllers of the new cluster from their configuration files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::path::PathBuf;
 
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_log_dir::{log_dir_paths, voter_directory_id};
@@ -12,8 +11,7 @@ use kraft_bridge_migration::translate::{encode, feature_levels, ids};
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
 use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet};
-use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
-use kraft_bridge_raft::storage::meta_properties::MetaProperties;
+use kraft_bridge_raft::storage::meta_properties::{MetaProperties, ReadIdentityError};
 
 /// Reason why the configuration files do not describe a valid quorum.
 #[derive(Debug, thiserror::Error)]
@@ -84,14 +82,9 @@ pub(crate) enum NodeConfigError {
         /// The file.
         path: PathBuf,
     },
-    /// An existing `meta.properties` cannot be read.
-    #[error("{}: {problem}", path.display())]
-    Identity {
-        /// The file.
-        path: PathBuf,
-        /// The cause.
-        problem: String,
-    },
+    /// An existing `meta.properties` is unreadable or malformed.
+    #[error(transparent)]
+    Identity(#[from] ReadIdentityError),
 }
 
 /// Returns the encoded feature level records for `bootstrap.checkpoint`.
@@ -225,7 +218,7 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
     log_dir_paths(config)
         .into_iter()
         .map(|path| {
-            let identity = read_identity(&path)?;
+            let identity = MetaProperties::read(&path)?;
             let id = if config.quorum.is_dynamic() && path == config.metadata_log_dir {
                 voter_directory_id(cluster_id, config.node_id, identity.as_ref())
             } else {
@@ -236,18 +229,6 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
             Ok((path, id))
         })
         .collect()
-}
-
-/// Reads the `meta.properties` of a directory; `None` if there is none.
-fn read_identity(log_dir: &Path) -> Result<Option<MetaProperties>, NodeConfigError> {
-    let path = log_dir.join(META_PROPERTIES);
-    let identity = match fs::read(&path) {
-        Ok(content) => MetaProperties::decode(&content).map_err(|error| error.to_string()),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => Err(error.to_string()),
-    };
-    let identity = identity.map_err(|problem| NodeConfigError::Identity { path, problem })?;
-    Ok(Some(identity))
 }
 
 /// Returns the voter record of a controller, given its log directories with their ids.
@@ -276,6 +257,8 @@ pub(crate) fn voter_record(config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use kraft_bridge_config::Properties;
 
     use super::*;

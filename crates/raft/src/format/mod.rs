@@ -29,7 +29,7 @@ use staging::StagedDirectory;
 
 use crate::storage::file_names;
 use crate::storage::log_dir::partition_metadata;
-use crate::storage::meta_properties::MetaPropertiesError;
+use crate::storage::meta_properties::ReadIdentityError;
 use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
@@ -114,14 +114,9 @@ pub enum FormatError {
     /// A file operation failed. The next attempt removes any partial output.
     #[error(transparent)]
     File(#[from] FileError),
-    /// The existing `meta.properties` is invalid.
-    #[error("{}: {error}", path.display())]
-    Identity {
-        /// The file.
-        path: PathBuf,
-        /// The parse error.
-        error: MetaPropertiesError,
-    },
+    /// An existing `meta.properties` is unreadable or malformed.
+    #[error(transparent)]
+    Identity(#[from] ReadIdentityError),
     /// A snapshot must have at least one record.
     #[error("the snapshot has no records and would look like an empty cluster; nothing was written")]
     NoRecords,

@@ -66,7 +66,7 @@ impl StagedDirectory {
                 .iter()
                 .all(|name| name == META_PROPERTIES || name == BOOTSTRAP_CHECKPOINT)
         {
-            let existing = read_identity(target)?;
+            let existing = MetaProperties::read(target)?;
             if existing.as_ref() == Some(&identity) {
                 return Ok(None);
             }
@@ -160,7 +160,7 @@ fn check_unoccupied(
              keep it and do not migrate again: it is the cluster's metadata"
         )));
     }
-    let Some(identity) = read_identity(target)? else {
+    let Some(identity) = MetaProperties::read(target)? else {
         return Ok(());
     };
     let same_cluster = identity
@@ -173,13 +173,6 @@ fn check_unoccupied(
         ));
     }
     Ok(())
-}
-
-fn read_identity(directory: &Path) -> Result<Option<MetaProperties>, FormatError> {
-    let path = directory.join(META_PROPERTIES);
-    let content = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
-    let identity = content.as_deref().map(MetaProperties::decode).transpose();
-    identity.map_err(|error| FormatError::Identity { path, error })
 }
 
 /// Returns the sorted names in a directory, or an empty list if it does not exist.

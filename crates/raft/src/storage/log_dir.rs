@@ -11,12 +11,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_files::atomic_file::if_exists;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Uuid};
 
 use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
 use super::file_names;
-use super::meta_properties::{MetaProperties, MetaPropertiesError};
+use super::meta_properties::{MetaProperties, ReadIdentityError};
 
 /// An error from opening a metadata log directory.
 #[derive(Debug, thiserror::Error)]
@@ -35,14 +34,9 @@ pub enum LogDirError {
         /// The directory.
         path: PathBuf,
     },
-    /// `meta.properties` is invalid.
-    #[error("{}: {source}", path.display())]
-    Identity {
-        /// The file.
-        path: PathBuf,
-        /// The parse error.
-        source: MetaPropertiesError,
-    },
+    /// An existing `meta.properties` is unreadable or malformed.
+    #[error(transparent)]
+    Identity(#[from] ReadIdentityError),
 }
 
 /// The files of a metadata log directory.
@@ -68,7 +62,7 @@ impl LogDir {
         } else {
             (path.parent(), path.to_owned())
         };
-        let identity = root.map(read_meta_properties).transpose()?.flatten();
+        let identity = root.map(MetaProperties::read).transpose()?.flatten();
         let mut log = LogDir {
             snapshot: None,
             segments: Vec::new(),
@@ -183,16 +177,6 @@ pub fn for_each_state_record<E: From<ReadError>>(
         Entry::Data(_) if id.offset == Offset(0) => Ok(()),
         entry => each(location, entry),
     })
-}
-
-fn read_meta_properties(root: &Path) -> Result<Option<MetaProperties>, LogDirError> {
-    let path = root.join(file_names::META_PROPERTIES);
-    let content = match if_exists(fs::read(&path)) {
-        Ok(content) => content,
-        Err(source) => return Err(LogDirError::Io { path, source }),
-    };
-    let identity = content.as_deref().map(MetaProperties::decode).transpose();
-    identity.map_err(|source| LogDirError::Identity { path, source })
 }
 
 /// Returns the content of `partition.metadata` for a topic.

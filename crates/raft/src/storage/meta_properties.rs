@@ -10,9 +10,14 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::fs;
+use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_protocol::properties::{PropertiesError, escape};
 use kraft_bridge_protocol::{NodeId, Uuid, properties};
+
+use super::file_names::META_PROPERTIES;
 
 /// Content of a `meta.properties` file.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +54,17 @@ pub enum MetaPropertiesError {
     },
 }
 
+/// An error from reading a directory's `meta.properties`.
+#[derive(Debug, thiserror::Error)]
+pub enum ReadIdentityError {
+    /// The file cannot be read.
+    #[error(transparent)]
+    File(#[from] FileError),
+    /// The file at this path is malformed.
+    #[error("{0}: {1}")]
+    Invalid(PathBuf, #[source] MetaPropertiesError),
+}
+
 impl MetaProperties {
     /// Creates the identity of a log directory in KRaft mode (version 1).
     pub fn new(node_id: NodeId, cluster_id: &str, directory_id: Uuid) -> MetaProperties {
@@ -58,6 +74,18 @@ impl MetaProperties {
             cluster_id: Some(cluster_id.to_owned()),
             directory_id: Some(directory_id),
         }
+    }
+
+    /// Reads the file in `directory`; `None` if there is none.
+    ///
+    /// # Errors
+    ///
+    /// [`ReadIdentityError`] if it is unreadable or malformed.
+    pub fn read(directory: &Path) -> Result<Option<MetaProperties>, ReadIdentityError> {
+        let path = directory.join(META_PROPERTIES);
+        let content = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+        let identity = content.as_deref().map(MetaProperties::decode).transpose();
+        identity.map_err(|error| ReadIdentityError::Invalid(path, error))
     }
 
     /// Parses the content of the file.

@@ -1,9 +1,7 @@
 //! Validates `meta.properties` before anything else in the metadata log directory is touched.
 
 use std::path::Path;
-use std::{fs, io};
 
-use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::{NodeId, Uuid};
 use kraft_bridge_raft::storage::file_names;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
@@ -25,18 +23,10 @@ impl DirectoryIdentity {
     /// [`ServeError`] with the file and the fix.
     pub(crate) fn read(dir: &Path, node_id: NodeId) -> Result<DirectoryIdentity, ServeError> {
         let path = dir.join(file_names::META_PROPERTIES);
-        let content = match fs::read(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Err(ServeError::NotFormatted { path });
-            }
-            read => read.map_err(FileError::at(&path, "read"))?,
+        let Some(properties) = MetaProperties::read(dir)? else {
+            return Err(ServeError::NotFormatted { path });
         };
-        match MetaProperties::decode(&content) {
-            Ok(properties) => {
-                check(properties, node_id).map_err(|problem| ServeError::WrongDirectory { path, problem })
-            }
-            Err(source) => Err(ServeError::Identity { path, source }),
-        }
+        check(properties, node_id).map_err(|problem| ServeError::WrongDirectory { path, problem })
     }
 }
 
@@ -74,6 +64,8 @@ fn check(properties: MetaProperties, node_id: NodeId) -> Result<DirectoryIdentit
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn read(content: &str) -> Result<DirectoryIdentity, String> {
