@@ -41,15 +41,16 @@ mod tests {
     use std::io;
 
     use kraft_bridge_config::ConfigError;
+    use kraft_bridge_files::PathError;
 
     use super::*;
 
     #[test]
     fn each_cause_appears_once() {
-        let error = ConfigError::Io {
+        let error = ConfigError::Io(PathError {
             path: "c1.properties".into(),
             source: io::Error::other("disk failed"),
-        };
+        });
         let error = anyhow::Error::from(error).context("cannot start");
         assert_eq!(error_message(&error), "cannot start: c1.properties: disk failed");
     }

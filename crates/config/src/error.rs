@@ -1,19 +1,15 @@
 //! Configuration errors. Each names the file, the key and the fix.
 
-use std::io;
 use std::path::PathBuf;
+
+use kraft_bridge_files::PathError;
 
 /// An error in a configuration file.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The file cannot be opened or read.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// The configuration file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// The file is not in Java properties format.
     #[error("{}: invalid properties file: {problem}", path.display())]
     Syntax {

@@ -15,10 +15,11 @@
 //! clients.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::Chars;
-use std::{fs, io};
 
+use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::Secret;
 
 use crate::SaslMechanism;
@@ -38,13 +39,8 @@ const PASSWORD_MODULES: [&str; 3] = [
 #[derive(Debug, thiserror::Error)]
 pub enum JaasError {
     /// The file cannot be opened or read.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// The JAAS file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// The file is malformed or has no supported login module.
     #[error("{}: {problem}", path.display())]
     Invalid {
@@ -74,10 +70,7 @@ impl Section {
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has none of these sections.
 pub(super) fn read_section(path: &Path, names: &[&str]) -> Result<Section, JaasError> {
-    let text = fs::read_to_string(path).map_err(|source| JaasError::Io {
-        path: path.to_owned(),
-        source,
-    })?;
+    let text = fs::read_to_string(path).map_err(PathError::at(path))?;
     section(&text, names).map_err(|problem| JaasError::Invalid {
         path: path.to_owned(),
         problem,

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
 
+use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
@@ -43,10 +44,7 @@ impl Properties {
     ///
     /// [`ConfigError::Io`], or an error of [`Properties::decode`].
     pub fn load(path: &Path) -> Result<Properties, ConfigError> {
-        let bytes = fs::read(path).map_err(|source| ConfigError::Io {
-            path: path.to_owned(),
-            source,
-        })?;
+        let bytes = fs::read(path).map_err(PathError::at(path))?;
         Ok(Properties::decode(path, &bytes)?.resolved())
     }
 

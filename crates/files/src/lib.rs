@@ -2,6 +2,8 @@
 
 pub mod atomic_file;
 mod dir_lock;
+mod path_error;
 pub mod private;
 
 pub use dir_lock::DirLock;
+pub use path_error::PathError;

@@ -22,6 +22,8 @@ pub use acl_store::{AclFilterSink, WithAclStore};
 pub use data_dir::{DataDir, SnapshotFile};
 pub use file::{CaptureFile, CaptureFileWriter};
 
+use kraft_bridge_files::PathError;
+
 use crate::znode::{SinkError, ZkTransaction, ZnodeSink, Zxid};
 
 /// A source of znodes: a live ensemble, a ZooKeeper data directory or a capture file.
@@ -107,13 +109,8 @@ pub struct CaptureSummary {
 #[derive(Debug, thiserror::Error)]
 pub enum CaptureError {
     /// A file of the source could not be opened or read.
-    #[error("{path}: {source}")]
-    Io {
-        /// The file or directory.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: std::io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// A source file is corrupt, truncated, or of the wrong type.
     #[error("{path}, offset {offset}: {problem}")]
     Corrupt {
@@ -157,10 +154,7 @@ pub enum CaptureError {
 impl CaptureError {
     /// Returns a function that converts an I/O error on `path`, for use with `map_err`.
     fn io(path: &Path) -> impl Fn(std::io::Error) -> CaptureError + Copy {
-        move |source| CaptureError::Io {
-            path: path.to_owned(),
-            source,
-        }
+        move |source| PathError::at(path)(source).into()
     }
 
     fn corrupt(path: &Path, offset: u64, problem: impl Into<String>) -> CaptureError {

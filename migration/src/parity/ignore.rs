@@ -57,14 +57,6 @@ struct Line {
 /// Error while reading an ignore file.
 #[derive(Debug, thiserror::Error)]
 pub enum IgnoreError {
-    /// The file cannot be read.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// The file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: std::io::Error,
-    },
     /// A line does not start with a valid kind.
     #[error("{}, line {line}: {error}; for the data check: messages, groups", path.display())]
     Kind {

@@ -12,6 +12,7 @@
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
+use kraft_bridge_files::PathError;
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry};
 use pkcs8::der::pem::{self, LineEnding};
 use pkcs8::{EncryptedPrivateKeyInfo, SecretDocument};
@@ -31,13 +32,8 @@ const ENCRYPTED_END: &str = "-----END ENCRYPTED PRIVATE KEY-----";
 #[derive(Debug, thiserror::Error)]
 pub enum KeyMaterialError {
     /// The file cannot be read.
-    #[error("{path}: {source}")]
-    Io {
-        /// The file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: std::io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// The password of the store or of its key is wrong or not set.
     #[error("{path}: {problem}")]
     WrongPassword {
@@ -259,10 +255,7 @@ fn into_text(material: &KeyMaterial, bytes: Vec<u8>) -> Result<String, KeyMateri
 
 fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
     let path = &material.path;
-    let bytes = std::fs::read(path).map_err(|source| KeyMaterialError::Io {
-        path: path.clone(),
-        source,
-    })?;
+    let bytes = std::fs::read(path).map_err(PathError::at(path))?;
     if bytes.starts_with(&JCEKS_MAGIC) {
         let file = path.display();
         return Err(material.unusable(format!(

@@ -62,7 +62,7 @@ impl OAuthEndpoint {
         let url = url.ok_or_else(|| {
             properties.missing(keys.url, "set it to the URL of the identity provider's endpoint")
         })?;
-        let duration = |key, default| Ok(milliseconds(properties, key)?.unwrap_or(default));
+        let duration = |key, default| Ok::<_, ConfigError>(milliseconds(properties, key)?.unwrap_or(default));
         Ok(OAuthEndpoint {
             key: keys.url,
             url: url.to_owned(),

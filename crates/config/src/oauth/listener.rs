@@ -67,7 +67,7 @@ pub(crate) fn validation(properties: &Properties) -> Result<OAuthValidation, Con
     }
     let refresh_interval = milliseconds(properties, "sasl.oauthbearer.jwks.endpoint.refresh.ms")?;
     let skew = properties.parsed("sasl.oauthbearer.clock.skew.seconds", "a non-negative number")?;
-    let claim_name = |key, default| Ok(properties.string(key)?.unwrap_or(default).to_owned());
+    let claim_name = |key, default| Ok::<_, ConfigError>(properties.string(key)?.unwrap_or(default).to_owned());
     Ok(OAuthValidation {
         endpoint,
         refresh_interval: refresh_interval.unwrap_or(Duration::from_secs(3600)),

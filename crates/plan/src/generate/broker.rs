@@ -11,6 +11,7 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
 use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, legacy_control_listener};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_files::PathError;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::{self, LegacyCluster};
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -64,11 +65,8 @@ impl BrokerFile {
     ///
     /// [`ConfigError`] if the file is unreadable or malformed.
     pub fn load(path: &Path, jaas_file: Option<&Path>) -> Result<BrokerFile, ConfigError> {
-        let read = || Ok((fs::read(path)?, path::absolute(path)?));
-        let (content, path) = read().map_err(|source| ConfigError::Io {
-            path: path.to_owned(),
-            source,
-        })?;
+        let content = fs::read(path).map_err(PathError::at(path))?;
+        let path = path::absolute(path).map_err(PathError::at(path))?;
         Ok(BrokerFile::new(Document::parse(&path, &content)?, jaas_file))
     }
 

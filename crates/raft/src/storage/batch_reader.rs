@@ -1,9 +1,10 @@
 //! Reads the record batches of segments and snapshots, from files or from fetch responses.
 
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::{BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::batch::{Batch, BatchError, BatchHeader, LENGTH_OVERHEAD, batch_length};
 use kraft_bridge_protocol::control::ControlRecord;
 use kraft_bridge_protocol::wire::WireError;
@@ -13,13 +14,8 @@ use kraft_bridge_protocol::{Epoch, Offset};
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The file could not be read.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// The file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// A batch is corrupt, truncated, or not valid in a metadata log.
     #[error("{}, byte {position}: {error}", path.display())]
     Batch {
@@ -113,10 +109,7 @@ impl BatchFile {
     ///
     /// [`ReadError::Io`].
     pub fn open(path: &Path) -> Result<BatchFile, ReadError> {
-        let io = |source| ReadError::Io {
-            path: path.to_owned(),
-            source,
-        };
+        let io = PathError::at(path);
         let file = File::open(path).map_err(io)?;
         let left = file.metadata().map_err(io)?.len();
         let input = BufReader::with_capacity(1 << 18, file);
@@ -162,10 +155,7 @@ impl BatchFile {
         }
         self.buffer.resize(end, 0);
         let read = self.input.read_exact(&mut self.buffer[from..]);
-        read.map_err(|source| ReadError::Io {
-            path: self.path.clone(),
-            source,
-        })
+        Ok(read.map_err(PathError::at(&self.path))?)
     }
 
     /// Calls `each` for every record up to the end of the file, in order.

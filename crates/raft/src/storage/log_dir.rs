@@ -11,6 +11,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Uuid};
 
 use super::batch_reader::{BatchFile, Entry, ReadError, RecordLocation};
@@ -20,14 +21,9 @@ use super::meta_properties::{MetaProperties, ReadIdentityError};
 /// An error from opening a metadata log directory.
 #[derive(Debug, thiserror::Error)]
 pub enum LogDirError {
-    /// The directory could not be listed or a file could not be read.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// Directory or file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: std::io::Error,
-    },
+    /// The directory could not be listed.
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// The directory contains neither a snapshot nor a segment.
     #[error("{}: no metadata log found (no snapshot and no segment)", path.display())]
     Empty {
@@ -68,10 +64,7 @@ impl LogDir {
             segments: Vec::new(),
             identity,
         };
-        let io = |source| LogDirError::Io {
-            path: partition.clone(),
-            source,
-        };
+        let io = PathError::at(&partition);
         for entry in fs::read_dir(&partition).map_err(io)? {
             log.add(entry.map_err(io)?.path());
         }

@@ -62,7 +62,7 @@ pub(crate) fn read(dir: &Path) -> Result<Bootstrap, BootstrapError> {
 /// Returns the data records of a file in snapshot format, or `None` if it does not exist.
 fn read_records(path: &Path) -> Result<Option<Vec<MetadataRecord>>, BootstrapError> {
     let mut file = match BatchFile::open(path) {
-        Err(ReadError::Io { source, .. }) if source.kind() == ErrorKind::NotFound => return Ok(None),
+        Err(ReadError::Io(error)) if error.source.kind() == ErrorKind::NotFound => return Ok(None),
         opened => opened?,
     };
     let mut records = Vec::new();

@@ -5,6 +5,8 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::PathError;
+use kraft_bridge_files::atomic_file::{if_exists, sync_parent};
 use sha2::{Digest, Sha256};
 
 use super::cipher::CaptureCipher;
@@ -35,13 +37,8 @@ pub enum CaptureFileError {
         path: PathBuf,
     },
     /// A file system operation failed.
-    #[error("{path}: {source}")]
-    Io {
-        /// The temporary or the output file.
-        path: PathBuf,
-        /// The underlying I/O error.
-        source: io::Error,
-    },
+    #[error(transparent)]
+    Io(#[from] PathError),
     /// A znode is larger than ZooKeeper can serve.
     #[error("{path}: payload of {length} bytes exceeds the maximum znode size")]
     TooLarge {
@@ -133,7 +130,7 @@ impl CaptureFileWriter {
         ensure_absent(&self.path)?;
         fs::rename(&self.temporary, &self.path).map_err(|source| self.io(source))?;
         self.finished = true;
-        sync_parent(&self.path).map_err(|source| self.io(source))
+        sync_parent(&self.path).map_err(|error| self.io(error.source))
     }
 
     fn push(&mut self, event: &Event<'_>) -> Result<(), CaptureFileError> {
@@ -163,10 +160,7 @@ impl CaptureFileWriter {
     }
 
     fn io(&self, source: io::Error) -> CaptureFileError {
-        CaptureFileError::Io {
-            path: self.temporary.clone(),
-            source,
-        }
+        PathError::at(&self.temporary)(source).into()
     }
 }
 
@@ -247,17 +241,10 @@ fn ensure_absent(path: &Path) -> Result<(), CaptureFileError> {
 /// Creates and locks the temporary file. An existing file, such as one left by a killed capture, is removed
 /// first, because its owner could read it.
 fn create_temporary(path: &Path, mode: u32) -> Result<File, CaptureFileError> {
-    let io = |source| CaptureFileError::Io {
-        path: path.to_owned(),
-        source,
-    };
-    match OpenOptions::new().write(true).open(path) {
-        Ok(stale) => {
-            lock(&stale, path)?;
-            fs::remove_file(path).map_err(io)?;
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => return Err(io(error)),
+    let io = PathError::at(path);
+    if let Some(stale) = if_exists(OpenOptions::new().write(true).open(path)).map_err(io)? {
+        lock(&stale, path)?;
+        fs::remove_file(path).map_err(io)?;
     }
     let file = OpenOptions::new()
         .write(true)
@@ -282,14 +269,6 @@ fn lock(file: &File, path: &Path) -> Result<(), CaptureFileError> {
         fs::TryLockError::WouldBlock => CaptureFileError::Busy {
             path: path.to_owned(),
         },
-        fs::TryLockError::Error(source) => CaptureFileError::Io {
-            path: path.to_owned(),
-            source,
-        },
+        fs::TryLockError::Error(source) => PathError::at(path)(source).into(),
     })
-}
-
-fn sync_parent(path: &Path) -> io::Result<()> {
-    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    File::open(parent.unwrap_or(Path::new(".")))?.sync_all()
 }
