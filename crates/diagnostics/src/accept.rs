@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use itertools::Itertools;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::{Accept, Class, Code, Finding, Severity};
 
@@ -63,17 +62,7 @@ impl fmt::Display for Acceptance {
     }
 }
 
-impl Serialize for Acceptance {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Acceptance {
-    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Acceptance, D::Error> {
-        String::deserialize(input)?.parse().map_err(de::Error::custom)
-    }
-}
+kraft_bridge_protocol::serde_as_text!(Acceptance);
 
 fn acceptable_codes() -> String {
     let is_acceptable = |code: &&Code| matches!(policy(**code), Some(Accept::ByCode | Accept::PerZnode));

@@ -290,19 +290,7 @@ impl fmt::Display for Release {
     }
 }
 
-impl serde::Serialize for Release {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> serde::Deserialize<'de> for Release {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Release, D::Error> {
-        String::deserialize(deserializer)?
-            .parse()
-            .map_err(serde::de::Error::custom)
-    }
-}
+kraft_bridge_protocol::serde_as_text!(Release);
 
 /// Error for a string that is not a supported target release.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -4,8 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// The host and port of a listener, written as `host:port` or `[ipv6]:port`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Deserialize)]
-#[serde(try_from = "String")]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {
     /// Host name or IP address. IPv6 addresses have no brackets.
     pub host: String,
@@ -23,19 +22,7 @@ impl fmt::Display for Endpoint {
     }
 }
 
-impl serde::Serialize for Endpoint {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl TryFrom<String> for Endpoint {
-    type Error = ParseEndpointError;
-
-    fn try_from(text: String) -> Result<Endpoint, ParseEndpointError> {
-        text.parse()
-    }
-}
+crate::serde_as_text!(Endpoint);
 
 /// Error for a string that is not an [`Endpoint`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

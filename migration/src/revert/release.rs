@@ -4,11 +4,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use kraft_bridge_metadata::version::{KafkaVersion, ReleaseLine};
-use serde::{Deserialize, Serialize};
 
 /// A Kafka release with a ZooKeeper mode, from 1.1 to 3.9, such as `2.8` or `3.4.1`. A missing patch number is 0.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ZkRelease(KafkaVersion);
 
 /// A text that is not a [`ZkRelease`].
@@ -79,19 +77,7 @@ impl From<ZkRelease> for KafkaVersion {
     }
 }
 
-impl TryFrom<String> for ZkRelease {
-    type Error = ZkReleaseError;
-
-    fn try_from(text: String) -> Result<ZkRelease, ZkReleaseError> {
-        text.parse()
-    }
-}
-
-impl From<ZkRelease> for String {
-    fn from(release: ZkRelease) -> String {
-        release.to_string()
-    }
-}
+kraft_bridge_protocol::serde_as_text!(ZkRelease);
 
 #[cfg(test)]
 mod tests {
