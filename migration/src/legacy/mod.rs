@@ -40,4 +40,4 @@ pub use producer_ids::ProducerIdBlock;
 pub use quotas::{QuotaEntity, QuotaName};
 pub use scram::{ScramCredential, ScramMechanism};
 pub use tokens::DelegationToken;
-pub use topics::{Partition, PartitionState, ReplicaReassignment, Topic, collect_brokers};
+pub use topics::{Partition, PartitionState, Topic, collect_brokers};

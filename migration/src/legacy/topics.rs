@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Code;
+use kraft_bridge_metadata::image::Reassignment;
 use kraft_bridge_metadata::pack_fields;
 use kraft_bridge_metadata::partition_map::PartitionMap;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
@@ -31,18 +32,9 @@ pub struct Partition {
     /// Replicas, preferred leader first. Includes both old and new replicas during a reassignment.
     pub replicas: NodeIds,
     /// The reassignment in progress, if any.
-    pub reassignment: Option<Box<ReplicaReassignment>>,
+    pub reassignment: Option<Box<Reassignment>>,
     /// Leader and ISR; `None` until a controller first elects a leader.
     pub state: Option<PartitionState>,
-}
-
-/// The replica changes of a reassignment in progress (payload version 2 and later).
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ReplicaReassignment {
-    /// Replicas that are being added, a subset of the partition's replicas.
-    pub adding: NodeIds,
-    /// Replicas that are being removed, a subset of the partition's replicas.
-    pub removing: NodeIds,
 }
 
 /// The leader and ISR of a partition.
@@ -65,7 +57,6 @@ pack_fields!(Partition {
     reassignment,
     state
 });
-pack_fields!(ReplicaReassignment { adding, removing });
 pack_fields!(PartitionState {
     leader,
     leader_epoch,

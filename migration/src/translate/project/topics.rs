@@ -3,7 +3,7 @@
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
 
-use crate::legacy::{Partition, PartitionState, ReplicaReassignment, Topic};
+use crate::legacy::{Partition, PartitionState, Topic};
 use crate::znode::Zxid;
 
 /// Converts a topic, including its partition states, to its legacy form.
@@ -17,15 +17,9 @@ pub fn topic(topic: &image::Topic) -> Topic {
 }
 
 fn partition(partition: &image::Partition) -> Partition {
-    let reassignment = partition.reassignment.as_deref().map(|lists| {
-        Box::new(ReplicaReassignment {
-            adding: lists.adding.clone(),
-            removing: lists.removing.clone(),
-        })
-    });
     Partition {
         replicas: partition.replicas.clone(),
-        reassignment,
+        reassignment: partition.reassignment.clone(),
         state: Some(state(partition)),
     }
 }
