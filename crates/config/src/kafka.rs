@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::control::VoterEndpoint;
 
 use crate::keys::{
     BROKER_ID, CONTROLLER_QUORUM_VOTERS, LISTENERS, LOG_DIR, LOG_DIRS, METADATA_LOG_DIR, MIN_INSYNC_REPLICAS,
     NODE_ID, PROCESS_ROLES,
 };
-use crate::{ConfigError, ControllerEndpoint, Listeners, Properties, QuorumSettings};
+use crate::{ConfigError, Listeners, Properties, QuorumSettings};
 
 /// A node's `process.roles`. At least one is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,7 +80,7 @@ impl KafkaConfig {
     /// # Errors
     ///
     /// [`ConfigError::Invalid`] if a listener has no host that other nodes can connect to.
-    pub fn controller_endpoints(&self) -> Result<Vec<ControllerEndpoint>, ConfigError> {
+    pub fn controller_endpoints(&self) -> Result<Vec<VoterEndpoint>, ConfigError> {
         let voter = self.quorum.voters.get(&self.node_id);
         self.listeners.controller_endpoints(&self.properties, voter)
     }

@@ -73,7 +73,7 @@ pub use jaas::{DigestCredentials, JaasError, LoginModuleError, login_module_clas
 pub use jvm::system_property;
 pub use kafka::{KafkaConfig, log_dirs};
 pub use keys::listener_prefix;
-pub(crate) use listeners::{ControllerEndpoint, Listeners};
+pub(crate) use listeners::Listeners;
 pub use listeners::{protocol_for_listener_name, protocol_name};
 pub use properties::Properties;
 pub use protection::{ProtectedListener, Protection, legacy_listeners};

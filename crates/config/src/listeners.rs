@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
+use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use crate::keys::{
@@ -20,17 +21,6 @@ pub struct Listener {
     pub(crate) host: Option<String>,
     /// Port.
     pub(crate) port: u16,
-}
-
-/// A controller's advertised endpoint, as stored in the voter set.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ControllerEndpoint {
-    /// Listener name.
-    pub name: String,
-    /// Host. IPv6 addresses have no brackets.
-    pub host: String,
-    /// Port.
-    pub port: u16,
 }
 
 /// All listener settings, with Kafka's defaults applied.
@@ -95,7 +85,7 @@ impl Listeners {
         &self,
         properties: &Properties,
         voter: Option<&Endpoint>,
-    ) -> Result<Vec<ControllerEndpoint>, ConfigError> {
+    ) -> Result<Vec<VoterEndpoint>, ConfigError> {
         self.controller_listeners()
             .map(|listener| self.endpoint(listener, properties, voter))
             .collect()
@@ -106,7 +96,7 @@ impl Listeners {
         listener: &Listener,
         properties: &Properties,
         voter: Option<&Endpoint>,
-    ) -> Result<ControllerEndpoint, ConfigError> {
+    ) -> Result<VoterEndpoint, ConfigError> {
         let advertised = self.advertised.iter().find(|other| other.name == listener.name);
         let effective = advertised.unwrap_or(listener);
         let host = effective
@@ -131,7 +121,12 @@ impl Listeners {
             return Err(properties.invalid(key, problem));
         };
         let host = host.to_owned();
-        Ok(ControllerEndpoint { name, host, port })
+        Ok(VoterEndpoint {
+            name,
+            host,
+            port,
+            ..Default::default()
+        })
     }
 
     fn check_security(&self, properties: &Properties) -> Result<(), ConfigError> {

@@ -8,7 +8,7 @@ use kraft_bridge_log_dir::{log_dir_paths, voter_directory_id};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_migration::translate::{encode, feature_levels, ids};
-use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
+use kraft_bridge_protocol::control::Voter;
 use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet};
 use kraft_bridge_raft::storage::meta_properties::{MetaProperties, ReadIdentityError};
@@ -238,19 +238,10 @@ fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid
 /// [`ConfigError`] if its controller listeners are invalid.
 pub(crate) fn voter_record(config: &KafkaConfig, log_dirs: &[(PathBuf, Uuid)]) -> Result<Voter, ConfigError> {
     let directory = log_dirs.iter().find(|(path, _)| *path == config.metadata_log_dir);
-    let endpoints = config
-        .controller_endpoints()?
-        .into_iter()
-        .map(|endpoint| VoterEndpoint {
-            name: endpoint.name,
-            host: endpoint.host,
-            port: endpoint.port,
-            ..Default::default()
-        });
     Ok(Voter {
         voter_id: config.node_id,
         voter_directory_id: directory.map_or(Uuid::ZERO, |(_, id)| *id),
-        endpoints: endpoints.collect(),
+        endpoints: config.controller_endpoints()?,
         ..Default::default()
     })
 }
