@@ -28,18 +28,9 @@ pub struct ZooKeeper {
 /// The error that aborted a multi, with the path of the failed operation.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum MultiError {
-    /// NONODE: the znode or its parent does not exist.
-    #[error("{0}: no node")]
-    NoNode(String),
-    /// NODEEXISTS
-    #[error("{0}: node exists")]
-    NodeExists(String),
-    /// NOTEMPTY
-    #[error("{0}: not empty")]
-    NotEmpty(String),
-    /// BADVERSION
-    #[error("{0}: bad version")]
-    BadVersion(String),
+    /// The tree is not as the operation assumes.
+    #[error("{0} {1}")]
+    Conflict(String, ZnodeConflict),
     /// BADARGUMENTS: the path is invalid.
     #[error("{0}: bad arguments")]
     BadArguments(String),
@@ -48,10 +39,7 @@ pub enum MultiError {
 impl From<MultiError> for FailureCause {
     fn from(error: MultiError) -> FailureCause {
         match error {
-            MultiError::NoNode(_) => FailureCause::Conflict(ZnodeConflict::NoNode),
-            MultiError::NodeExists(_) => FailureCause::Conflict(ZnodeConflict::NodeExists),
-            MultiError::NotEmpty(_) => FailureCause::Conflict(ZnodeConflict::NotEmpty),
-            MultiError::BadVersion(_) => FailureCause::Conflict(ZnodeConflict::BadVersion),
+            MultiError::Conflict(_, conflict) => FailureCause::Conflict(conflict),
             MultiError::BadArguments(_) => FailureCause::Rejected(error.to_string()),
         }
     }
@@ -221,10 +209,10 @@ impl ZooKeeper {
 
     fn check(&self, path: &str, version: i32) -> Result<(), MultiError> {
         match self.get(path) {
-            None => Err(MultiError::NoNode(path.to_owned())),
+            None => Err(MultiError::Conflict(path.to_owned(), ZnodeConflict::NoNode)),
             // Version -1 matches any version.
             Some((_, stat)) if stat.version != version && version != -1 => {
-                Err(MultiError::BadVersion(path.to_owned()))
+                Err(MultiError::Conflict(path.to_owned(), ZnodeConflict::BadVersion))
             }
             Some(_) => Ok(()),
         }
@@ -249,7 +237,7 @@ impl ZooKeeper {
             ZnodeOp::Notify { data, .. } => {
                 let (_, stat) = parent(&path)
                     .and_then(|parent| self.get(parent))
-                    .ok_or_else(|| MultiError::NoNode(path.clone()))?;
+                    .ok_or_else(|| MultiError::Conflict(path.clone(), ZnodeConflict::NoNode))?;
                 let number = stat.cversion;
                 self.create(format!("{path}{number:010}"), data, zxid, undo_log)
             }
@@ -273,7 +261,7 @@ impl ZooKeeper {
         undo_log: &mut UndoLog,
     ) -> Result<(), MultiError> {
         if self.znodes.contains_key(&path) {
-            return Err(MultiError::NodeExists(path));
+            return Err(MultiError::Conflict(path, ZnodeConflict::NodeExists));
         }
         self.change_children(&path, zxid, undo_log)?;
         let stat = Stat {
@@ -291,12 +279,12 @@ impl ZooKeeper {
 
     fn delete(&mut self, path: &str, zxid: Zxid, undo_log: &mut UndoLog) -> Result<(), MultiError> {
         if self.descendants(path).next().is_some() {
-            return Err(MultiError::NotEmpty(path.to_owned()));
+            return Err(MultiError::Conflict(path.to_owned(), ZnodeConflict::NotEmpty));
         }
         let znode = self
             .znodes
             .remove(path)
-            .ok_or_else(|| MultiError::NoNode(path.to_owned()))?;
+            .ok_or_else(|| MultiError::Conflict(path.to_owned(), ZnodeConflict::NoNode))?;
         undo_log.push((path.to_owned(), Some(znode)));
         self.change_children(path, zxid, undo_log)
     }
@@ -318,7 +306,7 @@ impl ZooKeeper {
         let znode = self
             .znodes
             .get_mut(path)
-            .ok_or_else(|| MultiError::NoNode(path.to_owned()))?;
+            .ok_or_else(|| MultiError::Conflict(path.to_owned(), ZnodeConflict::NoNode))?;
         undo_log.push((path.to_owned(), Some(znode.clone())));
         change(znode);
         Ok(())

@@ -1,6 +1,7 @@
 use super::{image, observed, options, plan_all, read_back, text};
 use crate::online::dual_write::PlanOptions;
 use crate::testing::{KraftOrigin, MultiError, Znodes, ZooKeeper};
+use crate::zk::ZnodeConflict;
 
 #[test]
 fn plan_after_rejection_uses_read_back_znodes() {
@@ -12,7 +13,10 @@ fn plan_after_rejection_uses_read_back_znodes() {
 
     let plan = plan_all(&zookeeper, &wanted, &options());
     let error = zookeeper.multi(&[], &plan[0]).unwrap_err();
-    assert_eq!(error, MultiError::NodeExists("/config/clients/c1".to_owned()));
+    assert_eq!(
+        error,
+        MultiError::Conflict("/config/clients/c1".to_owned(), ZnodeConflict::NodeExists)
+    );
 
     let seen = read_back(&zookeeper, &plan[0]);
     let replanned = plan_all(&zookeeper, &wanted, &PlanOptions { seen, ..options() });
@@ -42,14 +46,17 @@ fn failed_transaction_changes_nothing() {
     let error = zookeeper
         .multi(&[("/controller_epoch", 6)], &plan[0])
         .unwrap_err();
-    assert_eq!(error, MultiError::BadVersion("/controller_epoch".to_owned()));
+    assert_eq!(
+        error,
+        MultiError::Conflict("/controller_epoch".to_owned(), ZnodeConflict::BadVersion)
+    );
     // The notification's parent is missing, so the earlier operations are rolled back.
     let error = zookeeper
         .multi(&[("/controller_epoch", 7)], &plan[0])
         .unwrap_err();
     assert_eq!(
         error,
-        MultiError::NoNode("/config/changes/config_change_".to_owned())
+        MultiError::Conflict("/config/changes/config_change_".to_owned(), ZnodeConflict::NoNode)
     );
     assert_eq!(zookeeper, before);
 }
