@@ -104,11 +104,13 @@ impl KafkaConfig {
 /// Returns the name, in upper case, of the listener on which a ZooKeeper-mode broker with this configuration
 /// receives control requests.
 pub fn legacy_control_listener(file: &Properties) -> String {
-    let keys = [
-        CONTROL_PLANE_LISTENER_NAME,
-        INTER_BROKER_LISTENER_NAME,
-        SECURITY_INTER_BROKER_PROTOCOL,
-    ];
+    let name = file.non_empty(CONTROL_PLANE_LISTENER_NAME);
+    name.map_or_else(|| inter_broker_name(file), str::to_uppercase)
+}
+
+/// Returns the name, in upper case, of the listener that brokers use for replication.
+pub fn inter_broker_name(file: &Properties) -> String {
+    let keys = [INTER_BROKER_LISTENER_NAME, SECURITY_INTER_BROKER_PROTOCOL];
     let name = keys.into_iter().find_map(|key| file.non_empty(key));
     name.unwrap_or("PLAINTEXT").to_uppercase()
 }

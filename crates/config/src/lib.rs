@@ -68,7 +68,7 @@ pub use controller_listener::{
     ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
 };
 pub use error::ConfigError;
-pub use inter_broker::{InterBrokerListener, legacy_control_listener};
+pub use inter_broker::{InterBrokerListener, inter_broker_name, legacy_control_listener};
 pub use jaas::{DigestCredentials, JaasError, LoginModuleError, login_module_class};
 pub use jvm::system_property;
 pub use kafka::{KafkaConfig, log_dirs};

@@ -7,7 +7,7 @@ use kraft_bridge_config::keys::{
     ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, CONTROL_PLANE_LISTENER_NAME,
     CONTROLLER_LISTENER_NAMES, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
-use kraft_bridge_config::{Properties, log_dirs, protocol_for_listener_name};
+use kraft_bridge_config::{Properties, inter_broker_name, log_dirs, protocol_for_listener_name};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -87,11 +87,6 @@ fn names(properties: &Properties, key: &str) -> BTreeSet<String> {
     list(properties.get(key).unwrap_or_default())
         .map(str::to_uppercase)
         .collect()
-}
-
-fn inter_broker(properties: &Properties) -> String {
-    let name = INTER_BROKER.into_iter().find_map(|key| properties.non_empty(key));
-    name.unwrap_or("PLAINTEXT").to_uppercase()
 }
 
 /// Returns the listeners of `new` whose settings are compared with `old`, each with its security protocol. The
@@ -176,8 +171,8 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
     if file.is_broker {
         changed(
             key.unwrap_or(INTER_BROKER[0]),
-            inter_broker(old),
-            inter_broker(new),
+            inter_broker_name(old),
+            inter_broker_name(new),
         );
     }
     // `prepare-broker` reads the directories themselves, which may have been moved.
@@ -270,7 +265,7 @@ fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
             add(key, format!("{key} names {name}, which is not in listeners"));
         }
     }
-    if names(new, CONTROLLER_LISTENER_NAMES).contains(&inter_broker(new)) && file.is_broker {
+    if names(new, CONTROLLER_LISTENER_NAMES).contains(&inter_broker_name(new)) && file.is_broker {
         add(
             INTER_BROKER[0],
             "the inter-broker listener must not be a controller listener".to_owned(),

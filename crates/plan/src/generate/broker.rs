@@ -4,12 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
-use kraft_bridge_config::keys::{
-    BROKER_ID, INTER_BROKER_LISTENER_NAME, SASL_MECHANISM_INTER_BROKER_PROTOCOL,
-    SECURITY_INTER_BROKER_PROTOCOL,
-};
+use kraft_bridge_config::keys::{BROKER_ID, SASL_MECHANISM_INTER_BROKER_PROTOCOL};
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
-use kraft_bridge_config::{ConfigError, Properties, SaslMechanism, legacy_control_listener};
+use kraft_bridge_config::{
+    ConfigError, Properties, SaslMechanism, inter_broker_name, legacy_control_listener,
+};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_files::PathError;
 use kraft_bridge_metadata::records::SecurityProtocol;
@@ -72,10 +71,7 @@ impl BrokerFile {
 
     fn new(document: Document, jaas_file: Option<&Path>) -> BrokerFile {
         let resolved = document.values().clone().resolved().with_jaas_file(jaas_file);
-        let listeners = [
-            inter_broker_listener(&resolved),
-            legacy_control_listener(&resolved),
-        ];
+        let listeners = [inter_broker_name(&resolved), legacy_control_listener(&resolved)];
         let logins = listeners.map(|listener| {
             let login = jaas_file_credentials(&resolved, &listener, mechanism(&resolved));
             (listener, login)
@@ -187,7 +183,7 @@ impl Broker {
         let dynamic = translate::static_dynamic_configs(cluster, id, &file.resolved);
         let overrides = || dynamic.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let resolved = file.resolved.with_overrides(overrides());
-        let listener = inter_broker_listener(&resolved);
+        let listener = inter_broker_name(&resolved);
         let registered = cluster.brokers.get(&id).and_then(|broker| {
             // If the listeners are not in the file, one without security can still serve DescribeConfigs.
             let is_plain = |other: &&legacy::Endpoint| other.security_protocol == SecurityProtocol::Plaintext;
@@ -283,13 +279,6 @@ fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigErro
     }
     let replacements = translate::listeners_for_old_keys(file);
     advertised_endpoints(&file.with_overrides(replacements.iter().map(|(key, value)| (*key, value.as_str()))))
-}
-
-pub(super) fn inter_broker_listener(file: &Properties) -> String {
-    let name = file
-        .non_empty(INTER_BROKER_LISTENER_NAME)
-        .or(file.non_empty(SECURITY_INTER_BROKER_PROTOCOL));
-    name.unwrap_or("PLAINTEXT").to_uppercase()
 }
 
 fn mechanism(file: &Properties) -> &str {

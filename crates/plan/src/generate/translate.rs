@@ -10,7 +10,7 @@ use kraft_bridge_config::keys::{
     PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL, TRANSACTIONAL_ID_EXPIRATION_MS,
 };
 use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols};
-use kraft_bridge_config::{Properties, protocol_for_listener_name};
+use kraft_bridge_config::{Properties, inter_broker_name, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -19,7 +19,7 @@ use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
-use super::broker::{Broker, BrokerFile, inter_broker_listener};
+use super::broker::{Broker, BrokerFile};
 use super::releases::BrokerRelease;
 use crate::document::Document;
 
@@ -134,7 +134,7 @@ fn replace_old_addresses(document: &mut Document, file: &Properties, source: Kaf
 
 /// Returns false if a broker could not run with the listener that `advertised.host.name` or `port` describes.
 pub(super) fn may_use_old_addresses(file: &Properties) -> bool {
-    inter_broker_listener(file) == "PLAINTEXT"
+    inter_broker_name(file) == "PLAINTEXT"
 }
 
 /// Replaces the names of security protocols that only Kafka 2.x or Hortonworks Data Platform accepts.

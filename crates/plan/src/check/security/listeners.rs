@@ -1,7 +1,8 @@
 //! Listeners that lose their authentication or encryption.
 
-use kraft_bridge_config::keys::{INTER_BROKER_LISTENER_NAME, SECURITY_INTER_BROKER_PROTOCOL};
-use kraft_bridge_config::{KafkaConfig, Properties, ProtectedListener, Protection, legacy_listeners};
+use kraft_bridge_config::{
+    KafkaConfig, Properties, ProtectedListener, Protection, inter_broker_name, legacy_listeners,
+};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 
@@ -98,13 +99,8 @@ fn lost<'a>(old: impl IntoIterator<Item = &'a ProtectedListener>, new: Protectio
 }
 
 fn inter_broker<'a>(file: &Properties, listeners: &'a [ProtectedListener]) -> Option<&'a ProtectedListener> {
-    let keys = [INTER_BROKER_LISTENER_NAME, SECURITY_INTER_BROKER_PROTOCOL];
-    let name = keys
-        .into_iter()
-        .filter_map(|key| file.get(key))
-        .find(|name| !name.is_empty());
-    let name = name.unwrap_or("PLAINTEXT");
+    let name = inter_broker_name(file);
     listeners
         .iter()
-        .find(|listener| listener.name.eq_ignore_ascii_case(name))
+        .find(|listener| listener.name.eq_ignore_ascii_case(&name))
 }
