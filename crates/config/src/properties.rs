@@ -207,8 +207,7 @@ impl Properties {
     ///
     /// Same as [`Properties::string`].
     pub(crate) fn list(&self, key: &'static str) -> Result<Vec<&str>, ConfigError> {
-        let elements = self.string(key)?.unwrap_or("").split(',').map(str::trim);
-        Ok(elements.filter(|element| !element.is_empty()).collect())
+        Ok(properties::list_elements(self.string(key)?.unwrap_or("")).collect())
     }
 
     /// Returns a copy with the given keys added or replaced.

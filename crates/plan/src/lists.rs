@@ -2,9 +2,10 @@
 
 use itertools::Itertools;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::ConfigType;
 
-use crate::check::definitions::{Key, definition, list};
+use crate::check::definitions::{Key, definition};
 use crate::document::Document;
 
 /// The lists that must have an element if they are set.
@@ -42,7 +43,7 @@ pub(crate) fn remove_empty(document: &mut Document) {
         .with_prefix("")
         .filter(|(key, value)| is_rejected(key, value))
     {
-        let value = list(value).join(",");
+        let value = list_elements(value).join(",");
         if is_rejected(key, &value) {
             document.remove(|other| other == key);
         } else {

@@ -147,6 +147,12 @@ pub fn escape(value: &str) -> String {
     text
 }
 
+/// Splits a comma-separated value into its trimmed, non-empty elements.
+pub fn list_elements(value: &str) -> impl Iterator<Item = &str> {
+    let elements = value.split(',').map(str::trim);
+    elements.filter(|element| !element.is_empty())
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

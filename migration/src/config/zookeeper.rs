@@ -9,6 +9,7 @@ use std::time::Duration;
 use kraft_bridge_config::keys::{AUTHORIZER_ZOOKEEPER_URL, ZOOKEEPER_CONNECT};
 use kraft_bridge_config::keystore::{DefaultStoreType, KeyMaterial, StoreKeys, key_material};
 use kraft_bridge_config::{ClientTls, ConfigError, Properties};
+use kraft_bridge_protocol::properties::list_elements;
 
 use crate::zk::{ConnectOptions, EnsembleUri};
 
@@ -120,11 +121,7 @@ fn is_same_location(one: &ConnectOptions, other: &ConnectOptions) -> bool {
 /// Splits `host1:2181,host2:2181/chroot` at the first slash. The chroot defaults to `/`.
 fn split(text: &str) -> Result<(String, String), &'static str> {
     let (servers, chroot) = text.split_at(text.find('/').unwrap_or(text.len()));
-    let servers: Vec<&str> = servers
-        .split(',')
-        .map(str::trim)
-        .filter(|server| !server.is_empty())
-        .collect();
+    let servers: Vec<&str> = list_elements(servers).collect();
     if servers.is_empty() {
         return Err("no servers; expected host1:2181,host2:2181/chroot");
     }

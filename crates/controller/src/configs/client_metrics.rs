@@ -4,9 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::ConfigType;
 
-use super::value::{list_elements, parse};
+use super::value::parse;
 use crate::decision::{ApiError, invalid_config, invalid_request};
 
 const METRICS: &str = "metrics";

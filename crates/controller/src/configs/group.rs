@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_protocol::properties::list_elements;
 
 use super::broker::broker_configs;
-use super::value::{self, check_range, list_elements, parse};
+use super::value::{self, check_range, parse};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::draft::Draft;
 use crate::settings::ControllerSettings;

@@ -4,12 +4,12 @@
 
 use kraft_bridge_metadata::authorizer::Requester;
 use kraft_bridge_metadata::records::ConfigResource;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::{
     AlterableConfig, AlterableResource, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
 };
 
 use super::resource::{Changes, alter_resources};
-use super::value::list_elements;
 use super::{broker, topic};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::draft::Draft;

@@ -11,11 +11,12 @@ use kraft_bridge_metadata::image::{MetadataImage, normalize_config_value};
 use kraft_bridge_metadata::records::{AclOperation, ConfigRecord, ConfigResource, ResourceType};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::{AlterConfigsResourceResponse, ErrorCode};
 use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 
 use super::effective::MIN_INSYNC_REPLICAS;
-use super::value::{VALUE_TOO_LONG, list_elements};
+use super::value::VALUE_TOO_LONG;
 use super::zk_compat::check_zk_compatible;
 use super::{check_client_metrics, check_group, check_topic_change, client_metrics, group, topic};
 use crate::decision::{ApiError, invalid_config, invalid_request};

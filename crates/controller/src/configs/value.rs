@@ -97,12 +97,6 @@ pub(super) fn invalid_value(name: &str, value: impl Display, reason: impl Displa
     format!("Invalid value {value} for configuration {name}: {reason}")
 }
 
-/// Splits a comma-separated list into its trimmed, non-empty elements.
-pub(super) fn list_elements(list: &str) -> impl Iterator<Item = &str> {
-    let elements = list.split(',').map(str::trim);
-    elements.filter(|element| !element.is_empty())
-}
-
 /// Parses a number. `type_name` is Kafka's name for its type.
 pub(super) fn parse<T: FromStr>(name: &str, value: &str, type_name: &str) -> Result<T, String> {
     let number = value.trim().parse();

@@ -12,9 +12,9 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::properties::list_elements;
 
 use super::context::{Context, Scope};
-use super::definitions::list;
 use super::file::{File, Mode};
 use super::registration;
 
@@ -25,7 +25,7 @@ pub(super) type Addresses = BTreeSet<(String, String)>;
 
 /// Parses a value of `listeners` or `advertised.listeners`.
 pub(super) fn parse(value: &str) -> Addresses {
-    let entries = list(value).map(|entry| entry.split_once("://").unwrap_or((entry, "")));
+    let entries = list_elements(value).map(|entry| entry.split_once("://").unwrap_or((entry, "")));
     entries
         .map(|(name, address)| (name.to_uppercase(), address.to_owned()))
         .collect()
@@ -56,7 +56,7 @@ pub(crate) fn bound_address(file: &Properties, endpoint: &Endpoint) -> Endpoint 
 
 /// Returns the security protocol of a listener, given the value of `listener.security.protocol.map`.
 pub(super) fn protocol(map: Option<&str>, listener: &str) -> String {
-    let mut entries = list(map.unwrap_or_default()).filter_map(|entry| entry.split_once(':'));
+    let mut entries = list_elements(map.unwrap_or_default()).filter_map(|entry| entry.split_once(':'));
     let entry = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener));
     let protocol = entry.map_or(listener, |(_, protocol)| protocol.trim());
     // Only a controller listener can be absent from the map, and is then plaintext.
@@ -84,7 +84,7 @@ pub(super) fn broker_listeners(properties: &Properties) -> BTreeMap<String, Stri
 }
 
 fn names(properties: &Properties, key: &str) -> BTreeSet<String> {
-    list(properties.get(key).unwrap_or_default())
+    list_elements(properties.get(key).unwrap_or_default())
         .map(str::to_uppercase)
         .collect()
 }

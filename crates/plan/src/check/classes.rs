@@ -5,10 +5,11 @@ use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;
-use super::definitions::{Key, history, is_undeclared, list, suggestion};
+use super::definitions::{Key, history, is_undeclared, suggestion};
 use super::file::File;
 
 /// The endings of keys whose values are classes.
@@ -35,7 +36,7 @@ pub fn named(key: &str, value: &str) -> Vec<String> {
         // `keys` reports a syntax error.
         Vec::from_iter(login_module_class(value))
     } else if CLASS_KEYS.iter().any(|ending| key.ends_with(ending)) && !value.contains("${") {
-        list(value).map(str::to_owned).collect()
+        list_elements(value).map(str::to_owned).collect()
     } else {
         Vec::new()
     }

@@ -8,6 +8,7 @@ use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_controller::{BrokerConfig, broker_config_history};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::ConfigType;
 
 pub(super) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
@@ -129,14 +130,6 @@ pub(super) fn is_per_mechanism(name: &str) -> bool {
     name.starts_with("sasl.") || name == "connections.max.reauth.ms"
 }
 
-/// Returns the trimmed, non-empty elements of a comma-separated value.
-pub(crate) fn list(value: &str) -> impl Iterator<Item = &str> {
-    value
-        .split(',')
-        .map(str::trim)
-        .filter(|element| !element.is_empty())
-}
-
 /// Returns the candidate that `text` is probably a misspelling of.
 pub(super) fn suggestion<'a>(text: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let text = text.to_lowercase();
@@ -177,7 +170,7 @@ pub(super) fn expected(config: &BrokerConfig, value: &str, ignores_case: bool) -
                 choices.any(|choice| *choice == text || ignores_case && choice.eq_ignore_ascii_case(text))
             };
             let is_valid = match config.config_type {
-                ConfigType::List => list(value).all(is_choice),
+                ConfigType::List => list_elements(value).all(is_choice),
                 _ => is_choice(value),
             };
             (!is_valid).then(|| format!("one of {}", choices.join(", ")))
@@ -207,10 +200,10 @@ pub(crate) fn normalized(name: &str, value: &str, factor: i64) -> String {
             })
         }
         Some(ConfigType::Double) => value.parse::<f64>().ok().map(|number| format!("{number:?}")),
-        Some(ConfigType::List) if name.ends_with(".rules") => Some(list(&value).join(",")),
+        Some(ConfigType::List) if name.ends_with(".rules") => Some(list_elements(&value).join(",")),
         // Before Kafka 4, the JMX reporter is implicit.
         Some(ConfigType::List) => Some(
-            list(&value)
+            list_elements(&value)
                 .filter(|element| *element != JMX_REPORTER)
                 .sorted()
                 .join(","),

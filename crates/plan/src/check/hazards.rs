@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_protocol::properties::list_elements;
 
 use super::context::Context;
-use super::definitions::{definition, list};
+use super::definitions::definition;
 use super::file::File;
 use crate::Plan;
 
@@ -48,8 +49,8 @@ fn harm(plan: &Plan, file: &File<'_>, key: &str, value: &str) -> Option<String> 
         }
         "early.start.listeners" => {
             let controllers = &file.config.as_ref()?.listeners.controller_names;
-            let other =
-                list(value).find(|name| !controllers.iter().any(|own| own.eq_ignore_ascii_case(name)))?;
+            let other = list_elements(value)
+                .find(|name| !controllers.iter().any(|own| own.eq_ignore_ascii_case(name)))?;
             Some(format!("opens {other} before the ACLs are loaded"))
         }
         _ if CONNECTION_LIMITS.contains(&key) => {

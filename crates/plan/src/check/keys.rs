@@ -13,10 +13,11 @@ use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;
-use super::definitions::{self, Key, list, suggestion};
+use super::definitions::{self, Key, suggestion};
 use super::file::File;
 use crate::lists;
 
@@ -134,7 +135,7 @@ fn listener_names(properties: &Properties) -> BTreeSet<String> {
     let entries = keys
         .into_iter()
         .filter_map(|key| properties.get(key))
-        .flat_map(list);
+        .flat_map(list_elements);
     let names = entries.map(|entry| entry.split_once(':').map_or(entry, |(name, _)| name.trim()));
     names.map(str::to_lowercase).collect()
 }
@@ -144,7 +145,7 @@ fn mechanisms(properties: &Properties) -> BTreeSet<String> {
     let entries = properties.with_prefix("");
     let enabled = entries.filter(|(key, _)| key.ends_with(SASL_ENABLED_MECHANISMS));
     let names = enabled
-        .flat_map(|(_, value)| list(value))
+        .flat_map(|(_, value)| list_elements(value))
         .chain(SaslMechanism::ALL.map(SaslMechanism::name));
     names.map(str::to_lowercase).collect()
 }

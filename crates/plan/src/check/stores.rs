@@ -14,10 +14,10 @@ use kraft_bridge_config::keystore::{
 };
 use kraft_bridge_config::{ClientTls, ConfigError, Properties, legacy_control_listener};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_protocol::properties::list_elements;
 
 use super::addresses;
 use super::context::{Context, Scope};
-use super::definitions::list;
 use super::file::{File, error_finding, key_finding};
 
 /// The kind of a store.
@@ -247,7 +247,8 @@ fn reference_code(
     reference: &str,
 ) -> Option<Code> {
     let class_key = format!("config.providers.{provider}.class");
-    let is_listed = list(properties.get(CONFIG_PROVIDERS).unwrap_or_default()).any(|name| name == provider);
+    let is_listed =
+        list_elements(properties.get(CONFIG_PROVIDERS).unwrap_or_default()).any(|name| name == provider);
     let Some(class) = properties.get(&class_key).filter(|_| is_listed) else {
         // Without a provider, Kafka takes the text literally.
         let is_literal =

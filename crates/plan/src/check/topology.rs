@@ -14,10 +14,11 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::properties::list_elements;
 
 use super::addresses;
 use super::context::Context;
-use super::definitions::{self, Key, LAST_SOURCE, list};
+use super::definitions::{self, Key, LAST_SOURCE};
 use super::file::File;
 use super::keys::entry;
 use crate::{Form, Manifest, Node, Stage};
@@ -350,7 +351,8 @@ fn zookeeper_port(
         .find_map(|file| file.original)?
         .properties
         .get(ZOOKEEPER_CONNECT)?;
-    let mut servers = list(connect.split('/').next()?).filter_map(|server| server.parse::<Endpoint>().ok());
+    let mut servers =
+        list_elements(connect.split('/').next()?).filter_map(|server| server.parse::<Endpoint>().ok());
     let is_local = |host: &str| local_hosts.contains(host) || host == "localhost";
     let is_used = servers.any(|server| {
         server.port == endpoint.port

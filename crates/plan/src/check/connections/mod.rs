@@ -17,13 +17,13 @@ use kraft_bridge_config::{
     SaslMechanism, listener_prefix,
 };
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_protocol::properties::list_elements;
 
 use self::certificates::certificate_problem;
 use self::migration::serve_errors;
 use self::principals::unused_logins;
 use super::addresses::protocol;
 use super::context::{Context, Scope};
-use super::definitions::list;
 use super::file::{File, error_finding, key_finding};
 use super::stores::{self, Store, Stores};
 use crate::Plan;
@@ -362,7 +362,8 @@ impl Client<'_> {
             );
             return Some(self.at(Code::CredentialsRejected, &self.keys[0], problem));
         }
-        let is_enabled = list(enabled.unwrap_or(SaslMechanism::DEFAULT.name())).any(|name| name == mechanism);
+        let is_enabled =
+            list_elements(enabled.unwrap_or(SaslMechanism::DEFAULT.name())).any(|name| name == mechanism);
         let problem = format!(
             "the mechanism is {mechanism}, which is not in {SASL_ENABLED_MECHANISMS} of listener \
              {listener} in {path}"

@@ -9,10 +9,11 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_protocol::properties::list_elements;
 
 use crate::check::addresses;
 use crate::check::context::{Context, Scope};
-use crate::check::definitions::{self, list};
+use crate::check::definitions;
 use crate::check::file::{File, Mode};
 use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES};
 
@@ -100,7 +101,7 @@ pub(super) fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<S
                 [&file.properties, old].map(|file| file.get(&format!("{prefix}{key}")).or(file.get(key)));
             let mechanisms = enabled
                 .into_iter()
-                .flat_map(|enabled| list(enabled.unwrap_or("GSSAPI")))
+                .flat_map(|enabled| list_elements(enabled.unwrap_or("GSSAPI")))
                 .chain(
                     file.properties
                         .get(SASL_MECHANISM_CONTROLLER_PROTOCOL)

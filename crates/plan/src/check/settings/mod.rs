@@ -20,6 +20,7 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_protocol::properties::list_elements;
 
 use self::compared::{is_compared, is_in, is_per_listener, scopes};
 pub(super) use self::defaults::changed_defaults;
@@ -27,7 +28,7 @@ pub(super) use self::disagreements::disagreements;
 use self::value::{Setting, Value, settings_of};
 use super::classes;
 use super::context::{Context, Scope};
-use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, list};
+use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE};
 use super::file::{File, Mode};
 use super::security::of_authorizer;
 use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
@@ -321,7 +322,7 @@ fn is_default(setting: &Setting<'_>, value: &Value, source: ReleaseLine, target:
 fn retains_less(name: &str, was: &Value, now: &Value) -> bool {
     let limit = |value: &Value| value.normalized.parse::<u64>().unwrap_or(u64::MAX);
     match name {
-        "log.cleanup.policy" => list(&now.normalized).any(|policy| !was.normalized.contains(policy)),
+        "log.cleanup.policy" => list_elements(&now.normalized).any(|policy| !was.normalized.contains(policy)),
         _ => RETENTION.contains(&name) && limit(now) < limit(was),
     }
 }
