@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 use std::fmt;
+use std::path::Path;
 
 use super::{Code, Finding, KEY_SEPARATOR, Severity};
 
@@ -149,6 +150,11 @@ impl Code {
             impact: info.impact.into(),
             fix: info.fix.into(),
         }
+    }
+
+    /// Returns a finding about a file or directory.
+    pub fn at_file(self, path: &Path, problem: impl Into<String>) -> Finding {
+        self.at(path.display().to_string(), problem)
     }
 }
 

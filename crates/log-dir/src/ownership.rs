@@ -34,7 +34,7 @@ pub fn findings(
             .or_else(|| missing_replicas(expected, directories))?;
         let problem =
             format!("the directory has no meta.properties and may not belong to broker {node}: {reason}");
-        Some(Code::DirectoryOwnerUnconfirmed.at(directory.path.display().to_string(), problem))
+        Some(Code::DirectoryOwnerUnconfirmed.at_file(&directory.path, problem))
     };
     unmarked.filter_map(blocker).collect()
 }

@@ -48,8 +48,7 @@ pub(crate) fn check(brokers: &BTreeMap<NodeId, Broker>, file: Option<&Properties
         (Ok(own), Ok(default)) => (own, default),
         (Err(error), _) | (_, Err(error)) => {
             let mut findings = check_listeners(&listeners, &[]);
-            findings
-                .push(Code::CertificateNotChecked.at(file.path().display().to_string(), error.to_string()));
+            findings.push(Code::CertificateNotChecked.at_file(file.path(), error.to_string()));
             return findings;
         }
     };

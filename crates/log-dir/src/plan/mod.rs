@@ -144,7 +144,7 @@ struct Findings(Vec<Finding>);
 
 impl Findings {
     fn add(&mut self, code: Code, path: &Path, problem: impl Into<String>) {
-        self.0.push(code.at(path.display().to_string(), problem));
+        self.0.push(code.at_file(path, problem));
     }
 
     fn sorted(mut self) -> Vec<Finding> {

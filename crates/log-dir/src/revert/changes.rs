@@ -11,10 +11,10 @@ use kraft_bridge_raft::storage::file_names::{
     self, BOOTSTRAP_CHECKPOINT, METADATA_PARTITION, PARTITION_METADATA,
 };
 
+use super::BrokerRevert;
 use super::journal::{RevertJournal, RevertRun, VERSION};
 use super::replicas::SortedReplicas;
 use super::state::{fingerprint, reverted_identity};
-use super::{BrokerRevert, finding};
 use crate::coordinator::{CoordinatorTopic, convert_segment};
 use crate::journal::aside_name;
 use crate::scan::{LogDir, REMOTE_INDEX_CACHE, entries, file_names};
@@ -102,7 +102,7 @@ impl<'a> Changes<'a> {
         let Some(metadata) = if_exists(path.symlink_metadata()).map_err(FileError::at(&path, "stat"))? else {
             return Ok(None);
         };
-        let blocker = |problem| Ok(Some(finding(Code::RevertDirectoryNotMovable, &path, problem)));
+        let blocker = |problem| Ok(Some(Code::RevertDirectoryNotMovable.at_file(&path, problem)));
         if !metadata.is_dir() {
             return blocker("the directory is a symbolic link");
         }
@@ -163,7 +163,7 @@ fn check_device(log_dir: &Path, name: &str) -> Result<Option<Finding>, FileError
     let expected = device(log_dir)?;
     let is_elsewhere = device(&path)?.is_some_and(|found| Some(found) != expected);
     let problem = "the directory is on another file system than its log directory";
-    Ok(is_elsewhere.then(|| finding(Code::RevertDirectoryNotMovable, &path, problem)))
+    Ok(is_elsewhere.then(|| Code::RevertDirectoryNotMovable.at_file(&path, problem)))
 }
 
 /// A writer that only counts bytes.

@@ -3,8 +3,8 @@
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
+use super::BrokerRevert;
 use super::state::DirectoryState;
-use super::{BrokerRevert, finding};
 use crate::plan::check_owner;
 
 /// Returns the valid `meta.properties` that the directories had in KRaft mode, and adds a blocker for each other.
@@ -23,7 +23,7 @@ pub(super) fn check_owners(
             .and_then(|found| check_owner(revert.cluster_id, revert.node, &found).map(|()| found));
         match checked {
             Ok(identity) => identities.push(identity),
-            Err((code, problem)) => findings.push(finding(code, &state.identity_path(), problem)),
+            Err((code, problem)) => findings.push(code.at_file(&state.identity_path(), problem)),
         }
     }
     identities
@@ -41,7 +41,7 @@ pub(super) fn check_directories(
             findings.push(
                 if directory.replicas.is_empty() && directory.metadata_partition.is_none() {
                     let problem = "the directory has neither meta.properties nor replicas";
-                    finding(Code::RevertDirectoryMissing, &directory.path, problem)
+                    Code::RevertDirectoryMissing.at_file(&directory.path, problem)
                 } else {
                     Code::MetaPropertiesMissing.summary_at(directory.path.display().to_string())
                 },

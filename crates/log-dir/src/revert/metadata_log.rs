@@ -9,7 +9,7 @@ use kraft_bridge_raft::storage::batch_reader::{BatchFile, ReadError};
 use kraft_bridge_raft::storage::file_names::{METADATA_PARTITION, parse_segment, parse_snapshot};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
-use super::{BrokerRevert, finding};
+use super::BrokerRevert;
 use crate::{BrokerDirError, LogDir};
 
 /// Returns a finding if the broker's log is ahead of a final export, or if the broker has none.
@@ -23,7 +23,7 @@ pub(super) fn check(
         let is_zookeeper_mode = identities.iter().any(|identity| identity.version == 0);
         return Ok(Some(if is_zookeeper_mode {
             let problem = "meta.properties has version 0, and the broker has no metadata log";
-            finding(Code::RevertNotInKraftMode, &directory.path, problem)
+            Code::RevertNotInKraftMode.at_file(&directory.path, problem)
         } else {
             Code::RevertExportNotChecked.summary_at(path.display().to_string())
         }));
@@ -38,7 +38,7 @@ pub(super) fn check(
             "the broker's log ends at offset {} in epoch {}, but the export at offset {} in epoch {}",
             end.offset, end.epoch, exported.offset, exported.epoch
         );
-        finding(Code::RevertExportBehind, &path, problem)
+        Code::RevertExportBehind.at_file(&path, problem)
     }))
 }
 

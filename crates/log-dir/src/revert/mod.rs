@@ -34,9 +34,7 @@ mod state;
 mod tests;
 mod undo;
 
-use std::path::Path;
-
-use kraft_bridge_diagnostics::{Acceptance, Code, Finding};
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::OffsetAndEpoch;
@@ -68,9 +66,4 @@ pub struct BrokerRevert<'a> {
     pub accepted: &'a [Acceptance],
     /// True if the plan will not be applied, so that the cluster may be running.
     pub is_dry_run: bool,
-}
-
-/// Returns a finding about a file or directory.
-fn finding(code: Code, path: &Path, problem: impl Into<String>) -> Finding {
-    code.at(path.display().to_string(), problem)
 }

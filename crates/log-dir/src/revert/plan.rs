@@ -10,7 +10,7 @@ use super::changes::Changes;
 use super::journal::{RevertJournal, RevertRun};
 use super::replicas::{self, SortedReplicas};
 use super::state::{self, DirectoryState, Stage};
-use super::{BrokerRevert, finding, identity, metadata_log, space};
+use super::{BrokerRevert, identity, metadata_log, space};
 use crate::coordinator::{CoordinatorTopic, Inspection, unsupported_compression};
 use crate::{BrokerDirError, LogDir};
 
@@ -132,7 +132,7 @@ impl<'a> RevertPlan<'a> {
             if requested != *run {
                 let problem = format!("the earlier --apply had {run}, but this one has {requested}");
                 self.findings
-                    .push(finding(Code::RevertOtherRun, &directory.path, problem));
+                    .push(Code::RevertOtherRun.at_file(&directory.path, problem));
             }
         }
         // A broker that started between the last two steps has not used the directories that are in progress.

@@ -8,7 +8,7 @@ use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
 
-use super::{BrokerRevert, finding};
+use super::BrokerRevert;
 use crate::plan::topic_id;
 use crate::replica_name::ReplicaKind;
 use crate::scan::{CLEAN_SHUTDOWN, HIGH_WATERMARKS, LogDir, ReplicaDir};
@@ -63,7 +63,7 @@ fn assignment<'a>(
     replica: &ReplicaDir,
     path: &Path,
 ) -> Result<&'a Partition, Finding> {
-    let unassigned = |problem: &str| finding(Code::RevertReplicaSetAside, path, problem);
+    let unassigned = |problem: &str| Code::RevertReplicaSetAside.at_file(path, problem);
     match replica.name.kind {
         ReplicaKind::Stray => {
             return Err(unassigned(
@@ -83,11 +83,7 @@ fn assignment<'a>(
     let topic = topic.ok_or_else(|| unassigned("the metadata has no topic of this name"))?;
     match replica.metadata.as_deref().map(topic_id) {
         Some(Err(problem)) => {
-            return Err(finding(
-                Code::MalformedPartitionMetadata,
-                &path.join(PARTITION_METADATA),
-                problem,
-            ));
+            return Err(Code::MalformedPartitionMetadata.at_file(&path.join(PARTITION_METADATA), problem));
         }
         Some(Ok(id)) if id != topic.id => {
             return Err(unassigned(&format!(
@@ -110,7 +106,7 @@ fn check_epoch(replica: &ReplicaDir, partition: &Partition, path: &Path) -> Opti
     let exported = partition.leader_epoch;
     let found = replica.last_leader_epoch.filter(|found| *found > exported)?;
     let problem = format!("the replica has leader epoch {found}, but the export has {exported}");
-    Some(finding(Code::RevertEpochAhead, path, problem))
+    Some(Code::RevertEpochAhead.at_file(path, problem))
 }
 
 fn check_length(replica: &ReplicaDir, committed: Offset, path: &Path) -> Option<Finding> {
@@ -120,7 +116,7 @@ fn check_length(replica: &ReplicaDir, committed: Offset, path: &Path) -> Option<
             "the replica can become the leader and ends at offset {end}, but {HIGH_WATERMARKS} shows that \
              {committed} was committed"
         );
-        finding(Code::ReplicaTruncated, path, problem)
+        Code::ReplicaTruncated.at_file(path, problem)
     })
 }
 
@@ -137,7 +133,7 @@ pub(super) fn compare(
             if let Some(other) = found.insert(key, &directory.path) {
                 let path = directory.path.join(&replica.directory);
                 let problem = format!("the replica also exists in {}", other.display());
-                findings.push(finding(Code::DuplicateReplicaDirectory, &path, problem));
+                findings.push(Code::DuplicateReplicaDirectory.at_file(&path, problem));
             }
         }
     }

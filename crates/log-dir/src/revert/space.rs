@@ -11,7 +11,6 @@ use kraft_bridge_protocol::text::{grouped, shell_quoted};
 use kraft_bridge_raft::storage::file_names::ASIDE_PREFIX;
 use serde::Serialize;
 
-use super::finding;
 use super::state::{DirectoryState, Stage};
 use crate::LogDir;
 use crate::scan::entries;
@@ -39,7 +38,7 @@ pub(super) fn check(states: &[DirectoryState<'_>]) -> Result<Vec<Finding>, FileE
         if free < needed {
             let (needed, free) = (size_text(needed), size_text(free));
             let problem = format!("the revert needs {needed} on this file system, but {free} are free");
-            findings.push(finding(Code::RevertDiskSpace, path, problem));
+            findings.push(Code::RevertDiskSpace.at_file(path, problem));
         }
     }
     Ok(findings)

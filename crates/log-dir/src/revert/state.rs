@@ -9,8 +9,8 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
+use super::BrokerRevert;
 use super::journal::{FILE_NAME, RevertJournal};
-use super::{BrokerRevert, finding};
 use crate::coordinator::CoordinatorTopic;
 use crate::replica_name::ReplicaKind;
 use crate::scan::{LogDir, ReplicaDir, read};
@@ -136,7 +136,7 @@ impl<'a> DirectoryState<'a> {
         let identity = self.scan.meta_properties.as_deref().unwrap_or_default();
         (journal.fingerprint != fingerprint(self.scan, identity, self.scan.replicas.iter())).then(|| {
             let problem = "the broker has run in ZooKeeper mode since the directory was reverted";
-            finding(Code::RevertNotInKraftMode, &self.scan.path, problem)
+            Code::RevertNotInKraftMode.at_file(&self.scan.path, problem)
         })
     }
 }
@@ -176,7 +176,7 @@ pub(super) fn check_complete(states: &[DirectoryState<'_>]) -> Vec<Finding> {
     let added = states.iter().map(|state| state.scan);
     let added = added.filter(|scan| scan.meta_properties.is_some() && !run.directories.contains(&scan.path));
     let added = added.map(|scan| (&scan.path, "the earlier --apply did not include this directory"));
-    let blocker = |(path, problem): (&PathBuf, &str)| finding(Code::RevertOtherRun, path, problem);
+    let blocker = |(path, problem): (&PathBuf, &str)| Code::RevertOtherRun.at_file(path, problem);
     absent.chain(added).map(blocker).collect()
 }
 

@@ -150,7 +150,7 @@ pub(crate) fn key_finding(code: Code, path: &Path, key: &str, problem: impl Into
 
 /// Returns a finding about a whole file.
 pub(super) fn config_finding(config: &KafkaConfig, code: Code, problem: impl Into<String>) -> Finding {
-    code.at(config.properties.path().display().to_string(), problem)
+    code.at_file(config.properties.path(), problem)
 }
 
 /// Converts an error in the file at `path` to a finding.

@@ -54,7 +54,7 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
             file.release,
             short_list(removed)
         );
-        findings.push(Code::RemovedKey.at(file.properties.path().display().to_string(), problem));
+        findings.push(Code::RemovedKey.at_file(file.properties.path(), problem));
     }
     findings
 }

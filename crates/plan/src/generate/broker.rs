@@ -107,7 +107,7 @@ impl BrokerFile {
             )),
         };
         findings.extend(unknown.map(|(problem, severity)| {
-            let finding = Code::SettingsNotChecked.at(self.path().display().to_string(), problem);
+            let finding = Code::SettingsNotChecked.at_file(self.path(), problem);
             let impact = "the plan has the file's values, and `apply` compares them on the broker's host";
             finding.with_severity(severity).with_advice(impact, "")
         }));

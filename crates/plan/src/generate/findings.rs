@@ -61,7 +61,7 @@ fn missing_credentials(broker: &Broker, listener: &str) -> Option<Finding> {
         "listener {listener} has no {SASL_JAAS_CONFIG} for {}, and {cause}",
         broker.mechanism()
     );
-    Some(Code::BrokerCredentialsUnknown.at(broker.file.path().display().to_string(), problem))
+    Some(Code::BrokerCredentialsUnknown.at_file(broker.file.path(), problem))
 }
 
 /// Reports brokers that authenticate without TLS, but with a mechanism that does not send a password.
@@ -71,8 +71,7 @@ fn unencrypted_password(broker: &Broker) -> Option<Finding> {
         && !["PLAIN", "OAUTHBEARER"].contains(&mechanism);
     let problem =
         format!("the brokers use {mechanism} without TLS, so the controller listener has no TLS either");
-    is_weaker
-        .then(|| Code::ControllerPasswordUnencrypted.at(broker.file.path().display().to_string(), problem))
+    is_weaker.then(|| Code::ControllerPasswordUnencrypted.at_file(broker.file.path(), problem))
 }
 
 fn custom_principal_builder(broker: &Broker) -> Option<Finding> {

@@ -51,7 +51,7 @@ pub(super) fn ignored_variables(broker: &Broker) -> Option<Finding> {
     let ignored = names.filter(is_config).collect_vec();
     (!ignored.is_empty()).then(|| {
         let problem = format!("the Bitnami image ignores {}", short_list(ignored));
-        Code::VariableIgnored.at(broker.file.path().display().to_string(), problem)
+        Code::VariableIgnored.at_file(broker.file.path(), problem)
     })
 }
 

@@ -8,7 +8,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::PathBuf;
 use std::time::{Duration, UNIX_EPOCH};
 
-use kraft_bridge_diagnostics::Severity;
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_metadata::records::{PartitionRecord, TopicRecord};
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};

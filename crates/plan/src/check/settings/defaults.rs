@@ -53,8 +53,7 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
         Scope::Restart => format!("the older release has other defaults: {changes}"),
         _ => format!("Kafka {} changes these defaults: {changes}", file.release),
     };
-    (!changes.is_empty())
-        .then(|| Code::DefaultChanged.at(file.properties.path().display().to_string(), problem))
+    (!changes.is_empty()).then(|| Code::DefaultChanged.at_file(file.properties.path(), problem))
 }
 
 fn is_compared_default(name: &str) -> bool {
