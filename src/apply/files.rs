@@ -9,6 +9,7 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
+use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
 use crate::journal::open_for_append;
@@ -45,6 +46,13 @@ pub(super) fn findings(plan: &Plan, goal: Goal) -> PathBuf {
 /// Returns the file with the settings that a node last ran with.
 pub(super) fn settings(plan: &Plan, node: NodeId) -> PathBuf {
     plan.state().join(format!("node-{node}.settings.json"))
+}
+
+/// Reads a JSON file of the plan; `None` if it does not exist.
+pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+    let bytes = if_exists(fs::read(path)).map_err(FileError::at(path, "read"))?;
+    let value = bytes.map(|bytes| serde_json::from_slice(&bytes)).transpose();
+    value.with_context(|| format!("{} is invalid; restore or delete it", path.display()))
 }
 
 /// Returns the latest parity report.

@@ -1,14 +1,14 @@
 //! The findings of a goal's steps. They outlive a run, so that a later run's confirmation shows all of them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use kraft_bridge_diagnostics::{Finding, Severity};
-use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+
+use super::files;
 
 /// A finding and the node that reported it; `None` for this host.
 type Reported = (Finding, Option<NodeId>);
@@ -30,12 +30,9 @@ pub(super) struct Findings {
 impl Findings {
     /// Reads the findings of earlier runs, if there were any.
     pub(super) fn load(path: &Path) -> anyhow::Result<Findings> {
-        let bytes = if_exists(fs::read(path)).map_err(FileError::at(path, "read"))?;
-        let by_source = serde_json::from_slice(bytes.as_deref().unwrap_or(b"{}"))
-            .with_context(|| format!("{} is invalid; restore or delete it", path.display()))?;
         Ok(Findings {
             path: path.to_owned(),
-            by_source,
+            by_source: files::read_json(path)?.unwrap_or_default(),
             ..Findings::default()
         })
     }

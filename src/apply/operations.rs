@@ -66,19 +66,13 @@ pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<
         "`preflight` found blockers:\n{}",
         strip_str(&report.to_string())
     );
-    findings.replace("plan", plan_warnings(plan)?);
+    let warnings: Vec<Finding> = files::read_json(&plan.warnings())?.unwrap_or_default();
+    findings.replace("plan", warnings);
     findings.replace("preflight", report.for_review());
     Ok(atomic_file::replace(
         &files::checked_digest(plan),
         digest.as_bytes(),
     )?)
-}
-
-fn plan_warnings(plan: &Plan) -> anyhow::Result<Vec<Finding>> {
-    let path = plan.warnings();
-    let bytes = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
-    serde_json::from_slice(bytes.as_deref().unwrap_or(b"[]"))
-        .with_context(|| format!("{} is invalid; restore or delete it", path.display()))
 }
 
 /// Captures the live ensemble to `file`, replacing an earlier capture.

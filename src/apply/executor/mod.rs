@@ -173,11 +173,7 @@ impl ExecutorOptions {
     ///
     /// Fails if the saved options cannot be read.
     pub(crate) fn last_used(plan: &Plan) -> anyhow::Result<ExecutorOptions> {
-        let path = saved_options(plan);
-        match if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))? {
-            Some(bytes) => serde_json::from_slice(&bytes).with_context(|| path.display().to_string()),
-            None => Ok(ExecutorOptions::default()),
-        }
+        Ok(files::read_json(&saved_options(plan))?.unwrap_or_default())
     }
 
     /// Saves the options for [`ExecutorOptions::last_used`].

@@ -6,13 +6,11 @@
 //! 4. The plan's file, which is reported as not checked.
 
 use std::collections::BTreeMap;
-use std::fs;
 
-use anyhow::Context;
 use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::sequencer::{Launch, Restart, Task};
 use kraft_bridge_plan::{Node, RunningConfig};
@@ -224,10 +222,8 @@ impl Driver<'_> {
 
     /// Returns the last reading of a node, or its file if it has never been ready.
     fn saved(&self, launch: Launch) -> anyhow::Result<Reading> {
-        let path = files::settings(self.plan, launch.node);
-        match if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))? {
-            Some(bytes) => serde_json::from_slice(&bytes)
-                .with_context(|| format!("{} is invalid; restore or delete it", path.display())),
+        match files::read_json(&files::settings(self.plan, launch.node))? {
+            Some(reading) => Ok(reading),
             None => Ok(Reading {
                 launch,
                 config: RunningConfig::from_file(&self.file(launch)?),
