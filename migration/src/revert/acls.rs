@@ -17,17 +17,7 @@ impl Revert<'_> {
         record: AccessControlEntryRecord,
         findings: &mut Vec<Finding>,
     ) -> Option<AccessControlEntryRecord> {
-        let pattern = ResourcePattern {
-            resource_type: record.resource_type,
-            pattern_type: record.pattern_type,
-            name: record.resource_name.to_string(),
-        };
-        let acl = Acl {
-            principal: record.principal.to_string(),
-            host: record.host.to_string(),
-            operation: record.operation,
-            permission: record.permission_type,
-        };
+        let (pattern, acl) = record.parts();
         let Some(reason) = self.unsupported(&pattern, &acl) else {
             return Some(record);
         };

@@ -39,7 +39,7 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
     for (entity, quotas) in image.client_quotas.0.iter() {
         lines.insert(format!("quotas {entity:?}"), format!("{quotas:?}"));
     }
-    for (pattern, acl) in image.acls.by_pattern() {
+    for (pattern, acl) in image.acls.values().map(|entry| entry.parts()) {
         let previous = lines.insert(format!("acl {pattern} {acl}"), String::new());
         assert_eq!(previous, None, "duplicate ACL");
     }

@@ -61,7 +61,7 @@ impl Acls {
 
     /// Returns true if an identical entry exists, ignoring ids.
     pub fn contains_binding(&self, entry: &AccessControlEntryRecord) -> bool {
-        let (pattern, acl) = parts(entry);
+        let (pattern, acl) = entry.parts();
         self.index().contains(&pattern, &acl)
     }
 
@@ -72,11 +72,6 @@ impl Acls {
             self.values().for_each(|entry| add(&mut index, entry));
             index
         })
-    }
-
-    /// Returns each entry as a resource pattern and an ACL.
-    pub fn by_pattern(&self) -> impl Iterator<Item = (ResourcePattern, Acl)> {
-        self.values().map(parts)
     }
 
     pub(super) fn set(&mut self, entry: AccessControlEntryRecord) {
@@ -91,7 +86,7 @@ impl Acls {
     pub(super) fn remove(&mut self, id: Uuid) -> Result<(), ReplayError> {
         let entry = self.by_id.get(&id).ok_or(ReplayError::UnknownAcl { id })?;
         if let Some(index) = self.index.get_mut() {
-            let (pattern, acl) = parts(entry);
+            let (pattern, acl) = entry.parts();
             index.remove(&pattern, acl, id);
         }
         self.by_id.remove_mut(&id);
@@ -100,21 +95,24 @@ impl Acls {
 }
 
 fn add(index: &mut AclIndex, entry: &AccessControlEntryRecord) {
-    let (pattern, acl) = parts(entry);
+    let (pattern, acl) = entry.parts();
     index.add(pattern, acl, entry.id);
 }
 
-fn parts(entry: &AccessControlEntryRecord) -> (ResourcePattern, Acl) {
-    let pattern = ResourcePattern {
-        resource_type: entry.resource_type,
-        pattern_type: entry.pattern_type,
-        name: entry.resource_name.clone(),
-    };
-    let acl = Acl {
-        principal: entry.principal.clone(),
-        host: entry.host.clone(),
-        operation: entry.operation,
-        permission: entry.permission_type,
-    };
-    (pattern, acl)
+impl AccessControlEntryRecord {
+    /// Returns the entry as a resource pattern and an ACL.
+    pub fn parts(&self) -> (ResourcePattern, Acl) {
+        let pattern = ResourcePattern {
+            resource_type: self.resource_type,
+            pattern_type: self.pattern_type,
+            name: self.resource_name.clone(),
+        };
+        let acl = Acl {
+            principal: self.principal.clone(),
+            host: self.host.clone(),
+            operation: self.operation,
+            permission: self.permission_type,
+        };
+        (pattern, acl)
+    }
 }
