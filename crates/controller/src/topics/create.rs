@@ -77,7 +77,7 @@ pub(crate) fn create(
                     }
                     result
                 }
-                Err(error) => error_result(topic, error),
+                Err(error) => topic.error_result(error),
             })
             .collect(),
     };
@@ -96,16 +96,6 @@ fn partition_count(draft: &Draft<'_>, topic: &CreatableTopic) -> usize {
         count => count,
     };
     usize::try_from(count).unwrap_or(0)
-}
-
-/// Returns the result for a topic that was not created.
-fn error_result(topic: &CreatableTopic, error: ApiError) -> CreatableTopicResult {
-    CreatableTopicResult {
-        name: topic.name.clone(),
-        error_code: error.code,
-        error_message: error.message,
-        ..Default::default()
-    }
 }
 
 fn authorize(

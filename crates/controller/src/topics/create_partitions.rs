@@ -69,22 +69,13 @@ pub(crate) fn create_partitions(
                         ..Default::default()
                     }
                 }
-                Err(error) => error_result(topic, error),
+                Err(error) => topic.error_result(error),
             })
             .collect(),
     };
     CreatePartitionsResponse {
         throttle_time_ms: quota.throttle_time_ms(),
         results,
-        ..Default::default()
-    }
-}
-
-fn error_result(topic: &CreatePartitionsTopic, error: ApiError) -> CreatePartitionsTopicResult {
-    CreatePartitionsTopicResult {
-        name: topic.name.clone(),
-        error_code: error.code,
-        error_message: error.message,
         ..Default::default()
     }
 }

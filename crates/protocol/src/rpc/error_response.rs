@@ -42,15 +42,22 @@ pub fn error_response(request: &AnyRequest, error_code: ErrorCode) -> AnyRespons
     error_response_with_message(request, error_code, None)
 }
 
+impl rpc::CreatableTopic {
+    /// Builds the result that has `error` for this topic.
+    pub fn error_result(&self, error: ApiError) -> rpc::CreatableTopicResult {
+        rpc::CreatableTopicResult {
+            name: self.name.clone(),
+            error_code: error.code,
+            error_message: error.message,
+            ..Default::default()
+        }
+    }
+}
+
 impl rpc::CreateTopicsRequest {
     /// Builds the response that has `error` for each topic.
     pub fn error_response(&self, error: &ApiError) -> rpc::CreateTopicsResponse {
-        let topics = self.topics.iter().map(|topic| rpc::CreatableTopicResult {
-            name: topic.name.clone(),
-            error_code: error.code,
-            error_message: error.message.clone(),
-            ..Default::default()
-        });
+        let topics = self.topics.iter().map(|topic| topic.error_result(error.clone()));
         rpc::CreateTopicsResponse {
             topics: topics.collect(),
             ..Default::default()
@@ -84,15 +91,22 @@ impl rpc::DeleteTopicsRequest {
     }
 }
 
+impl rpc::CreatePartitionsTopic {
+    /// Builds the result that has `error` for this topic.
+    pub fn error_result(&self, error: ApiError) -> rpc::CreatePartitionsTopicResult {
+        rpc::CreatePartitionsTopicResult {
+            name: self.name.clone(),
+            error_code: error.code,
+            error_message: error.message,
+            ..Default::default()
+        }
+    }
+}
+
 impl rpc::CreatePartitionsRequest {
     /// Builds the response that has `error` for each topic.
     pub fn error_response(&self, error: &ApiError) -> rpc::CreatePartitionsResponse {
-        let results = self.topics.iter().map(|topic| rpc::CreatePartitionsTopicResult {
-            name: topic.name.clone(),
-            error_code: error.code,
-            error_message: error.message.clone(),
-            ..Default::default()
-        });
+        let results = self.topics.iter().map(|topic| topic.error_result(error.clone()));
         rpc::CreatePartitionsResponse {
             results: results.collect(),
             ..Default::default()
