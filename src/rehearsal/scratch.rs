@@ -1,12 +1,13 @@
 //! `PLAN/rehearsal`, the private directory of a rehearsal. `work` has configurations and data, `logs` has Kafka's
 //! output.
 
+use std::fmt;
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::{fmt, io};
 
 use anyhow::{Context, bail};
+use kraft_bridge_files::atomic_file::if_exists;
 use kraft_bridge_protocol::NodeId;
 
 /// The locked directory. Dropping it removes it.
@@ -39,8 +40,8 @@ impl Scratch {
             result => result.with_context(context)?,
         }
         for directory in [path.join("work"), path.join("logs")] {
-            remove(&directory)
-                .and_then(|()| create(&directory))
+            if_exists(fs::remove_dir_all(&directory))
+                .and_then(|_| create(&directory))
                 .with_context(context)?;
         }
         Ok(Scratch {
@@ -73,7 +74,8 @@ impl Scratch {
     pub(super) fn finish(mut self, keep_logs: bool) -> anyhow::Result<Option<PathBuf>> {
         self.is_finished = true;
         let removed = if keep_logs { self.work() } else { self.path.clone() };
-        remove(&removed).with_context(|| format!("cannot remove {}", removed.display()))?;
+        if_exists(fs::remove_dir_all(&removed))
+            .with_context(|| format!("cannot remove {}", removed.display()))?;
         Ok(keep_logs.then(|| self.path.join("logs")))
     }
 }
@@ -81,17 +83,10 @@ impl Scratch {
 impl Drop for Scratch {
     fn drop(&mut self) {
         if !self.is_finished
-            && let Err(error) = remove(&self.path)
+            && let Err(error) = if_exists(fs::remove_dir_all(&self.path))
         {
             tracing::warn!(path = %self.path.display(), %error, "Failed to remove the rehearsal's directory");
         }
-    }
-}
-
-fn remove(directory: &Path) -> io::Result<()> {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        result => result,
     }
 }
 

@@ -10,7 +10,7 @@ use super::describe_quorum::describe_quorum;
 use super::error::AclPrincipal;
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
-use super::{Connection, QuorumError, reported_endpoint};
+use super::{Connection, QuorumError};
 
 /// An error sending a migration request.
 #[derive(Debug, thiserror::Error)]
@@ -98,9 +98,8 @@ pub fn send_to_leader(
 
 /// Returns the address of the leader, or else the first one in `uri`.
 pub(super) fn leader_endpoint(status: &QuorumStatus, uri: &QuorumUri) -> Endpoint {
-    let endpoints = status.leader().into_iter().flat_map(|leader| &leader.endpoints);
-    let mut endpoints = endpoints.filter_map(|endpoint| reported_endpoint(&endpoint.host, endpoint.port));
-    endpoints.next().unwrap_or_else(|| uri.servers[0].clone())
+    let address = status.leader().and_then(|leader| leader.addresses().next());
+    address.unwrap_or_else(|| uri.servers[0].clone())
 }
 
 /// Sends one request on a new connection. The outer error is about the client's settings.

@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use itertools::Itertools;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
@@ -111,12 +112,11 @@ impl QuorumStatus {
             .find(|voter| voter.replica_id == leader_id)?;
         let endpoints = endpoints(nodes, cluster);
         let list = |replicas: &[QuorumReplica], role| {
-            let mut list: Vec<ReplicaStatus> = replicas
+            replicas
                 .iter()
                 .map(|replica| ReplicaStatus::new(replica, leader, role, &endpoints))
-                .collect();
-            list.sort_by_key(|replica| replica.node_id);
-            list
+                .sorted_by_key(|replica| replica.node_id)
+                .collect_vec()
         };
         let mut voters = list(&quorum.current_voters, ReplicaRole::Follower);
         for voter in &mut voters {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_config::protocol_for_listener_name;
+use kraft_bridge_config::{protocol_for_listener_name, protocol_name};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::BrokerEpoch;
@@ -114,11 +114,6 @@ fn decode_v1_endpoint(object: &Map<String, Value>, sink: &mut FindingSink<'_>) -
 }
 
 fn security_protocol(name: &str) -> Option<SecurityProtocol> {
-    match name {
-        "PLAINTEXT" => Some(SecurityProtocol::Plaintext),
-        "SSL" => Some(SecurityProtocol::Ssl),
-        "SASL_PLAINTEXT" => Some(SecurityProtocol::SaslPlaintext),
-        "SASL_SSL" => Some(SecurityProtocol::SaslSsl),
-        _ => None,
-    }
+    let mut protocols = SecurityProtocol::ALL.iter().copied();
+    protocols.find(|protocol| protocol_name(*protocol) == name)
 }

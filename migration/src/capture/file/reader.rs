@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_files::atomic_file::if_exists;
 use sha2::{Digest, Sha256};
 
 use super::cipher::CaptureCipher;
@@ -68,9 +69,8 @@ impl CaptureFile {
     /// [`CaptureError::Io`] if the file exists but cannot be read.
     pub fn is_capture(path: &Path) -> Result<bool, CaptureError> {
         let io = CaptureError::io(path);
-        let file = match File::open(path) {
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(false),
-            file => file.map_err(io)?,
+        let Some(file) = if_exists(File::open(path)).map_err(io)? else {
+            return Ok(false);
         };
         let mut start = Vec::new();
         file.take(MAGIC.len() as u64)
