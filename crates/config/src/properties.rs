@@ -145,6 +145,12 @@ impl Properties {
         self.get(key).filter(|value| !value.is_empty())
     }
 
+    /// Returns whether a key is set to `true`, ignoring case. Unlike [`Properties::flag`], it accepts any value.
+    pub fn is_true(&self, key: &str) -> bool {
+        self.get(key)
+            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    }
+
     /// Returns whether a value has surrounding whitespace, which most parsers ignore.
     pub(super) fn has_padding(&self, key: &str) -> bool {
         let key = self.effective_key(key);

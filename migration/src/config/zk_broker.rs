@@ -148,13 +148,6 @@ impl ZkBrokerConfig {
         self.acl_store.is_some()
     }
 
-    /// Returns true if the file sets `key` to `true`.
-    pub(crate) fn is_enabled(&self, key: &str) -> bool {
-        self.properties
-            .get(key)
-            .is_some_and(|value| value.eq_ignore_ascii_case("true"))
-    }
-
     /// Returns the location of the authorizer's separate ACL store, if the capture does not include it.
     pub fn uncaptured_acl_store(&self, summary: &CaptureSummary) -> Option<String> {
         let store = self.acl_store.as_ref().filter(|_| !summary.has_acl_store());

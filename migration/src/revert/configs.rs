@@ -111,7 +111,7 @@ impl Revert<'_> {
     fn has_tiered_storage(&self) -> bool {
         let mut brokers = self.brokers.iter();
         !self.release.is_before(3, 6)
-            && brokers.all(|broker| broker.is_enabled(REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
+            && brokers.all(|broker| broker.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
     }
 
     /// Returns the encoder of the dynamic passwords; `None` unless all brokers have the same secret.

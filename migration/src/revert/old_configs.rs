@@ -68,7 +68,7 @@ impl Revert<'_> {
             add(AUTHORIZER_ZOOKEEPER_URL, problem, fix);
         }
         let key = ZOOKEEPER_METADATA_MIGRATION_ENABLE;
-        if broker.is_enabled(key) {
+        if broker.properties.is_true(key) {
             add(
                 key,
                 "the broker would start in migration mode".to_owned(),
@@ -174,7 +174,7 @@ impl Revert<'_> {
                 let files = self
                     .brokers
                     .iter()
-                    .filter(|broker| broker.is_enabled(UNCLEAN_LEADER_ELECTION_ENABLE));
+                    .filter(|broker| broker.properties.is_true(UNCLEAN_LEADER_ELECTION_ENABLE));
                 locations.extend(files.map(|broker| broker.path.display().to_string()));
             }
         }

@@ -118,9 +118,6 @@ pub(super) fn missing_expectations(
 ) -> impl Iterator<Item = (&'static str, &'static str)> {
     REQUIRED.into_iter().filter(|(key, waiver)| {
         let value = properties.get(key).unwrap_or_default();
-        let is_waived = properties
-            .get(waiver)
-            .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        !is_waived && value.split(',').all(|element| element.trim().is_empty())
+        !properties.is_true(waiver) && value.split(',').all(|element| element.trim().is_empty())
     })
 }

@@ -46,9 +46,7 @@ pub(super) struct Mode {
 impl Mode {
     pub(super) fn new(file: &Properties) -> Mode {
         let roles = file.non_empty(PROCESS_ROLES);
-        let is_migrating = file
-            .flag(ZOOKEEPER_METADATA_MIGRATION_ENABLE)
-            .is_ok_and(|is_set| is_set);
+        let is_migrating = file.is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE);
         Mode {
             is_broker: roles.is_none_or(|roles| roles.contains("broker")),
             is_controller: roles.is_some_and(|roles| roles.contains("controller")),

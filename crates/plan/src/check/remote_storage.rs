@@ -9,17 +9,13 @@ use super::config_finding;
 
 /// Returns a blocker if a topic uses remote storage and the broker would run without it.
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
-    let is_true = |value: &str| value.trim().eq_ignore_ascii_case("true");
     let (topic, _) = cluster.topic_configs.iter().find(|(topic, configs)| {
         let is_tiered = configs
             .get("remote.storage.enable")
-            .is_some_and(|value| is_true(value));
+            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
         is_tiered && cluster.live_topic(topic).is_some()
     })?;
-    let is_enabled = config
-        .properties
-        .get(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
-        .is_some_and(is_true);
+    let is_enabled = config.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE);
     let problem = format!(
         "topic {topic} has remote.storage.enable=true, but this file does not set \
          {REMOTE_LOG_STORAGE_SYSTEM_ENABLE}=true"

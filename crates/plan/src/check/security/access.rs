@@ -26,7 +26,7 @@ impl Access {
     pub(in crate::check) fn new(file: &Properties) -> Option<Access> {
         file.non_empty(AUTHORIZER_CLASS_NAME).map(|_| Access {
             super_users: super_users(file.get(SUPER_USERS).unwrap_or_default()),
-            allows_everyone: file.flag(ALLOW_EVERYONE).is_ok_and(|allows| allows),
+            allows_everyone: file.is_true(ALLOW_EVERYONE),
         })
     }
 

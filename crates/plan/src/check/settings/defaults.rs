@@ -65,11 +65,7 @@ fn is_compared_default(name: &str) -> bool {
 }
 
 fn is_unused_feature(file: &File<'_>, name: &str) -> bool {
-    name.starts_with("remote.")
-        && !file
-            .properties
-            .flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
-            .is_ok_and(|is_enabled| is_enabled)
+    name.starts_with("remote.") && !file.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
 }
 
 /// Reports a plan's file that leaves the limit on message timestamps at a new default. Unlike the other new

@@ -21,11 +21,10 @@ pub(in crate::check) fn disagreements(
     cluster: &LegacyCluster,
 ) -> Vec<Finding> {
     let mut names = [&CONTROLLERS_ONLY[..], &BOTH_ROLES, &POLICIES, &AUTHORIZATION].concat();
-    if brokers.iter().any(|(_, old)| {
-        old.properties
-            .flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
-            .is_ok_and(|is_enabled| is_enabled)
-    }) {
+    if brokers
+        .iter()
+        .any(|(_, old)| old.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
+    {
         names.extend(TIERED_LIMITS);
     }
     names

@@ -200,11 +200,7 @@ pub(super) fn returning_to_broker(
 /// Reports the settings in which a controller differs from every broker. [`disagreements`] compares the brokers.
 fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let mut names = [&CONTROLLERS_ONLY[..], &BOTH_ROLES].concat();
-    if file
-        .properties
-        .flag(REMOTE_LOG_STORAGE_SYSTEM_ENABLE)
-        .is_ok_and(|is_enabled| is_enabled)
-    {
+    if file.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE) {
         names.extend(TIERED_LIMITS);
     }
     // During an online migration, policies are suspended.
