@@ -17,7 +17,7 @@ use crate::kerberos::{self, KerberosCredentials};
 use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::oauth::{self, OAuthCredentials};
-use crate::properties::{UNRESOLVED_REFERENCE, milliseconds};
+use crate::properties::UNRESOLVED_REFERENCE;
 use crate::{ClientTls, ConfigError, Properties, SaslMechanism};
 
 /// Unsupported SASL keys, each with its error message.
@@ -169,9 +169,8 @@ impl ClientConfig {
         let client_id = properties.string("client.id")?.map(str::to_owned);
         Ok(ClientConfig {
             client_id: client_id.unwrap_or(default.client_id),
-            request_timeout: milliseconds(properties, "request.timeout.ms")?
-                .unwrap_or(default.request_timeout),
-            api_timeout: milliseconds(properties, "default.api.timeout.ms")?.unwrap_or(default.api_timeout),
+            request_timeout: properties.millis("request.timeout.ms", default.request_timeout)?,
+            api_timeout: properties.millis("default.api.timeout.ms", default.api_timeout)?,
             tls: is_tls.then(|| ClientTls::decode(properties)).transpose()?,
             credentials: is_sasl.then(|| credentials(properties, listener)).transpose()?,
         })

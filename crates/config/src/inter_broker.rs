@@ -20,7 +20,6 @@ use crate::keys::{
     SASL_MECHANISM_INTER_BROKER_PROTOCOL, SECURITY_INTER_BROKER_PROTOCOL,
 };
 use crate::listeners::parse_protocol;
-use crate::properties::milliseconds;
 use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
 const TIMEOUT: &str = "controller.socket.timeout.ms";
@@ -36,7 +35,7 @@ impl KafkaConfig {
         let config = self.listener_client(&name, protocol, SASL_MECHANISM_INTER_BROKER_PROTOCOL)?;
         let config = ClientConfig {
             client_id: self.node_id.to_string(),
-            request_timeout: milliseconds(&self.properties, TIMEOUT)?.unwrap_or(Duration::from_secs(30)),
+            request_timeout: self.properties.millis(TIMEOUT, Duration::from_secs(30))?,
             ..config
         };
         Ok((name, config))

@@ -19,13 +19,11 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 use crate::kerberos::{RULES, static_section};
 use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SASL_MECHANISM_CONTROLLER_PROTOCOL, SECURITY_PROTOCOL};
 use crate::listeners::protocol_name;
-use crate::properties::milliseconds;
 use crate::{
     ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism, listener_prefix,
 };
 
 const TIMEOUT: &str = "controller.quorum.request.timeout.ms";
-const TIMEOUT_MS: u64 = 2_000;
 
 /// Client keys that are ignored in a node's configuration file.
 const CLIENT_ONLY_KEYS: [&str; 4] = [
@@ -50,8 +48,7 @@ impl KafkaConfig {
         )?;
         Ok(ClientConfig {
             client_id: format!("raft-client-{}", self.node_id),
-            request_timeout: milliseconds(&self.properties, TIMEOUT)?
-                .unwrap_or(Duration::from_millis(TIMEOUT_MS)),
+            request_timeout: self.properties.millis(TIMEOUT, Duration::from_secs(2))?,
             ..config
         })
     }

@@ -189,8 +189,18 @@ impl Properties {
     /// # Errors
     ///
     /// Same as [`Properties::parsed`].
-    pub(crate) fn positive(&self, key: &'static str, expected: &str) -> Result<Option<u32>, ConfigError> {
+    pub fn positive(&self, key: &'static str, expected: &str) -> Result<Option<u32>, ConfigError> {
         Ok(self.parsed(key, expected)?.map(NonZeroU32::get))
+    }
+
+    /// Parses a positive duration in milliseconds.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Properties::parsed`].
+    pub(crate) fn millis(&self, key: &'static str, default: Duration) -> Result<Duration, ConfigError> {
+        let millis = self.positive(key, "a positive number of milliseconds")?;
+        Ok(millis.map_or(default, |millis| Duration::from_millis(millis.into())))
     }
 
     /// Parses a boolean, which defaults to false.
@@ -297,19 +307,6 @@ impl std::fmt::Debug for Properties {
             .field("keys", &self.values.keys().collect::<Vec<_>>())
             .finish()
     }
-}
-
-/// Parses a positive duration in milliseconds.
-///
-/// # Errors
-///
-/// [`ConfigError::Invalid`] if the value is not a positive integer.
-pub(super) fn milliseconds(
-    properties: &Properties,
-    key: &'static str,
-) -> Result<Option<Duration>, ConfigError> {
-    let millis = properties.positive(key, "a positive number of milliseconds")?;
-    Ok(millis.map(|millis| Duration::from_millis(millis.into())))
 }
 
 #[cfg(test)]

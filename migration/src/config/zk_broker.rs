@@ -115,7 +115,9 @@ impl ZkBrokerConfig {
             delegation_tokens: [DELEGATION_TOKEN_SECRET_KEY, DELEGATION_TOKEN_MASTER_KEY]
                 .iter()
                 .any(|key| properties.get(key).is_some_and(|value| !value.is_empty())),
-            min_insync_replicas: min_insync_replicas(properties)?,
+            min_insync_replicas: properties
+                .positive(MIN_INSYNC_REPLICAS, "a positive number")?
+                .unwrap_or(1),
             path: properties.path().to_owned(),
             properties: properties.clone(),
         })
@@ -189,14 +191,6 @@ pub(super) fn password_encoder(properties: &Properties) -> Result<Option<Passwor
         |key| -> Result<_, ConfigError> { Ok(properties.string(key)?.map(|text| Secret(text.to_owned()))) };
     let old = secret("password.encoder.old.secret")?;
     Ok(secret("password.encoder.secret")?.map(|secret| PasswordEncoder::new(secret, old)))
-}
-
-fn min_insync_replicas(properties: &Properties) -> Result<u32, ConfigError> {
-    let (key, expected) = (MIN_INSYNC_REPLICAS, "a positive number");
-    match properties.parsed(key, expected)? {
-        Some(0) => Err(properties.invalid(key, format!("expected {expected}"))),
-        replicas => Ok(replicas.unwrap_or(1)),
-    }
 }
 
 #[cfg(test)]

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
-use crate::properties::milliseconds;
 use crate::{ClientTls, ConfigError, Properties};
 
 /// Default connect timeout and read timeout. Kafka's default is to wait indefinitely.
@@ -62,15 +61,14 @@ impl OAuthEndpoint {
         let url = url.ok_or_else(|| {
             properties.missing(keys.url, "set it to the URL of the identity provider's endpoint")
         })?;
-        let duration = |key, default| Ok::<_, ConfigError>(milliseconds(properties, key)?.unwrap_or(default));
         Ok(OAuthEndpoint {
             key: keys.url,
             url: url.to_owned(),
             location: location(properties, options, keys.url, url)?,
-            connect_timeout: duration("sasl.login.connect.timeout.ms", TIMEOUT)?,
-            read_timeout: duration("sasl.login.read.timeout.ms", TIMEOUT)?,
-            backoff: duration(keys.backoff, BACKOFF)?,
-            backoff_max: duration(keys.backoff_max, BACKOFF_MAX)?,
+            connect_timeout: properties.millis("sasl.login.connect.timeout.ms", TIMEOUT)?,
+            read_timeout: properties.millis("sasl.login.read.timeout.ms", TIMEOUT)?,
+            backoff: properties.millis(keys.backoff, BACKOFF)?,
+            backoff_max: properties.millis(keys.backoff_max, BACKOFF_MAX)?,
         })
     }
 }

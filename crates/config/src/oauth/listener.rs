@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::endpoint::EndpointKeys;
 use super::{JWKS_URL, OAuthEndpoint, VALIDATOR, is_unset_or, jaas_options};
 use crate::keys::SASL_JAAS_CONFIG;
-use crate::properties::milliseconds;
 use crate::{ConfigError, Properties};
 
 const ENDPOINT: EndpointKeys = EndpointKeys {
@@ -13,6 +12,7 @@ const ENDPOINT: EndpointKeys = EndpointKeys {
     backoff: "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms",
     backoff_max: "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
 };
+const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
 const VALIDATOR_CLASS: &str = "sasl.oauthbearer.jwt.validator.class";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
@@ -65,12 +65,12 @@ pub(crate) fn validation(properties: &Properties) -> Result<OAuthValidation, Con
         let hint = format!("set it to the value in the clients' tokens, or set {waiver}=true to accept any");
         return Err(properties.missing(key, hint));
     }
-    let refresh_interval = milliseconds(properties, "sasl.oauthbearer.jwks.endpoint.refresh.ms")?;
+    let refresh_interval = properties.millis(REFRESH, Duration::from_secs(3600))?;
     let skew = properties.parsed("sasl.oauthbearer.clock.skew.seconds", "a non-negative number")?;
     let claim_name = |key, default| Ok::<_, ConfigError>(properties.string(key)?.unwrap_or(default).to_owned());
     Ok(OAuthValidation {
         endpoint,
-        refresh_interval: refresh_interval.unwrap_or(Duration::from_secs(3600)),
+        refresh_interval,
         claims: ExpectedClaims {
             issuer: properties.string(ISSUER)?.map(str::to_owned),
             audiences: properties
