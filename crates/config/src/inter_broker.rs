@@ -16,11 +16,11 @@ use std::time::Duration;
 use kraft_bridge_metadata::records::SecurityProtocol;
 
 use crate::keys::{
-    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, SASL_JAAS_CONFIG,
-    SASL_MECHANISM_INTER_BROKER_PROTOCOL, SECURITY_INTER_BROKER_PROTOCOL,
+    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+    SECURITY_INTER_BROKER_PROTOCOL, jaas_key,
 };
 use crate::listeners::parse_protocol;
-use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, SaslMechanism, listener_prefix};
+use crate::{ClientConfig, ConfigError, KafkaConfig, Properties, SaslMechanism};
 
 const TIMEOUT: &str = "controller.socket.timeout.ms";
 
@@ -48,11 +48,8 @@ impl KafkaConfig {
     /// [`ConfigError`] if the mechanism cannot be read.
     pub fn broker_jaas_key(&self, listener: &str) -> Result<String, ConfigError> {
         let mechanism = self.properties.string(SASL_MECHANISM_INTER_BROKER_PROTOCOL)?;
-        let mechanism = mechanism.unwrap_or(SaslMechanism::DEFAULT.name()).to_lowercase();
-        Ok(format!(
-            "{}{mechanism}.{SASL_JAAS_CONFIG}",
-            listener_prefix(listener)
-        ))
+        let mechanism = mechanism.unwrap_or(SaslMechanism::DEFAULT.name());
+        Ok(jaas_key(listener, mechanism))
     }
 
     /// Returns the name and security protocol of the listener for control requests.

@@ -57,3 +57,9 @@ keys! {
 pub fn listener_prefix(listener: &str) -> String {
     format!("listener.name.{}.", listener.to_lowercase())
 }
+
+/// Returns the key of a listener's login module for a SASL mechanism.
+pub fn jaas_key(listener: &str, mechanism: &str) -> String {
+    let mechanism = mechanism.to_lowercase();
+    format!("{}{mechanism}.{SASL_JAAS_CONFIG}", listener_prefix(listener))
+}

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::keys::{
     ADVERTISED_LISTENERS, CONFIG_PROVIDERS, CONTROLLER_LISTENER_NAMES, INTER_BROKER_LISTENER_NAME,
     LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, SASL_ENABLED_MECHANISMS,
-    SASL_MECHANISM_CONTROLLER_PROTOCOL, SSL_CLIENT_AUTH,
+    SASL_MECHANISM_CONTROLLER_PROTOCOL, SSL_CLIENT_AUTH, jaas_key,
 };
 use crate::{SaslMechanism, listener_prefix};
 
@@ -187,11 +187,7 @@ fn bitnami_sasl(variables: &Values, values: &mut Values, listener: &str) {
             .iter()
             .map(|(user, password)| format!(" user_{user}=\"{password}\""));
         let options: String = own.into_iter().chain(accepted).collect();
-        let key = format!(
-            "{}{}sasl.jaas.config",
-            listener_prefix(listener),
-            mechanism.key_prefix()
-        );
+        let key = jaas_key(listener, mechanism.name());
         set(
             values,
             &key,

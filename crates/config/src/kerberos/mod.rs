@@ -22,9 +22,9 @@ pub use login::{CredentialSource, KerberosLogin};
 pub use rules::{PrincipalRules, RuleError};
 
 use crate::jaas::{LoginModule, parse_login_module, read_section};
-use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM};
+use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, jaas_key};
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties, SaslMechanism, listener_prefix, system_property};
+use crate::{ConfigError, Properties, SaslMechanism, system_property};
 
 /// Time to wait for a ticket. The Kerberos library itself waits much longer for a KDC that does not respond.
 pub const TICKET_TIMEOUT: Duration = Duration::from_secs(10);
@@ -114,12 +114,9 @@ fn login(
     inline: Option<&str>,
     listener: Option<&str>,
 ) -> Result<(KerberosLogin, LoginModule), ConfigError> {
-    let prefix = listener.map(|name| listener_prefix(name) + &SaslMechanism::Gssapi.key_prefix());
-    let key = format!(
-        "{}: {}{SASL_JAAS_CONFIG}",
-        properties.path().display(),
-        prefix.unwrap_or_default()
-    );
+    let key = listener.map(|name| jaas_key(name, SaslMechanism::Gssapi.name()));
+    let key = key.as_deref().unwrap_or(SASL_JAAS_CONFIG);
+    let key = format!("{}: {key}", properties.path().display());
     let (origin, module) = match inline.filter(|text| !text.is_empty()) {
         Some(text) if properties.is_unresolved(text) => (key, Err(UNRESOLVED_REFERENCE.to_owned())),
         Some(text) => (key, parse_login_module(text, SaslMechanism::Gssapi)),

@@ -8,7 +8,7 @@ use itertools::Itertools;
 use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::keys::{
     AUTHORIZER_CLASS_NAME, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
-    CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS,
+    CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS, jaas_key,
 };
 use kraft_bridge_config::{SaslMechanism, listener_prefix, super_users};
 use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyCluster, ResourceType};
@@ -127,7 +127,7 @@ impl Quorum {
             document.set_variable("KAFKA_CONTROLLER_PASSWORD", &self.password.0);
         }
         let accepted = format!(" user_{}=\"{}\"", self.user, self.password.0);
-        let key = format!("{}plain.sasl.jaas.config", listener_prefix(&self.listener));
+        let key = jaas_key(&self.listener, SaslMechanism::Plain.name());
         document.set(&key, &self.login_module(&accepted));
     }
 

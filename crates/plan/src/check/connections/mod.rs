@@ -10,11 +10,11 @@ use std::path::Path;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
     CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG,
-    SASL_MECHANISM, SASL_MECHANISM_CONTROLLER_PROTOCOL, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
+    SASL_MECHANISM, SASL_MECHANISM_CONTROLLER_PROTOCOL, SECURITY_PROTOCOL, SSL_CLIENT_AUTH, jaas_key,
 };
 use kraft_bridge_config::{
     ClientAuth, ClientConfig, ConfigError, KafkaConfig, ListenerConfig, Properties, SaslCredentials,
-    SaslMechanism, listener_prefix,
+    SaslMechanism,
 };
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::properties::list_elements;
@@ -199,17 +199,12 @@ impl<'a> Connections<'a> {
             .properties
             .get(mechanism_key)
             .unwrap_or(SaslMechanism::DEFAULT.name());
-        let jaas_key = format!(
-            "{}{}.sasl.jaas.config",
-            listener_prefix(listener),
-            mechanism.to_lowercase()
-        );
         Client {
             stores: stores::of_listener(file, listener, self.context),
             keys: [
                 LISTENER_SECURITY_PROTOCOL_MAP.to_owned(),
                 mechanism_key.to_owned(),
-                jaas_key,
+                jaas_key(listener, mechanism),
             ],
             protocol: protocol(file.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), listener),
             mechanism: mechanism.to_owned(),
@@ -318,10 +313,7 @@ impl<'a> Connections<'a> {
         else {
             return None;
         };
-        let (user, key) = (
-            &login.user,
-            format!("{}plain.sasl.jaas.config", listener_prefix(server.name)),
-        );
+        let (user, key) = (&login.user, jaas_key(server.name, SaslMechanism::Plain.name()));
         let problem = match (login.mechanism, sasl.plain_users.get(user)) {
             (SaslMechanism::Plain, None) => format!("{key} in {} has no user_{user}", server.path()),
             (SaslMechanism::Plain, Some(password)) if password.0 != login.password.0 => {
