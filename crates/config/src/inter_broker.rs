@@ -67,14 +67,8 @@ impl KafkaConfig {
             let problem = format!("{INTER_BROKER_LISTENER_NAME} is also set; set only one of them");
             return Err(file.invalid(SECURITY_INTER_BROKER_PROTOCOL, problem));
         }
-        for (key, name) in [
-            (
-                CONTROL_PLANE_LISTENER_NAME,
-                file.string(CONTROL_PLANE_LISTENER_NAME)?,
-            ),
-            (INTER_BROKER_LISTENER_NAME, listener_name),
-        ] {
-            let Some(name) = name.map(str::to_uppercase) else {
+        for key in [CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME] {
+            let Some(name) = file.string(key)?.map(str::to_uppercase) else {
                 continue;
             };
             return match self.listeners.security.get(&name) {

@@ -275,16 +275,11 @@ fn quoted(rest: &mut Chars<'_>, quote: char) -> Result<String, String> {
 }
 
 fn word(first: char, rest: &mut Chars<'_>) -> String {
-    let mut text = String::from(first);
-    while let Some(next) = rest
-        .clone()
-        .next()
-        .filter(|next| !next.is_whitespace() && !"{};=\"'".contains(*next))
-    {
-        text.push(next);
-        rest.next();
-    }
-    text
+    let text = rest.as_str();
+    let end = text.find(|next: char| next.is_whitespace() || "{};=\"'".contains(next));
+    let (tail, after) = text.split_at(end.unwrap_or(text.len()));
+    *rest = after.chars();
+    format!("{first}{tail}")
 }
 
 /// SASL DIGEST-MD5 credentials from the `Client` section of a JAAS file.

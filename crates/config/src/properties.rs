@@ -76,9 +76,7 @@ impl Properties {
         Ok(Properties {
             path: path.to_owned(),
             values,
-            prefix: String::new(),
-            mechanism_prefix: None,
-            jaas_file: None,
+            ..Properties::default()
         })
     }
 

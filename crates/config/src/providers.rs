@@ -29,9 +29,6 @@ enum Provider {
 /// Returns `values` with all resolvable references substituted.
 pub(super) fn resolve(values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     let providers = providers(values);
-    if providers.is_empty() {
-        return values.clone();
-    }
     let resolved = values
         .iter()
         .map(|(key, text)| (key.clone(), substitute(text, &providers)));

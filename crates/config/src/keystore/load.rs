@@ -272,11 +272,7 @@ pub fn system_ca_certificates() -> String {
     for error in &found.errors {
         tracing::debug!(%error, "Skipped an unreadable system CA certificate");
     }
-    found
-        .certs
-        .iter()
-        .map(|certificate| to_pem("CERTIFICATE", certificate))
-        .collect()
+    certificates_to_pem(found.certs.iter().map(|certificate| &**certificate))
 }
 
 /// Returns the well-formed certificates in a PEM text.
