@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use itertools::Itertools;
-use kraft_bridge_config::environment::{self, Image};
 use kraft_bridge_config::keys::{
     CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, SASL_ENABLED_MECHANISMS,
     SASL_JAAS_CONFIG, SECURITY_INTER_BROKER_PROTOCOL, SUPER_USERS,
@@ -19,6 +18,7 @@ use kraft_bridge_protocol::text::short_list;
 use super::context::Context;
 use super::definitions::{self, Key, suggestion};
 use super::file::File;
+use crate::document::Document;
 use crate::lists;
 
 pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
@@ -241,65 +241,16 @@ fn duplicates(file: &File<'_>) -> Vec<Finding> {
 /// properties that do not come from a file are unreadable here.
 fn conflicting_lines(path: &Path) -> BTreeMap<String, Vec<usize>> {
     let bytes = std::fs::read(path).unwrap_or_default();
-    let mut entries: BTreeMap<String, Vec<(usize, String)>> = BTreeMap::new();
-    let assignments = if Image::detect(&bytes).is_some() {
-        variables(&bytes)
-    } else {
-        properties(&bytes)
-    };
-    for (number, key, value) in assignments {
-        entries
-            .entry(key)
-            .or_default()
-            .push((number, value.trim().to_owned()));
+    let document = Document::parse(path, &bytes);
+    let mut entries = BTreeMap::<&str, BTreeMap<usize, &str>>::new();
+    for (number, key, value) in document.iter().flat_map(Document::assignments) {
+        entries.entry(key).or_default().insert(number, value.trim());
     }
-    entries.retain(|_, lines| !lines.iter().map(|(_, value)| value).all_equal());
-    let numbers = |lines: Vec<(usize, String)>| lines.into_iter().map(|(number, _)| number).collect();
     entries
         .into_iter()
-        .map(|(key, lines)| (key, numbers(lines)))
+        .filter(|(_, lines)| !lines.values().all_equal())
+        .map(|(key, lines)| (key.to_owned(), lines.into_keys().collect()))
         .collect()
-}
-
-/// Returns the line number, name and value of each assignment in an environment file.
-fn variables(bytes: &[u8]) -> Vec<(usize, String, String)> {
-    let (mut variables, mut number) = (Vec::new(), 1);
-    for line in environment::lines(bytes).into_iter().flatten() {
-        variables.extend(
-            line.assignment
-                .map(|variable| (number, variable.name, variable.value)),
-        );
-        number += line.text.lines().count();
-    }
-    variables
-}
-
-/// Returns the line number, key and value of each entry in a properties file.
-fn properties(bytes: &[u8]) -> Vec<(usize, String, String)> {
-    let mut entries = Vec::new();
-    let mut lines = bytes.split(|byte| *byte == b'\n').zip(1..);
-    while let Some((first, number)) = lines.next() {
-        let is_comment = matches!(first.trim_ascii_start().first(), Some(b'#' | b'!'));
-        let mut entry = first.to_vec();
-        while !is_comment
-            && is_continued(&entry)
-            && let Some((next, _)) = lines.next()
-        {
-            entry.push(b'\n');
-            entry.extend(next);
-        }
-        let decoded = kraft_bridge_protocol::properties::decode(&entry)
-            .into_iter()
-            .flatten();
-        entries.extend(decoded.map(|(key, value)| (number, key, value)));
-    }
-    entries
-}
-
-/// Returns whether a line ends in a backslash that is not escaped.
-fn is_continued(line: &[u8]) -> bool {
-    let line = line.strip_suffix(b"\r").unwrap_or(line);
-    line.iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1
 }
 
 #[cfg(test)]

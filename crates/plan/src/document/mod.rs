@@ -130,6 +130,19 @@ impl Document {
         variables.map(|setting| (setting.name.as_str(), setting.value.as_str()))
     }
 
+    /// Returns the line number, the key or variable, and the value of each setting.
+    pub(crate) fn assignments(&self) -> Vec<(usize, &str, &str)> {
+        let (mut assignments, mut number) = (Vec::new(), 1);
+        for line in &self.lines {
+            if let Some(Setting { name, key, value }) = &line.setting {
+                let name = key.as_ref().filter(|_| self.image().is_none()).unwrap_or(name);
+                assignments.push((number, name.as_str(), value.as_str()));
+            }
+            number += line.bytes.iter().filter(|byte| **byte == b'\n').count();
+        }
+        assignments
+    }
+
     /// Sets the comment for the lines that are appended next. It is written only if there are any.
     pub(crate) fn heading(&mut self, comment: impl Into<String>) {
         self.heading = Some(comment.into());
