@@ -1,6 +1,6 @@
 //! A broker's listeners and log directories, which clients, peers and its data depend on.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
@@ -54,33 +54,25 @@ pub(crate) fn bound_address(file: &Properties, endpoint: &Endpoint) -> Endpoint 
     }
 }
 
-/// Returns the security protocol of a listener, given the value of `listener.security.protocol.map`.
-pub(super) fn protocol(map: Option<&str>, listener: &str) -> String {
+/// Returns the security protocol of a listener.
+pub(super) fn protocol(file: &Properties, listener: &str) -> &'static str {
+    let map = file.get(LISTENER_SECURITY_PROTOCOL_MAP);
     let mut entries = list_elements(map.unwrap_or_default()).filter_map(|entry| entry.split_once(':'));
     let entry = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(listener));
     let protocol = entry.map_or(listener, |(_, protocol)| protocol.trim());
     // Only a controller listener can be absent from the map, and is then plaintext.
-    protocol_for_listener_name(protocol)
-        .unwrap_or("PLAINTEXT")
-        .to_owned()
+    protocol_for_listener_name(protocol).unwrap_or("PLAINTEXT")
 }
 
-/// Returns the listeners that serve clients and other brokers, each with its security protocol.
-pub(super) fn broker_listeners(properties: &Properties) -> BTreeMap<String, String> {
-    let bound = parse(properties.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
-    let excluded = names(properties, CONTROLLER_LISTENER_NAMES);
-    let names = bound
-        .into_iter()
-        .map(|(name, _)| name)
-        .filter(|name| !excluded.contains(name));
-    names
-        .map(|name| {
-            (
-                name.clone(),
-                protocol(properties.get(LISTENER_SECURITY_PROTOCOL_MAP), &name),
-            )
-        })
-        .collect()
+/// Returns the names of the listeners that a node opens.
+fn bound_names(file: &Properties) -> BTreeSet<String> {
+    let bound = parse(file.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
+    bound.into_iter().map(|(name, _)| name).collect()
+}
+
+/// Returns the names of the listeners that serve clients and other brokers.
+pub(super) fn broker_listeners(file: &Properties) -> BTreeSet<String> {
+    &bound_names(file) - &names(file, CONTROLLER_LISTENER_NAMES)
 }
 
 fn names(properties: &Properties, key: &str) -> BTreeSet<String> {
@@ -89,18 +81,12 @@ fn names(properties: &Properties, key: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// Returns the listeners of `new` whose settings are compared with `old`, each with its security protocol. The
-/// controller listener is among them if both files use it.
-pub(super) fn compared_listeners(new: &Properties, old: &Properties) -> BTreeMap<String, String> {
+/// Returns the names of the listeners of `new` whose settings are compared with `old`. The controller listener is
+/// among them if both files use it.
+pub(super) fn compared_listeners(new: &Properties, old: &Properties) -> BTreeSet<String> {
     let mut listeners = broker_listeners(new);
     if Mode::new(old).uses_controllers && Mode::new(new).uses_controllers {
-        let names = names(new, CONTROLLER_LISTENER_NAMES).into_iter();
-        listeners.extend(names.map(|name| {
-            (
-                name.clone(),
-                protocol(new.get(LISTENER_SECURITY_PROTOCOL_MAP), &name),
-            )
-        }));
+        listeners.extend(names(new, CONTROLLER_LISTENER_NAMES));
     }
     listeners
 }
@@ -156,9 +142,8 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
             changed(key, text(&was[0]), text(&now));
         }
     }
-    let before = compared_listeners(old, new);
-    for (name, now) in compared_listeners(new, old) {
-        let was = before.get(&name).unwrap_or(&now);
+    for name in &compared_listeners(old, new) & &compared_listeners(new, old) {
+        let [was, now] = [old, new].map(|file| protocol(file, &name));
         changed(
             LISTENER_SECURITY_PROTOCOL_MAP,
             format!("{name}:{was}"),
@@ -252,8 +237,7 @@ fn invalid_host(file: &File<'_>, key: &str) -> Option<Finding> {
 /// Reports keys that name a listener which the node does not have, or cannot use for the purpose.
 fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
     let new = &file.properties;
-    let bound = parse(new.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
-    let bound: BTreeSet<String> = bound.into_iter().map(|(name, _)| name).collect();
+    let bound = bound_names(new);
     let mut findings = Vec::new();
     let mut add = |key: &str, problem: String| findings.push(file.at(Code::InvalidValue, key, problem));
     for key in [ADVERTISED_LISTENERS, "early.start.listeners"] {

@@ -24,15 +24,12 @@ pub(super) fn findings(id: NodeId, file: &Properties, cluster: &LegacyCluster) -
         differences.push((ADVERTISED_LISTENERS, text(&registered), text(&candidates[0])));
     } else {
         for (name, endpoint) in &broker.endpoints {
-            let (registered, own) = (
-                endpoint.security_protocol.name(),
-                protocol(file.get(LISTENER_SECURITY_PROTOCOL_MAP), name),
-            );
+            let (registered, own) = (endpoint.security_protocol.name(), protocol(&file, name));
             if !registered.eq_ignore_ascii_case(&own.replace('_', "")) {
                 differences.push((
                     LISTENER_SECURITY_PROTOCOL_MAP,
                     format!("another protocol for {name}"),
-                    own,
+                    own.to_owned(),
                 ));
             }
         }

@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use kraft_bridge_config::keys::{
-    CONFIG_PROVIDERS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, SSL_KEYSTORE_LOCATION,
-    SSL_TRUSTSTORE_LOCATION, ZOOKEEPER_CONNECT,
+    CONFIG_PROVIDERS, LISTENERS, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION, ZOOKEEPER_CONNECT,
 };
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
@@ -208,9 +207,7 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     if properties.get(ZOOKEEPER_CONNECT).is_some() {
         listeners.insert(legacy_control_listener(properties));
     }
-    listeners.retain(|name| {
-        addresses::protocol(properties.get(LISTENER_SECURITY_PROTOCOL_MAP), name).ends_with("SSL")
-    });
+    listeners.retain(|name| addresses::protocol(properties, name).ends_with("SSL"));
     let stores = listeners
         .iter()
         .flat_map(|name| of_listener(file, name, context).findings());

@@ -44,7 +44,7 @@ struct Server<'a> {
     file: &'a File<'a>,
     stores: Stores<'a>,
     name: &'a str,
-    protocol: String,
+    protocol: &'static str,
     /// The host that clients connect to.
     host: Option<String>,
     /// `None` if kraft-bridge cannot parse the settings.
@@ -206,7 +206,7 @@ impl<'a> Connections<'a> {
                 mechanism_key.to_owned(),
                 jaas_key(listener, mechanism),
             ],
-            protocol: protocol(file.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), listener),
+            protocol: protocol(&file.properties, listener).to_owned(),
             mechanism: mechanism.to_owned(),
             config: self.parsed(&file.properties, !file.is_kraft_bridge, config),
         }
@@ -228,7 +228,7 @@ impl<'a> Connections<'a> {
             file,
             stores: stores::of_listener(file, name, self.context),
             name,
-            protocol: protocol(file.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), name),
+            protocol: protocol(&file.properties, name),
             host: voter.or_else(|| Some(config.controller_endpoints().ok()?.into_iter().next()?.host)),
             config: listeners
                 .into_iter()
@@ -346,7 +346,7 @@ impl Client<'_> {
     /// Compares the protocol and the mechanism with those of a listener of `server`, which has `enabled` mechanisms.
     fn mismatch(&self, server: &File<'_>, listener: &str, enabled: Option<&str>) -> Option<Finding> {
         let (path, mechanism) = (server.properties.path().display(), &self.mechanism);
-        let expected = protocol(server.properties.get(LISTENER_SECURITY_PROTOCOL_MAP), listener);
+        let expected = protocol(&server.properties, listener);
         if self.protocol != expected {
             let problem = format!(
                 "the protocol is {}, but {LISTENER_SECURITY_PROTOCOL_MAP} in {path} has {listener}:{expected}",

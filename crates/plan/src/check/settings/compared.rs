@@ -92,7 +92,8 @@ pub(super) fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<S
         return vec![vec![String::new()]];
     }
     let (mut scopes, own) = (Vec::new(), addresses::broker_listeners(&file.properties));
-    for (listener, protocol) in addresses::compared_listeners(&file.properties, old) {
+    for listener in addresses::compared_listeners(&file.properties, old) {
+        let protocol = addresses::protocol(&file.properties, &listener);
         let (prefix, is_sasl) = (listener_prefix(&listener), protocol.starts_with("SASL"));
         let mut prefixes = vec![prefix.clone(), String::new()];
         if definitions::is_per_mechanism(name) {
@@ -105,7 +106,7 @@ pub(super) fn scopes(file: &File<'_>, old: &Properties, name: &str) -> Vec<Vec<S
                 .chain(
                     file.properties
                         .get(SASL_MECHANISM_CONTROLLER_PROTOCOL)
-                        .filter(|_| !own.contains_key(&listener)),
+                        .filter(|_| !own.contains(&listener)),
                 );
             // Brokers read a JAAS config only with both prefixes.
             prefixes.retain(|_| name != SASL_JAAS_CONFIG);
