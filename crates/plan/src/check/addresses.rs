@@ -135,7 +135,7 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
     for key in [LISTENERS, ADVERTISED_LISTENERS] {
         let [was, [before_3, since_3]] =
             [old, new].map(|file| configured(file, key).map(|all| without(all, &excluded)));
-        let now = if file.line() < (3, 0) { before_3 } else { since_3 };
+        let now = if file.line < (3, 0) { before_3 } else { since_3 };
         let follows_listeners =
             key == ADVERTISED_LISTENERS && old.non_empty(key).or(new.non_empty(key)).is_none();
         if !follows_listeners && !was.contains(&now) && !is_registered(file, context, key, &now) {

@@ -109,7 +109,7 @@ fn missing_plugin_keys(file: &File<'_>, context: &Context<'_>) -> Option<Finding
 
 fn finding(file: &File<'_>, context: &Context<'_>, key: &str, class: &str) -> Option<Finding> {
     let available = || {
-        let rows = table().filter(|(_, first, last)| (*first..=*last).contains(&file.line()));
+        let rows = table().filter(|(_, first, last)| (*first..=*last).contains(&file.line));
         rows.map(|(class, ..)| class)
     };
     // `security` and `oauth` have specific advice for these.

@@ -126,18 +126,9 @@ impl<'a> File<'a> {
             .filter(|old| old.broker_id.is_none_or(|id| id == self.id))
     }
 
-    pub(super) fn line(&self) -> ReleaseLine {
-        self.line
-    }
-
     /// Returns a finding about one key of this file.
     pub(super) fn at(&self, code: Code, key: &str, problem: impl Into<String>) -> Finding {
         key_finding(code, self.properties.path(), key, problem)
-    }
-
-    /// Converts an error in this file to a finding.
-    pub(super) fn error(&self, code: Code, error: &ConfigError) -> Finding {
-        error_finding(code, self.properties.path(), error)
     }
 }
 

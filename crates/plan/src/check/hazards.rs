@@ -59,7 +59,7 @@ fn harm(plan: &Plan, file: &File<'_>, key: &str, value: &str) -> Option<String> 
                 .then(|| "leaves too few connections for the nodes".to_owned())
         }
         _ if key.ends_with(".timeout.ms") || key == "socket.request.max.bytes" => {
-            let default: i64 = definition(key, file.line())?.default?.parse().ok()?;
+            let default: i64 = definition(key, file.line)?.default?.parse().ok()?;
             let is_tiny = (1..default / FACTOR_MAX).contains(&value.parse().ok()?);
             is_tiny.then(|| format!("is less than 1/{FACTOR_MAX} of the default, {default}"))
         }

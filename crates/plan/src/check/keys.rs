@@ -71,7 +71,7 @@ fn is_removed(file: &File<'_>, name: &str) -> bool {
     let existed = definitions::history(name)
         .first()
         .is_some_and(|first| *first.releases.start() <= definitions::LAST_SOURCE);
-    let exists = definitions::definition(name, file.line()).is_some() && !name.starts_with("zookeeper.");
+    let exists = definitions::definition(name, file.line).is_some() && !name.starts_with("zookeeper.");
     existed && !exists && !file.uses_zookeeper()
 }
 
@@ -114,12 +114,12 @@ fn unknown(file: &File<'_>, key: &str) -> Option<String> {
             known().iter().map(String::as_str).collect(),
         ));
     }
-    if definitions::definition(name, file.line()).is_some() || definitions::is_undeclared(name) {
+    if definitions::definition(name, file.line).is_some() || definitions::is_undeclared(name) {
         return None;
     }
     let problem = format!("Kafka {} has no config {name}", file.release);
     Some(match definitions::history(name) {
-        [] => with_suggestion(problem, name, definitions::names(file.line()).collect()),
+        [] => with_suggestion(problem, name, definitions::names(file.line).collect()),
         _ => format!("{problem}, which belongs to other releases"),
     })
 }
@@ -167,7 +167,7 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
                 .map(|_| "true or false".to_owned())?,
             // Kafka checks only the type of a value with a listener prefix, and then ignores its case.
             _ => definitions::expected(
-                definitions::definition(name, file.line())?,
+                definitions::definition(name, file.line)?,
                 value,
                 listener.is_some(),
             )

@@ -265,7 +265,7 @@ fn directory_key(config: &KafkaConfig) -> &'static str {
 fn short_session(file: &File<'_>, files: &[File<'_>]) -> Option<Finding> {
     let (interval_key, timeout_key) = ("broker.heartbeat.interval.ms", BROKER_SESSION_TIMEOUT_MS);
     let millis = |file: &File<'_>, key| -> Option<u64> {
-        let default = definitions::definition(key, file.line())?.default;
+        let default = definitions::definition(key, file.line)?.default;
         file.properties.get(key).or(default)?.parse().ok()
     };
     let interval = millis(file, interval_key).filter(|_| file.is_broker)?;

@@ -104,7 +104,7 @@ fn uncreatable_offsets_topic(file: &File<'_>, brokers: usize, context: &Context<
 
 /// Since Kafka 3.7, the minimum also holds back the high watermark, and is at most the number of replicas (KIP-966).
 fn min_isr(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
-    if context.source >= (3, 7) || file.line() < (3, 7) {
+    if context.source >= (3, 7) || file.line < (3, 7) {
         return Vec::new();
     }
     let default = effective(file, MIN_INSYNC_REPLICAS, context).unwrap_or(1);
@@ -160,7 +160,7 @@ fn min_isr(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
 fn effective(file: &File<'_>, key: &str, context: &Context<'_>) -> Option<usize> {
     match context.cluster.broker_config(file.id, key) {
         Some(value) => value.trim().parse().ok(),
-        None => number(&file.properties, key, file.line()),
+        None => number(&file.properties, key, file.line),
     }
 }
 

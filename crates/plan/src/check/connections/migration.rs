@@ -11,7 +11,7 @@ use kraft_bridge_migration::config::OnlineMigrationConfig;
 
 use super::{Client, Connections, is_unresolved};
 use crate::Stage;
-use crate::check::file::File;
+use crate::check::file::{File, error_finding};
 use crate::controller_keys::POLICIES;
 
 /// Reports the settings with which `kraft-bridge serve` would not start.
@@ -29,7 +29,7 @@ pub(super) fn serve_errors(file: &File<'_>) -> Vec<Finding> {
     });
     let errors = errors.filter(|error| !is_unresolved(&file.properties, error));
     errors
-        .map(|error| file.error(Code::ConfigFileInvalid, &error))
+        .map(|error| error_finding(Code::ConfigFileInvalid, file.properties.path(), &error))
         .collect()
 }
 

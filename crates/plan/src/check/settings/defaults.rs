@@ -34,7 +34,7 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
             other.stage == file.stage
                 && (other.id == file.id || other.is_controller && CONTROLLERS_ONLY.contains(&name))
         });
-        let [was, now] = [source, file.line()].map(|line| setting.default(line).normalized);
+        let [was, now] = [source, file.line].map(|line| setting.default(line).normalized);
         let is_used =
             !scopes(file, &Properties::default(), name).is_empty() && !is_unused_feature(file, name);
         let is_changed = was != now
@@ -46,7 +46,7 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
             format!("{name} from {was} to {now}")
         })
     };
-    let names = definitions::names(file.line())
+    let names = definitions::names(file.line)
         .filter(|name| settings_of(name) == [*name] && is_compared_default(name));
     let changes = names.filter_map(describe).join("; ");
     let problem = match context.scope {
@@ -84,7 +84,7 @@ pub(super) fn rejected_timestamps(
             .or(old.get(key))
             .or(file.properties.get(key))
     };
-    let [was, now] = [LAST_SOURCE, file.line()].map(|line| setting.default(line).normalized);
+    let [was, now] = [LAST_SOURCE, file.line].map(|line| setting.default(line).normalized);
     let is_changed = context.scope == Scope::Plan && was != now && setting.lookup(LAST_SOURCE, get).is_none();
     let problem = format!(
         "Kafka {} changes the default of {key} from {was} to {now}",

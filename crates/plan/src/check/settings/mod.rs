@@ -94,7 +94,7 @@ pub(super) fn of_node(file: &File<'_>, old: &Properties, context: &Context<'_>) 
             .into_iter()
             .flatten()
             .map(|(key, _)| key.as_str())
-            .filter(|_| file.line() < context.source),
+            .filter(|_| file.line < context.source),
     );
     let names = keys.map(|key| {
         Some(Key::parse(key).name)
@@ -111,10 +111,10 @@ pub(super) fn of_node(file: &File<'_>, old: &Properties, context: &Context<'_>) 
     });
     let compare = |setting: Setting<'_>| {
         let was = setting.lookup_any(|key| dynamic(key).or(old.get(key)));
-        if definitions::is_removed(setting.name(), file.line()) && !setting.exists(file.line()) {
+        if definitions::is_removed(setting.name(), file.line) && !setting.exists(file.line) {
             return unsupported(file, &setting, &was?, context);
         }
-        let now = setting.lookup(file.line(), |key| dynamic(key).or(file.properties.get(key)));
+        let now = setting.lookup(file.line, |key| dynamic(key).or(file.properties.get(key)));
         change(file, context, &setting, was, now)
     };
     settings.filter_map(compare).collect()
@@ -130,12 +130,12 @@ fn unsupported(
     // Before Kafka 3.4, one setting covered both expirations (KIP-854).
     let shared = Setting::new(TRANSACTIONAL_ID_EXPIRATION_MS, vec![String::new()]);
     let shared = shared
-        .lookup(file.line(), |key| file.properties.get(key))
-        .unwrap_or_else(|| shared.default(file.line()));
+        .lookup(file.line, |key| file.properties.get(key))
+        .unwrap_or_else(|| shared.default(file.line));
     if setting.name() == PRODUCER_ID_EXPIRATION_MS && was.normalized == shared.normalized {
         return None;
     }
-    let is_lost = file.line() < context.source
+    let is_lost = file.line < context.source
         && setting.exists(context.source)
         && was.normalized != setting.default(context.source).normalized;
     let finding = file.at(
@@ -178,9 +178,9 @@ pub(super) fn returning_to_broker(
         .filter(|_| !Mode::new(controller).uses_zookeeper);
     let dynamic = |key: &str| context.cluster.broker_config(file.id, key);
     let compare = |name: &str| {
-        let setting = Some(Setting::new(name, vec![String::new()])).filter(|it| it.exists(file.line()))?;
+        let setting = Some(Setting::new(name, vec![String::new()])).filter(|it| it.exists(file.line))?;
         let was = setting.lookup_any(|key| dynamic(key).or(controller.get(key)));
-        let now = setting.lookup(file.line(), |key| dynamic(key).or(file.properties.get(key)));
+        let now = setting.lookup(file.line, |key| dynamic(key).or(file.properties.get(key)));
         let finding = change(file, context, &setting, was, now)?;
         // The broker's own value is compared too, and the file cannot match two different ones.
         Some(if BOTH_ROLES.contains(&name) {
@@ -216,7 +216,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         let applied = |key: &str| dynamic(key).filter(|_| !TIERED_LIMITS.contains(&name));
         let changes = context.originals.iter().map(|old| {
             let was = setting.lookup(LAST_SOURCE, |key| dynamic(key).or(old.properties.get(key)));
-            let now = setting.lookup(file.line(), |key| applied(key).or(file.properties.get(key)));
+            let now = setting.lookup(file.line, |key| applied(key).or(file.properties.get(key)));
             change(file, context, &setting, was, now)
         });
         let mut finding = changes.collect::<Option<Vec<_>>>()?.into_iter().next()?;
@@ -241,7 +241,7 @@ fn change(
         .into_iter()
         .find_map(|value| value.as_ref()?.key.clone());
     let key = key.or_else(|| RETENTION.contains(&name).then(|| name.to_owned()))?;
-    let now = now.unwrap_or_else(|| setting.default(file.line()));
+    let now = now.unwrap_or_else(|| setting.default(file.line));
     let oldest = setting.default(definitions::nearest(context.source));
     let is_declared = !definitions::history(name).is_empty();
     let was = match was {
@@ -249,7 +249,7 @@ fn change(
         None if retains_less(name, &oldest, &now) => oldest,
         // `keys` reports an unknown key.
         None if !is_declared && !definitions::is_undeclared(name) => return None,
-        None if is_declared && is_default(setting, &now, context.source, file.line()) => return None,
+        None if is_declared && is_default(setting, &now, context.source, file.line) => return None,
         None => setting.default(context.source.max(LAST_SOURCE)),
     };
     if was.normalized == now.normalized {
@@ -269,7 +269,7 @@ fn change(
     };
     // One of the two releases would reject the other's value.
     let is_forced =
-        is_invalid(&was, file.line()) || context.source > file.line() && is_invalid(&now, context.source);
+        is_invalid(&was, file.line) || context.source > file.line && is_invalid(&now, context.source);
     let is_unread = !is_declared && !definitions::is_undeclared(name) && !classes::has_plugin(file);
     let code = if file.is_broker && retains_less(name, &was, &now) {
         Code::RetentionReduced
