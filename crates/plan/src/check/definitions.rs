@@ -1,9 +1,11 @@
 //! Kafka's definitions of broker configs: which keys a release has, and which values are valid or equal.
 
 use std::collections::BTreeSet;
+use std::str::FromStr;
 use std::sync::LazyLock;
 
 use itertools::Itertools;
+use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_controller::{BrokerConfig, broker_config_history};
 use kraft_bridge_metadata::version::ReleaseLine;
@@ -78,6 +80,12 @@ pub(crate) fn definition(name: &str, line: ReleaseLine) -> Option<&'static Broke
     history(name)
         .iter()
         .find(|config| config.releases.contains(&line))
+}
+
+/// Returns a file's value of a config, or else its default in release `line`; `None` if that is not a number.
+pub(super) fn number<T: FromStr>(file: &Properties, key: &str, line: ReleaseLine) -> Option<T> {
+    let default = || definition(key, line)?.default;
+    file.get(key).or_else(default)?.parse().ok()
 }
 
 /// Returns whether other releases have a config that release `line` does not have.

@@ -26,14 +26,15 @@ const THREADS: [&str; 6] = [
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster, release: Release) -> Option<Finding> {
     let dynamic =
         |key: &str| -> Option<i32> { cluster.broker_config(config.node_id, key)?.trim().parse().ok() };
+    let initial_count = |file: &Properties, key: &str| definitions::number::<i32>(file, key, release.line());
     let per_broker = THREADS
         .iter()
-        .map(|key| ((*key).to_owned(), initial_count(&config.properties, key, release)));
+        .map(|key| ((*key).to_owned(), initial_count(&config.properties, key)));
     let per_listener = config.listeners.listeners.iter().map(|listener| {
         let properties = config.properties.for_listener(&listener.name);
         (
             format!("{}{NETWORK_THREADS}", listener_prefix(&listener.name)),
-            initial_count(&properties, NETWORK_THREADS, release),
+            initial_count(&properties, NETWORK_THREADS),
         )
     });
     let rejected = per_broker.chain(per_listener).filter_map(|(key, initial)| {
@@ -47,12 +48,6 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster, release: Re
          from this file"
     );
     (!rejected.is_empty()).then(|| config_finding(config, Code::DynamicThreads, problem))
-}
-
-/// Returns the thread count at startup; `None` if the value in the file is not a number.
-fn initial_count(properties: &Properties, key: &str, release: Release) -> Option<i32> {
-    let default = || definitions::definition(key, release.line())?.default;
-    properties.get(key).or_else(default)?.parse().ok()
 }
 
 #[cfg(test)]

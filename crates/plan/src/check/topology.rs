@@ -264,10 +264,7 @@ fn directory_key(config: &KafkaConfig) -> &'static str {
 /// Checks that a broker sends heartbeats often enough for every controller.
 fn short_session(file: &File<'_>, files: &[File<'_>]) -> Option<Finding> {
     let (interval_key, timeout_key) = ("broker.heartbeat.interval.ms", BROKER_SESSION_TIMEOUT_MS);
-    let millis = |file: &File<'_>, key| -> Option<u64> {
-        let default = definitions::definition(key, file.line)?.default;
-        file.properties.get(key).or(default)?.parse().ok()
-    };
+    let millis = |file: &File<'_>, key| definitions::number::<u64>(&file.properties, key, file.line);
     let interval = millis(file, interval_key).filter(|_| file.is_broker)?;
     let mut controllers = files.iter().filter(|other| other.is_controller);
     let controller =

@@ -4,16 +4,14 @@
 mod tests;
 
 use itertools::Itertools;
-use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{
     BROKER_SESSION_TIMEOUT_MS, MIN_INSYNC_REPLICAS, PRODUCER_ID_EXPIRATION_MS, TRANSACTIONAL_ID_EXPIRATION_MS,
 };
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;
-use super::definitions::{LAST_SOURCE, definition};
+use super::definitions::{LAST_SOURCE, number};
 use super::file::File;
 use crate::Stage;
 use crate::controller_keys::ZOOKEEPER_SESSION_TIMEOUT;
@@ -48,7 +46,7 @@ fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Findi
         LAST_SOURCE
     };
     let originals = context.originals.iter();
-    let was = originals
+    let was: usize = originals
         .filter_map(|old| number(&old.properties, ZOOKEEPER_SESSION_TIMEOUT, line))
         .max()?;
     let now = effective(controller, BROKER_SESSION_TIMEOUT_MS, context)?;
@@ -68,7 +66,7 @@ fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Findi
 /// Before Kafka 3.4, producer ids expire after the same time as transactional ids (KIP-854).
 fn earlier_producer_expiration(file: &File<'_>, context: &Context<'_>) -> Option<Finding> {
     let key = PRODUCER_ID_EXPIRATION_MS;
-    let was = number(
+    let was: usize = number(
         &file.original?.properties,
         TRANSACTIONAL_ID_EXPIRATION_MS,
         LAST_SOURCE,
@@ -162,11 +160,4 @@ fn effective(file: &File<'_>, key: &str, context: &Context<'_>) -> Option<usize>
         Some(value) => value.trim().parse().ok(),
         None => number(&file.properties, key, file.line),
     }
-}
-
-fn number(file: &Properties, key: &str, line: ReleaseLine) -> Option<usize> {
-    file.get(key)
-        .or_else(|| definition(key, line)?.default)?
-        .parse()
-        .ok()
 }

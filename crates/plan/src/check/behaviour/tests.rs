@@ -1,4 +1,5 @@
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition, Topic};
 use kraft_bridge_protocol::{NodeId, PartitionId};
 
