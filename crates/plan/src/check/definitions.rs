@@ -13,7 +13,7 @@ use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::ConfigType;
 
-pub(super) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
+pub(crate) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 /// The last release with ZooKeeper mode.
 pub(super) const LAST_SOURCE: ReleaseLine = (3, 9);
 
@@ -104,8 +104,13 @@ pub(super) fn names(line: ReleaseLine) -> impl Iterator<Item = &'static str> {
 
 /// Returns whether Kafka reads a key that it does not declare.
 pub(crate) fn is_undeclared(name: &str) -> bool {
-    let matches = |known: &&str| name == *known || known.ends_with('.') && name.starts_with(known);
-    UNDECLARED.iter().any(matches)
+    is_listed(&UNDECLARED, name)
+}
+
+/// Returns whether `key` is in a list whose entries are prefixes if they end in a dot.
+pub(crate) fn is_listed(list: &[&str], key: &str) -> bool {
+    list.iter()
+        .any(|entry| *entry == key || entry.ends_with('.') && key.starts_with(entry))
 }
 
 /// A key of the form `listener.name.LISTENER.MECHANISM.NAME`, in which both prefixes are optional.

@@ -35,7 +35,7 @@ mod settings;
 mod stores;
 #[cfg(test)]
 mod testing;
-mod threads;
+pub(crate) mod threads;
 mod topology;
 
 use std::collections::BTreeSet;

@@ -13,7 +13,7 @@ use super::{config_finding, definitions};
 
 /// The thread count that can be set per listener.
 const NETWORK_THREADS: &str = "num.network.threads";
-const THREADS: [&str; 6] = [
+pub(crate) const THREADS: [&str; 6] = [
     "background.threads",
     "log.cleaner.threads",
     "num.io.threads",

@@ -11,7 +11,7 @@ use kraft_bridge_config::{
 
 use super::broker::Broker;
 use super::quorum::Quorum;
-use super::translate::is_listed;
+use crate::check::definitions::is_listed;
 use crate::document::Document;
 use crate::lists;
 

@@ -9,8 +9,9 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 
 use super::broker::Broker;
-use super::{Context, clients, translate};
+use super::{Context, clients};
 use crate::check::classes::missing_plugin_entries;
+use crate::check::definitions::is_listed;
 use crate::document::Document;
 use crate::{Node, Stage};
 
@@ -111,7 +112,7 @@ fn add_plugin_settings(document: &mut Document, file: &Properties) {
 fn connect_to_zookeeper(document: &mut Document, broker: &Broker) {
     document.set(ZOOKEEPER_METADATA_MIGRATION_ENABLE, "true");
     for (key, value) in broker.written.with_prefix("") {
-        if translate::is_listed(&ZOOKEEPER_KEYS, key) && key != ZOOKEEPER_METADATA_MIGRATION_ENABLE {
+        if is_listed(&ZOOKEEPER_KEYS, key) && key != ZOOKEEPER_METADATA_MIGRATION_ENABLE {
             document.set(key, value);
         }
     }

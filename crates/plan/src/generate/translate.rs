@@ -21,11 +21,12 @@ use kraft_bridge_protocol::NodeId;
 
 use super::broker::{Broker, BrokerFile};
 use super::releases::BrokerRelease;
+use crate::check::definitions::{JMX_REPORTER, is_listed};
+use crate::check::threads::THREADS;
 use crate::document::Document;
 
 pub(super) const MESSAGE_FORMAT: &str = "log.message.format.version";
 const OLD_PRINCIPAL_BUILDER: &str = "org.apache.kafka.common.security.auth.DefaultPrincipalBuilder";
-const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 
 /// Keys that Kafka 3.0 removed.
 const REMOVED_IN_3: [&str; 6] = [
@@ -70,18 +71,9 @@ const CHANGED_DEFAULTS: [(&str, KafkaVersion, &str); 3] = [
     ("delete.topic.enable", KafkaVersion(1, 0, 0), "false"),
     ("ssl.endpoint.identification.algorithm", KafkaVersion(2, 0, 0), ""),
 ];
-/// Dynamic configs, besides those of a listener, that a KRaft broker needs before it has read the metadata log.
-const NEEDED_AT_STARTUP: [&str; 9] = [
-    ADVERTISED_LISTENERS,
-    "background.threads",
-    LISTENER_SECURITY_PROTOCOL_MAP,
-    LISTENERS,
-    "log.cleaner.threads",
-    "num.io.threads",
-    "num.network.threads",
-    "num.recovery.threads.per.data.dir",
-    "num.replica.fetchers",
-];
+/// Dynamic configs, besides thread counts and those of a listener, that a KRaft broker needs before it has read the
+/// metadata log.
+const NEEDED_AT_STARTUP: [&str; 3] = [ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS];
 
 /// Returns a broker's file for Kafka 3.x in ZooKeeper mode.
 pub(super) fn for_kafka_3(broker: &Broker, release: BrokerRelease) -> Document {
@@ -279,8 +271,9 @@ pub(super) fn static_dynamic_configs(
         .collect();
     configs.retain(|key, value| {
         let is_listener_setting = key.starts_with("listener.name.") && !key.contains(".max.connection");
+        let is_needed = is_listed(&NEEDED_AT_STARTUP, key) || is_listed(&THREADS, key);
         // An equal value in the file may be a reference, which must not be replaced with its secret.
-        (is_listener_setting || NEEDED_AT_STARTUP.contains(&key.as_str())) && file.get(key) != Some(value)
+        (is_listener_setting || is_needed) && file.get(key) != Some(value)
     });
     configs
 }
@@ -312,10 +305,4 @@ pub(super) fn listeners_for_old_keys(file: &Properties) -> Vec<(&'static str, St
 
 pub(super) fn has_log_dirs(file: &Properties) -> bool {
     file.non_empty(LOG_DIRS).or(file.non_empty(LOG_DIR)).is_some()
-}
-
-/// Returns whether `key` is in a list whose entries are prefixes if they end in a dot.
-pub(super) fn is_listed(list: &[&str], key: &str) -> bool {
-    list.iter()
-        .any(|entry| *entry == key || entry.ends_with('.') && key.starts_with(entry))
 }

@@ -13,7 +13,7 @@ use kraft_bridge_protocol::properties::list_elements;
 
 use crate::check::addresses;
 use crate::check::context::{Context, Scope};
-use crate::check::definitions;
+use crate::check::definitions::{self, is_listed};
 use crate::check::file::{File, Mode};
 use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES};
 
@@ -48,16 +48,11 @@ const PER_BROKER: [&str; 4] = [
     "ssl.keystore.",
 ];
 
-pub(super) fn is_in(keys: &[&str], name: &str) -> bool {
-    keys.iter()
-        .any(|key| name == *key || key.ends_with('.') && name.starts_with(key))
-}
-
 /// Returns true if a setting must be the same in `file` as in `old`.
 pub(super) fn is_compared(file: &File<'_>, old: &Properties, name: &str, context: &Context<'_>) -> bool {
     let modes = [Mode::new(old), Mode::new(&file.properties)];
     let [was, now] = [old, &file.properties].map(|file| file.get(name));
-    let is_controller_key = is_in(&CONTROLLERS_ONLY, name) || is_in(&POLICIES, name);
+    let is_controller_key = is_listed(&CONTROLLERS_ONLY, name) || is_listed(&POLICIES, name);
     match name {
         // A dynamic quorum has no such key.
         CONTROLLER_QUORUM_VOTERS => modes.iter().all(|mode| mode.uses_controllers) && was.and(now).is_some(),
@@ -65,9 +60,9 @@ pub(super) fn is_compared(file: &File<'_>, old: &Properties, name: &str, context
         INTER_BROKER_PROTOCOL_VERSION => now
             .and_then(release_line)
             .is_some_and(|now| Some(now) < was.and_then(release_line)),
-        _ if is_in(&NOT_COMPARED, name) || OLD_ADDRESSES.contains(&name) => false,
-        _ if is_in(&KRAFT_ONLY, name) => modes.iter().all(|mode| mode.uses_controllers),
-        _ if is_in(&ZOOKEEPER_ONLY, name) => modes[0].uses_zookeeper && file.uses_zookeeper(),
+        _ if is_listed(&NOT_COMPARED, name) || OLD_ADDRESSES.contains(&name) => false,
+        _ if is_listed(&KRAFT_ONLY, name) => modes.iter().all(|mode| mode.uses_controllers),
+        _ if is_listed(&ZOOKEEPER_ONLY, name) => modes[0].uses_zookeeper && file.uses_zookeeper(),
         // A migrating controller also connects to the brokers, and has no plugins yet.
         SASL_MECHANISM_INTER_BROKER_PROTOCOL => file.is_broker,
         _ if !file.is_broker && modes[0].uses_zookeeper && !old.keys().any(|key| key.ends_with(name)) => {
@@ -78,7 +73,9 @@ pub(super) fn is_compared(file: &File<'_>, old: &Properties, name: &str, context
             .iter()
             .zip(modes)
             .all(|(value, mode)| value.is_some() || mode.is_controller || mode.uses_zookeeper),
-        _ => context.scope == Scope::Restart || file.own_original().is_some() || !is_in(&PER_BROKER, name),
+        _ => {
+            context.scope == Scope::Restart || file.own_original().is_some() || !is_listed(&PER_BROKER, name)
+        }
     }
 }
 

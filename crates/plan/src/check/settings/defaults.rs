@@ -6,11 +6,11 @@ use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_diagnostics::{Code, Finding};
 
 use super::CONTROLLERS_ONLY;
-use super::compared::{KRAFT_ONLY, NOT_COMPARED, ZOOKEEPER_ONLY, is_in, scopes};
+use super::compared::{KRAFT_ONLY, NOT_COMPARED, ZOOKEEPER_ONLY, scopes};
 use super::value::{Setting, settings_of};
 use crate::Stage;
 use crate::check::context::{Context, Scope};
-use crate::check::definitions::{self, LAST_SOURCE};
+use crate::check::definitions::{self, LAST_SOURCE, is_listed};
 use crate::check::file::File;
 
 /// Summarizes the settings that no file sets, and whose default differs between the source and the target release.
@@ -61,7 +61,7 @@ fn is_compared_default(name: &str) -> bool {
     let previews = ["group.consumer.", "group.coordinator.", "group.share."];
     ![&NOT_COMPARED[..], &KRAFT_ONLY, &ZOOKEEPER_ONLY, &previews]
         .iter()
-        .any(|keys| is_in(keys, name))
+        .any(|keys| is_listed(keys, name))
 }
 
 fn is_unused_feature(file: &File<'_>, name: &str) -> bool {

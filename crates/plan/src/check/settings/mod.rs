@@ -22,13 +22,13 @@ use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_protocol::properties::list_elements;
 
-use self::compared::{is_compared, is_in, is_per_listener, scopes};
+use self::compared::{is_compared, is_per_listener, scopes};
 pub(super) use self::defaults::changed_defaults;
 pub(super) use self::disagreements::disagreements;
 use self::value::{Setting, Value, settings_of};
 use super::classes;
 use super::context::{Context, Scope};
-use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE};
+use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, is_listed};
 use super::file::{File, Mode};
 use super::security::of_authorizer;
 use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
@@ -205,7 +205,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     }
     // During an online migration, policies are suspended.
     if file.uses_zookeeper() {
-        names.extend(definitions::names(LAST_SOURCE).filter(|name| is_in(&ZOOKEEPER_CONNECTION, name)));
+        names.extend(definitions::names(LAST_SOURCE).filter(|name| is_listed(&ZOOKEEPER_CONNECTION, name)));
     } else {
         names.extend(POLICIES);
     }
@@ -220,7 +220,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
             change(file, context, &setting, was, now)
         });
         let mut finding = changes.collect::<Option<Vec<_>>>()?.into_iter().next()?;
-        if !is_in(&ZOOKEEPER_CONNECTION, name) {
+        if !is_listed(&ZOOKEEPER_CONNECTION, name) {
             finding.problem += ": in KRaft mode, the controllers apply this setting";
         }
         Some(finding)
