@@ -4,7 +4,7 @@ use std::path::Path;
 
 use kraft_bridge_config::keys::{PROCESS_ROLES, ZOOKEEPER_METADATA_MIGRATION_ENABLE};
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
-use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -140,6 +140,15 @@ pub(crate) fn key_finding(code: Code, path: &Path, key: &str, problem: impl Into
 /// Returns a finding about a whole file.
 pub(super) fn config_finding(config: &KafkaConfig, code: Code, problem: impl Into<String>) -> Finding {
     code.at_file(config.properties.path(), problem)
+}
+
+/// Lowers a finding to a warning if `is_minor` is true.
+pub(crate) fn warning_if(is_minor: bool, finding: Finding) -> Finding {
+    if is_minor {
+        finding.with_severity(Severity::Warning)
+    } else {
+        finding
+    }
 }
 
 /// Converts an error in the file at `path` to a finding.

@@ -10,14 +10,14 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
-use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::short_list;
 
 use super::context::Context;
 use super::definitions::{self, Key, suggestion};
-use super::file::File;
+use super::file::{File, warning_if};
 use crate::document::Document;
 use crate::lists;
 
@@ -40,12 +40,7 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         {
             let finding = file.at(Code::UnknownKey, key, problem);
             // Without an old file, a plugin's key looks like a mistake.
-            let severity = if context.originals.is_empty() {
-                Severity::Warning
-            } else {
-                finding.severity
-            };
-            findings.push(finding.with_severity(severity));
+            findings.push(warning_if(context.originals.is_empty(), finding));
         }
     }
     if !removed.is_empty() {

@@ -18,7 +18,7 @@ use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{GenerateError, translate};
 use crate::RunningConfig;
-use crate::check::{is_critical, key_finding};
+use crate::check::{is_critical, key_finding, warning_if};
 use crate::document::Document;
 
 /// The configuration file of a broker in ZooKeeper mode.
@@ -126,11 +126,8 @@ impl BrokerFile {
         );
         let uses_tls = listener_protocols(&self.resolved)
             .is_ok_and(|all| all.values().any(|name| name.ends_with("SSL")));
-        if is_critical(key) && (uses_tls || !key.starts_with("ssl.")) {
-            finding
-        } else {
-            finding.with_severity(Severity::Warning)
-        }
+        let is_unused = key.starts_with("ssl.") && !uses_tls;
+        warning_if(is_unused || !is_critical(key), finding)
     }
 
     pub(super) fn path(&self) -> &Path {

@@ -6,10 +6,10 @@ use itertools::Itertools;
 use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_config::keystore::{pem_certificates, subject};
 use kraft_bridge_config::{ClientAuth, SaslCredentials, listener_prefix};
-use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding};
 
 use super::{Client, Connections, Server};
-use crate::check::file::File;
+use crate::check::file::{File, warning_if};
 use crate::check::security::Access;
 use crate::check::stores::Store;
 
@@ -72,12 +72,8 @@ impl Connections<'_> {
             let problem =
                 format!("{SUPER_USERS} gains {added}, which is not known to be the principal of a node");
             let finding = file.at(Code::SuperUsersAdded, SUPER_USERS, problem);
-            let severity = if self.has_unknown_principal {
-                Severity::Warning
-            } else {
-                Severity::Blocker
-            };
-            self.findings.push(finding.with_severity(severity));
+            self.findings
+                .push(warning_if(self.has_unknown_principal, finding));
         }
     }
 }

@@ -29,7 +29,7 @@ use self::value::{Setting, Value, settings_of};
 use super::classes;
 use super::context::{Context, Scope};
 use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, is_listed};
-use super::file::{File, Mode};
+use super::file::{File, Mode, warning_if};
 use super::security::of_authorizer;
 use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS};
 use crate::running::is_opaque;
@@ -159,11 +159,7 @@ pub(super) fn not_comparable(file: &File<'_>, key: &str) -> Finding {
     let problem =
         format!("{key} cannot be compared, because a value is hidden or comes from a config provider");
     let finding = file.at(Code::SettingsNotChecked, key, problem);
-    if is_critical(key) {
-        finding
-    } else {
-        finding.with_severity(Severity::Warning)
-    }
+    warning_if(!is_critical(key), finding)
 }
 
 /// Compares a broker's ZooKeeper-mode file with a controller, for the settings that the broker takes over again.
@@ -183,11 +179,7 @@ pub(super) fn returning_to_broker(
         let now = setting.lookup(file.line, |key| dynamic(key).or(file.properties.get(key)));
         let finding = change(file, context, &setting, was, now)?;
         // The broker's own value is compared too, and the file cannot match two different ones.
-        Some(if BOTH_ROLES.contains(&name) {
-            finding.with_severity(Severity::Warning)
-        } else {
-            finding
-        })
+        Some(warning_if(BOTH_ROLES.contains(&name), finding))
     };
     CONTROLLERS_ONLY
         .into_iter()
@@ -278,11 +270,7 @@ fn change(
     };
     let finding = file.at(code, &key, problem);
     let is_harmless = is_forced || is_unread || SAFER.contains(&(name, &now.normalized));
-    Some(if is_harmless {
-        finding.with_severity(Severity::Warning)
-    } else {
-        finding
-    })
+    Some(warning_if(is_harmless, finding))
 }
 
 fn is_invalid(value: &Value, line: ReleaseLine) -> bool {
