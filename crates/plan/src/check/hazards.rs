@@ -4,13 +4,13 @@
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::properties::list_elements;
 
 use super::context::Context;
 use super::definitions::definition;
 use super::file::File;
+use super::topology::directory_key;
 use crate::Plan;
 
 /// File systems that a reboot empties.
@@ -33,8 +33,7 @@ pub(super) fn findings(plan: &Plan, file: &File<'_>, context: &Context<'_>) -> V
         })
         .collect();
     if let Some(config) = &file.config {
-        let has_own_key = file.properties.non_empty(METADATA_LOG_DIR).is_some();
-        let key = if has_own_key { METADATA_LOG_DIR } else { LOG_DIRS };
+        let key = directory_key(config);
         let place = unsafe_place(plan, config, context);
         problems.extend(place.map(|place| (key, format!("{key} puts the metadata log {place}"))));
     }

@@ -12,7 +12,6 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
-use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::properties::list_elements;
 
@@ -73,6 +72,10 @@ pub(super) fn findings(
     findings
 }
 
+fn must_be(key: &'static str, expected: &str) -> Problem {
+    (key, format!("{key} must be {expected}"))
+}
+
 fn identity(file: &File<'_>) -> Option<Problem> {
     let id = file.id.to_string();
     let key = if file.is_zookeeper_mode() {
@@ -97,21 +100,14 @@ fn identity(file: &File<'_>) -> Option<Problem> {
         .map(|(_, role)| role)
         .join(",");
     ((roles.broker, roles.controller) != (file.is_broker, file.is_controller))
-        .then(|| (PROCESS_ROLES, format!("process.roles must be {expected}")))
+        .then(|| must_be(PROCESS_ROLES, &expected))
 }
 
 fn migration_mode(file: &File<'_>) -> Option<Problem> {
+    let key = ZOOKEEPER_METADATA_MIGRATION_ENABLE;
     let expected = file.stage == Stage::Migration;
-    let actual = match &file.config {
-        Some(config) => OnlineMigrationConfig::is_enabled(config),
-        None => file.properties.flag(ZOOKEEPER_METADATA_MIGRATION_ENABLE),
-    };
-    (actual.ok() != Some(expected)).then(|| {
-        (
-            ZOOKEEPER_METADATA_MIGRATION_ENABLE,
-            format!("{ZOOKEEPER_METADATA_MIGRATION_ENABLE} must be {expected} in this file"),
-        )
-    })
+    let actual = file.properties.flag(key).ok();
+    (actual != Some(expected)).then(|| must_be(key, &format!("{expected} in this file")))
 }
 
 /// Checks `inter.broker.protocol.version`, which cannot be lowered and becomes the metadata version.
@@ -153,10 +149,7 @@ fn protocol_version(manifest: &Manifest, file: &File<'_>, files: &[File<'_>]) ->
         _ => (actual != common)
             .then(|| format!("{}, as for the other brokers in migration mode", text(common)))?,
     };
-    Some((
-        INTER_BROKER_PROTOCOL_VERSION,
-        format!("{INTER_BROKER_PROTOCOL_VERSION} must be {expected}"),
-    ))
+    Some(must_be(INTER_BROKER_PROTOCOL_VERSION, &expected))
 }
 
 /// Returns the most frequent item; of several, the greatest.
@@ -181,20 +174,11 @@ fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<
             .iter()
             .map(|(id, endpoint)| format!("{id}@{endpoint}"))
             .join(",");
-        (quorum.voters != voters).then(|| {
-            (
-                CONTROLLER_QUORUM_VOTERS,
-                format!("{CONTROLLER_QUORUM_VOTERS} must be {expected}"),
-            )
-        })
+        (quorum.voters != voters).then(|| must_be(CONTROLLER_QUORUM_VOTERS, &expected))
     } else if quorum.is_dynamic() {
         let expected = addresses.iter().join(",");
-        (BTreeSet::from_iter(&quorum.bootstrap_servers) != addresses).then(|| {
-            (
-                CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
-                format!("{CONTROLLER_QUORUM_BOOTSTRAP_SERVERS} must be {expected}"),
-            )
-        })
+        (BTreeSet::from_iter(&quorum.bootstrap_servers) != addresses)
+            .then(|| must_be(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, &expected))
     } else {
         Some((
             CONTROLLER_QUORUM_VOTERS,
@@ -256,7 +240,8 @@ fn moved_log(file: &File<'_>, config: &KafkaConfig, files: &[File<'_>]) -> Optio
     (was != now).then(|| (directory_key(config), problem))
 }
 
-fn directory_key(config: &KafkaConfig) -> &'static str {
+/// Returns the key that determines the directory of the metadata log.
+pub(super) fn directory_key(config: &KafkaConfig) -> &'static str {
     let key = METADATA_LOG_DIR;
     config.properties.non_empty(key).map_or(LOG_DIRS, |_| key)
 }
