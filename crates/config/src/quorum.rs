@@ -38,6 +38,11 @@ impl QuorumSettings {
         Ok(quorum)
     }
 
+    /// Returns whether more than one controller is listed.
+    pub fn has_peers(&self) -> bool {
+        self.voters.len() > 1 || self.bootstrap_servers.len() > 1
+    }
+
     /// Returns whether the voter set is stored in the log (kraft.version 1) instead of the configuration.
     pub fn is_dynamic(&self) -> bool {
         self.voters.is_empty()

@@ -35,8 +35,7 @@ pub(super) fn findings(config: &KafkaConfig, cluster: &LegacyCluster) -> Vec<Fin
         SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => true,
         SaslMechanism::Plain | SaslMechanism::Gssapi | SaslMechanism::OAuthBearer => false,
     });
-    let has_peers = config.quorum.voters.len() > 1 || config.quorum.bootstrap_servers.len() > 1;
-    if uses_scram && has_peers {
+    if uses_scram && config.quorum.has_peers() {
         let problem = "controllers authenticate to each other with SCRAM";
         add(Code::ControllerScramAuthentication, problem);
     }

@@ -79,15 +79,11 @@ impl Connections<'_> {
             }
         }
         self.principals.extend(principal);
-        let Some(SaslCredentials::Password(login)) = client
-            .config
-            .as_ref()
-            .and_then(|config| config.credentials.as_ref())
-        else {
+        let Some(SaslCredentials::Password(login)) = client.credentials() else {
             return;
         };
         // The cluster has only a hash of a SCRAM password, so compare with the places where it is known to work.
-        let admin = admin.and_then(|admin| match admin.config.as_ref()?.credentials.as_ref()? {
+        let admin = admin.and_then(|admin| match admin.credentials()? {
             SaslCredentials::Password(other) if other.user == login.user => Some(&other.password.0),
             _ => None,
         });

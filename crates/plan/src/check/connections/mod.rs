@@ -84,20 +84,8 @@ pub(super) fn of_plan(plan: &Plan, files: &[File<'_>], context: &Context<'_>) ->
 /// Checks the connections between controllers. Files without peers are not checked.
 pub(super) fn of_controllers(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
     let mut connections = Connections::new(context);
-    let has_peers = |config: &KafkaConfig| {
-        config
-            .quorum
-            .voters
-            .len()
-            .max(config.quorum.bootstrap_servers.len())
-            > 1
-    };
-    if context.scope == Scope::Host
-        || files
-            .iter()
-            .filter_map(|file| file.config.as_ref())
-            .any(has_peers)
-    {
+    let mut configs = files.iter().filter_map(|file| file.config.as_ref());
+    if context.scope == Scope::Host || configs.any(|config| config.quorum.has_peers()) {
         connections.check_controllers(files, None);
     }
     connections.findings
@@ -339,6 +327,10 @@ impl<'a> Connections<'a> {
 }
 
 impl Client<'_> {
+    fn credentials(&self) -> Option<&SaslCredentials> {
+        self.config.as_ref()?.credentials.as_ref()
+    }
+
     fn at(&self, code: Code, key: &str, problem: impl Into<String>) -> Finding {
         key_finding(code, self.stores.properties.path(), key, problem)
     }

@@ -25,11 +25,7 @@ impl Connections<'_> {
         let Some(principal) = principal(client, server) else {
             self.has_unknown_principal = true;
             // The principal of a certificate on another host is reported with its store.
-            if client
-                .config
-                .as_ref()
-                .is_some_and(|config| config.credentials.is_some())
-            {
+            if client.credentials().is_some() {
                 let problem =
                     "the principal is not known, so it was not looked up in the controllers' super.users";
                 self.findings
