@@ -42,11 +42,6 @@ pub fn named(key: &str, value: &str) -> Vec<String> {
     }
 }
 
-/// Returns whether a file names a class that is not Kafka's, which may read keys of its own.
-pub(super) fn has_plugin(file: &File<'_>) -> bool {
-    names_plugin(&file.properties)
-}
-
 /// Returns the entries of a broker's file that a controller lacks, and that its plugins may read.
 pub(crate) fn missing_plugin_entries<'a>(
     controller: &Properties,
@@ -67,7 +62,8 @@ pub(crate) fn missing_plugin_entries<'a>(
         .collect()
 }
 
-fn names_plugin(file: &Properties) -> bool {
+/// Returns whether a file names a class that is not Kafka's, which may read keys of its own.
+pub(super) fn names_plugin(file: &Properties) -> bool {
     let mut classes = file.with_prefix("").flat_map(|(key, value)| named(key, value));
     classes.any(|class| !is_jdk(&class) && table().all(|(known, ..)| known != class))
 }

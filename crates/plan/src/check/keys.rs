@@ -168,11 +168,7 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
             )
             .or_else(|| lists::expected(key, value, file.release).map(str::to_owned))?,
         };
-        format!(
-            "Kafka {} rejects {}; expected {expected}",
-            file.release,
-            entry(key, value)
-        )
+        rejection(file, key, value, &expected)
     };
     Some(file.at(Code::InvalidValue, key, problem))
 }
@@ -185,11 +181,7 @@ fn dynamic_lists(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         let entity = broker.map_or("<default>".to_owned(), |id| id.to_string());
         findings.extend(configs.iter().filter_map(|(key, value)| {
             let expected = lists::expected(key, value, file.release)?;
-            let problem = format!(
-                "Kafka {} rejects {}; expected {expected}",
-                file.release,
-                entry(key, value)
-            );
+            let problem = rejection(file, key, value, expected);
             let finding = Code::InvalidValue.at(format!("/config/brokers/{entity}"), problem);
             Some(finding.with_advice(
                 "the brokers would not apply this dynamic config",
@@ -198,6 +190,11 @@ fn dynamic_lists(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
         }));
     }
     findings
+}
+
+fn rejection(file: &File<'_>, key: &str, value: &str, expected: &str) -> String {
+    let entry = entry(key, value);
+    format!("Kafka {} rejects {entry}; expected {expected}", file.release)
 }
 
 /// Returns `key=value`, unless the value may be or contain a secret.

@@ -236,11 +236,12 @@ fn change(
     let now = now.unwrap_or_else(|| setting.default(file.line));
     let oldest = setting.default(definitions::nearest(context.source));
     let is_declared = !definitions::history(name).is_empty();
+    let is_unknown = !is_declared && !definitions::is_undeclared(name);
     let was = match was {
         Some(was) => was,
         None if retains_less(name, &oldest, &now) => oldest,
         // `keys` reports an unknown key.
-        None if !is_declared && !definitions::is_undeclared(name) => return None,
+        None if is_unknown => return None,
         None if is_declared && is_default(setting, &now, context.source, file.line) => return None,
         None => setting.default(context.source.max(LAST_SOURCE)),
     };
@@ -262,7 +263,7 @@ fn change(
     // One of the two releases would reject the other's value.
     let is_forced =
         is_invalid(&was, file.line) || context.source > file.line && is_invalid(&now, context.source);
-    let is_unread = !is_declared && !definitions::is_undeclared(name) && !classes::has_plugin(file);
+    let is_unread = is_unknown && !classes::names_plugin(&file.properties);
     let code = if file.is_broker && retains_less(name, &was, &now) {
         Code::RetentionReduced
     } else {
