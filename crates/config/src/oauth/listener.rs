@@ -67,7 +67,7 @@ pub(crate) fn validation(properties: &Properties) -> Result<OAuthValidation, Con
     }
     let refresh_interval = properties.millis(REFRESH, Duration::from_secs(3600))?;
     let skew = properties.parsed("sasl.oauthbearer.clock.skew.seconds", "a non-negative number")?;
-    let claim_name = |key, default| Ok::<_, ConfigError>(properties.string(key)?.unwrap_or(default).to_owned());
+    let claim_name = |key, default| properties.string(key).map(|it| it.unwrap_or(default).to_owned());
     Ok(OAuthValidation {
         endpoint,
         refresh_interval,
