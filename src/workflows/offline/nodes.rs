@@ -1,8 +1,9 @@
 //! Builds the controllers of the new cluster from their configuration files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use anyhow::{bail, ensure};
 use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_log_dir::{log_dir_paths, voter_directory_id};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
@@ -11,81 +12,7 @@ use kraft_bridge_migration::translate::{encode, feature_levels, ids};
 use kraft_bridge_protocol::control::Voter;
 use kraft_bridge_protocol::{NodeId, Timestamp, Uuid};
 use kraft_bridge_raft::format::{NodeFormat, VoterSet};
-use kraft_bridge_raft::storage::meta_properties::{MetaProperties, ReadIdentityError};
-
-/// Reason why the configuration files do not describe a valid quorum.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum NodeConfigError {
-    /// A file is invalid.
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    /// A file belongs to a broker-only node.
-    #[error(
-        "{}: node {node} is not a controller; pass the controllers' configuration files here, and this one \
-         to prepare-broker",
-        path.display()
-    )]
-    NotController {
-        /// The file.
-        path: PathBuf,
-        /// Its node.
-        node: NodeId,
-    },
-    /// Two files have the same node id.
-    #[error("{}: node {node} is already defined by another --config", path.display())]
-    DuplicateNode {
-        /// The second file.
-        path: PathBuf,
-        /// The node.
-        node: NodeId,
-    },
-    /// Two controllers would be written to one directory.
-    #[error(
-        "{}: {} is also used by {}; run this command on each controller's host with only its own --config, \
-         and, if controller.quorum.voters is not set, the other files as --other-voter",
-        path.display(), directory.display(), other.display()
-    )]
-    SameDirectory {
-        /// The second file.
-        path: PathBuf,
-        /// The first one.
-        other: PathBuf,
-        /// The shared directory.
-        directory: PathBuf,
-    },
-    /// The files list different voters.
-    #[error(
-        "{}: controller.quorum.voters differs from {}; it must be the same on all controllers",
-        path.display(), other.display()
-    )]
-    VoterMismatch {
-        /// The file.
-        path: PathBuf,
-        /// The file it contradicts.
-        other: PathBuf,
-    },
-    /// Dynamic voters are configured for a release that supports only static voters.
-    #[error(
-        "{}: controller.quorum.voters is missing, but Kafka {release} requires it; dynamic voters need \
-         --release-version 3.9 or later",
-        path.display()
-    )]
-    DynamicVoters {
-        /// The file.
-        path: PathBuf,
-        /// The release.
-        release: Release,
-    },
-    /// `--other-voter` was passed for a static quorum.
-    #[error("{}: --other-voter is only for a quorum without controller.quorum.voters; omit it", path.display())]
-    StaticVoter {
-        /// The file.
-        path: PathBuf,
-    },
-    /// An existing `meta.properties` is unreadable or malformed.
-    #[error(transparent)]
-    Identity(#[from] ReadIdentityError),
-}
+use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 /// Returns the encoded feature level records for `bootstrap.checkpoint`.
 pub(crate) fn bootstrap_records(
@@ -107,13 +34,13 @@ pub(crate) fn bootstrap_records(
 ///
 /// # Errors
 ///
-/// [`NodeConfigError`] if the configurations are invalid or inconsistent.
+/// Fails if the configurations are invalid or inconsistent.
 pub(crate) fn controllers(
     configs: &[KafkaConfig],
     cluster_id: &str,
     timestamp: Timestamp,
     target: &Target,
-) -> Result<Vec<NodeFormat>, NodeConfigError> {
+) -> anyhow::Result<Vec<NodeFormat>> {
     check_consistent(configs)?;
     let bootstrap = bootstrap_records(target.metadata_version(), target.features());
     let mut nodes = configs
@@ -130,7 +57,7 @@ pub(crate) fn controllers(
                 bootstrap: bootstrap.clone(),
             })
         })
-        .collect::<Result<Vec<_>, NodeConfigError>>()?;
+        .collect::<anyhow::Result<Vec<_>>>()?;
     if let Some(config) = configs.iter().find(|config| config.quorum.is_dynamic()) {
         check_dynamic_voters(config, target.release)?;
         let voters = configs
@@ -150,20 +77,15 @@ pub(crate) fn controllers(
 ///
 /// # Errors
 ///
-/// [`NodeConfigError`] if a file is not that of another controller, or if the quorum is static.
-pub(crate) fn add_voters(nodes: &mut [NodeFormat], others: &[KafkaConfig]) -> Result<(), NodeConfigError> {
+/// Fails if a file is not that of another controller, or if the quorum is static.
+pub(crate) fn add_voters(nodes: &mut [NodeFormat], others: &[KafkaConfig]) -> anyhow::Result<()> {
     for node in nodes {
         for config in others {
-            let (path, id) = (config.properties.path().to_owned(), config.node_id);
+            let (path, id) = (config.properties.path().display(), config.node_id);
             let (VoterSet::Dynamic(voters), true) = (&mut node.voters, config.quorum.is_dynamic()) else {
-                return Err(NodeConfigError::StaticVoter { path });
+                bail!("{path}: --other-voter is only for a quorum without controller.quorum.voters; omit it");
             };
-            if !config.roles.controller {
-                return Err(NodeConfigError::NotController { path, node: id });
-            }
-            if voters.iter().any(|voter| voter.voter_id == id) {
-                return Err(NodeConfigError::DuplicateNode { path, node: id });
-            }
+            check_new_controller(config, voters.iter().map(|voter| voter.voter_id))?;
             let directory = (
                 config.metadata_log_dir.clone(),
                 voter_directory_id(&node.cluster_id, id, None),
@@ -176,37 +98,47 @@ pub(crate) fn add_voters(nodes: &mut [NodeFormat], others: &[KafkaConfig]) -> Re
 }
 
 /// Fails if the release does not support dynamic voters.
-pub(crate) fn check_dynamic_voters(config: &KafkaConfig, release: Release) -> Result<(), NodeConfigError> {
-    if release.metadata_version() >= MetadataVersion::DYNAMIC_VOTERS {
-        return Ok(());
-    }
-    let path = config.properties.path().to_owned();
-    Err(NodeConfigError::DynamicVoters { path, release })
+pub(crate) fn check_dynamic_voters(config: &KafkaConfig, release: Release) -> anyhow::Result<()> {
+    ensure!(
+        release.metadata_version() >= MetadataVersion::DYNAMIC_VOTERS,
+        "{}: controller.quorum.voters is missing, but Kafka {release} requires it; dynamic voters need \
+         --release-version 3.9 or later",
+        config.properties.path().display()
+    );
+    Ok(())
 }
 
-fn check_consistent(configs: &[KafkaConfig]) -> Result<(), NodeConfigError> {
-    let mut seen = BTreeSet::new();
+/// Fails unless `config` belongs to a controller that is not among the `known` ones.
+fn check_new_controller(config: &KafkaConfig, mut known: impl Iterator<Item = NodeId>) -> anyhow::Result<()> {
+    let (path, node) = (config.properties.path().display(), config.node_id);
+    ensure!(
+        config.roles.controller,
+        "{path}: node {node} is not a controller; pass the controllers' configuration files here, and this one \
+         to prepare-broker"
+    );
+    if known.any(|id| id == node) {
+        bail!("{path}: node {node} is already defined by another --config");
+    }
+    Ok(())
+}
+
+fn check_consistent(configs: &[KafkaConfig]) -> anyhow::Result<()> {
     let mut directories = BTreeMap::new();
-    for config in configs {
-        let path = config.properties.path().to_owned();
-        let node = config.node_id;
-        if !config.roles.controller {
-            return Err(NodeConfigError::NotController { path, node });
-        }
-        if !seen.insert(node) {
-            return Err(NodeConfigError::DuplicateNode { path, node });
-        }
-        if config.quorum.voters != configs[0].quorum.voters {
-            let other = configs[0].properties.path().to_owned();
-            return Err(NodeConfigError::VoterMismatch { path, other });
-        }
+    for (index, config) in configs.iter().enumerate() {
+        check_new_controller(config, configs[..index].iter().map(|earlier| earlier.node_id))?;
+        let path = config.properties.path().display();
+        ensure!(
+            config.quorum.voters == configs[0].quorum.voters,
+            "{path}: controller.quorum.voters differs from {}; it must be the same on all controllers",
+            configs[0].properties.path().display()
+        );
         for directory in log_dir_paths(config) {
-            if let Some(other) = directories.insert(directory.clone(), path.clone()) {
-                return Err(NodeConfigError::SameDirectory {
-                    path,
-                    other,
-                    directory,
-                });
+            if let Some(other) = directories.insert(directory.clone(), path.to_string()) {
+                bail!(
+                    "{path}: {} is also used by {other}; run this command on each controller's host with only its \
+                     own --config, and, if controller.quorum.voters is not set, the other files as --other-voter",
+                    directory.display()
+                );
             }
         }
     }
@@ -214,7 +146,7 @@ fn check_consistent(configs: &[KafkaConfig]) -> Result<(), NodeConfigError> {
 }
 
 /// Returns all log directories with their ids.
-fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> Result<Vec<(PathBuf, Uuid)>, NodeConfigError> {
+fn log_dirs(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<Vec<(PathBuf, Uuid)>> {
     log_dir_paths(config)
         .into_iter()
         .map(|path| {
@@ -280,11 +212,11 @@ mod tests {
         )
     }
 
-    fn nodes(configs: &[KafkaConfig]) -> Result<Vec<NodeFormat>, NodeConfigError> {
+    fn nodes(configs: &[KafkaConfig]) -> anyhow::Result<Vec<NodeFormat>> {
         nodes_for(Release::NEWEST, configs)
     }
 
-    fn nodes_for(release: Release, configs: &[KafkaConfig]) -> Result<Vec<NodeFormat>, NodeConfigError> {
+    fn nodes_for(release: Release, configs: &[KafkaConfig]) -> anyhow::Result<Vec<NodeFormat>> {
         let target = Target {
             release,
             min_insync_replicas: None,
@@ -340,23 +272,17 @@ mod tests {
 
     #[test]
     fn dynamic_voters_require_release_3_9() {
-        assert!(matches!(
-            nodes_for(Release::V3_8, &[dynamic_config(1)]),
-            Err(NodeConfigError::DynamicVoters { .. })
-        ));
+        let error = nodes_for(Release::V3_8, &[dynamic_config(1)]).unwrap_err();
+        assert!(error.to_string().contains("dynamic voters need"), "{error}");
         assert!(nodes_for(Release::V3_9, &[dynamic_config(1)]).is_ok());
     }
 
     #[test]
     fn inconsistent_configurations_are_rejected() {
-        assert!(matches!(
-            nodes(&[static_config(1), static_config(1)]),
-            Err(NodeConfigError::DuplicateNode { .. })
-        ));
-        assert!(matches!(
-            nodes(&[static_config(1), dynamic_config(2)]),
-            Err(NodeConfigError::VoterMismatch { .. })
-        ));
+        let error = nodes(&[static_config(1), static_config(1)]).unwrap_err();
+        assert!(error.to_string().contains("is already defined"), "{error}");
+        let error = nodes(&[static_config(1), dynamic_config(2)]).unwrap_err();
+        assert!(error.to_string().contains("voters differs from"), "{error}");
     }
 
     #[test]
