@@ -5,42 +5,31 @@ use kraft_bridge_migration::parity::{
     self, CompareOptions, KraftInput, ParityCheck, Verdict, ZookeeperInput,
 };
 
+use super::read_back::REMOVE_OUTPUT;
+
 /// Maximum number of differences listed in the error.
 const PROBLEMS_MAX: usize = 5;
-
-/// The written metadata does not match the source.
-#[derive(Debug, thiserror::Error)]
-#[error(
-    "{target}: the metadata that was just written does not match the source ({verdict}): {}; {}, and report \
-     this as a bug in kraft-bridge",
-    problems.join("; "),
-    super::read_back::REMOVE_OUTPUT
-)]
-pub(crate) struct ReadBackMismatchError {
-    target: String,
-    verdict: Verdict,
-    problems: Vec<String>,
-}
 
 /// Compares the metadata that was read back with the source. Returns the number of entities compared.
 ///
 /// # Errors
 ///
-/// [`ReadBackMismatchError`] if there is an unexplained difference or the comparison is inconclusive.
+/// Fails if there is an unexplained difference or the comparison is inconclusive.
 pub(crate) fn verify_written(
     observed: ZookeeperInput<'_>,
     written: KraftInput<'_>,
     options: &CompareOptions,
-) -> Result<u64, ReadBackMismatchError> {
+) -> anyhow::Result<u64> {
     let check = parity::check(observed, written, options);
-    if check.summary.verdict == Verdict::Equal {
-        return Ok(check.entities);
-    }
-    Err(ReadBackMismatchError {
-        target: written.target.to_owned(),
-        verdict: check.summary.verdict,
-        problems: problems(&check),
-    })
+    anyhow::ensure!(
+        check.summary.verdict == Verdict::Equal,
+        "{}: the metadata that was just written does not match the source ({}): {}; {REMOVE_OUTPUT}, and report \
+         this as a bug in kraft-bridge",
+        written.target,
+        check.summary.verdict,
+        problems(&check).join("; ")
+    );
+    Ok(check.entities)
 }
 
 /// Describes the first differences, and what could not be compared.
