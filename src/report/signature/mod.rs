@@ -9,9 +9,10 @@
 //!
 //! Source: RFC 8032 (Ed25519), RFC 8410 (its keys in PKCS#8 and SubjectPublicKeyInfo).
 
-use std::path::{Path, PathBuf};
-use std::{fs, io};
+use std::fs;
+use std::path::Path;
 
+use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ed25519_dalek::pkcs8::{DecodePrivateKey, DecodePublicKey, EncodePublicKey};
@@ -31,35 +32,6 @@ pub(crate) struct Signature {
     algorithm: String,
     public_key: String,
     value: String,
-}
-
-/// Failure to load a key file.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum KeyError {
-    /// The file cannot be read.
-    #[error("cannot read {}: {source}", path.display())]
-    Read { path: PathBuf, source: io::Error },
-    /// The key is protected by a passphrase.
-    #[error(
-        "{}: encrypted keys are not supported; write a temporary decrypted copy with `openssl pkey -in {} \
-         -out KEY`",
-        path.display(), path.display()
-    )]
-    Encrypted { path: PathBuf },
-    /// The file is not an Ed25519 private key.
-    #[error(
-        "{}: not an Ed25519 private key in PKCS#8 PEM format; create one with `openssl genpkey -algorithm \
-         ed25519 -out KEY`",
-        path.display()
-    )]
-    NotPrivate { path: PathBuf },
-    /// The file is not an Ed25519 public key.
-    #[error(
-        "{}: not an Ed25519 public key in PEM format; derive it from the private key with `openssl pkey -in \
-         KEY -pubout`",
-        path.display()
-    )]
-    NotPublic { path: PathBuf },
 }
 
 /// Reason why a signature is invalid.
@@ -90,18 +62,20 @@ impl PrivateKey {
     ///
     /// # Errors
     ///
-    /// [`KeyError`] if the file is unreadable, encrypted or not an Ed25519 private key.
-    pub(crate) fn read(path: &Path) -> Result<PrivateKey, KeyError> {
-        let pem = read_text(path)?;
-        if pem.contains("ENCRYPTED") {
-            return Err(KeyError::Encrypted {
-                path: path.to_owned(),
-            });
-        }
-        let key = SigningKey::from_pkcs8_pem(&pem);
-        let key = key.map_err(|_| KeyError::NotPrivate {
-            path: path.to_owned(),
-        })?;
+    /// Fails if the file is unreadable, encrypted or not an Ed25519 private key.
+    pub(crate) fn read(path: &Path) -> anyhow::Result<PrivateKey> {
+        let (pem, file) = (read_text(path)?, path.display());
+        ensure!(
+            !pem.contains("ENCRYPTED"),
+            "{file}: encrypted keys are not supported; write a temporary decrypted copy with `openssl pkey -in \
+             {file} -out KEY`"
+        );
+        let Ok(key) = SigningKey::from_pkcs8_pem(&pem) else {
+            bail!(
+                "{file}: not an Ed25519 private key in PKCS#8 PEM format; create one with `openssl genpkey \
+                 -algorithm ed25519 -out KEY`"
+            );
+        };
         Ok(PrivateKey(key))
     }
 
@@ -125,12 +99,15 @@ impl PublicKey {
     ///
     /// # Errors
     ///
-    /// [`KeyError`] if the file is unreadable or not an Ed25519 public key.
-    pub(crate) fn read(path: &Path) -> Result<PublicKey, KeyError> {
-        let key = VerifyingKey::from_public_key_pem(&read_text(path)?);
-        let key = key.map_err(|_| KeyError::NotPublic {
-            path: path.to_owned(),
-        })?;
+    /// Fails if the file is unreadable or not an Ed25519 public key.
+    pub(crate) fn read(path: &Path) -> anyhow::Result<PublicKey> {
+        let Ok(key) = VerifyingKey::from_public_key_pem(&read_text(path)?) else {
+            bail!(
+                "{}: not an Ed25519 public key in PEM format; derive it from the private key with `openssl pkey \
+                 -in KEY -pubout`",
+                path.display()
+            );
+        };
         Ok(PublicKey(key))
     }
 
@@ -182,11 +159,8 @@ fn signed_bytes(canonical: &str) -> Vec<u8> {
     [CONTEXT, canonical].concat().into_bytes()
 }
 
-fn read_text(path: &Path) -> Result<String, KeyError> {
-    fs::read_to_string(path).map_err(|source| KeyError::Read {
-        path: path.to_owned(),
-        source,
-    })
+fn read_text(path: &Path) -> anyhow::Result<String> {
+    fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
 }
 
 #[cfg(test)]

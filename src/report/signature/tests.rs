@@ -1,5 +1,7 @@
 //! Signatures detect every modification.
 
+use std::path::PathBuf;
+
 use super::*;
 use crate::report::document::{ParsedReport, ReportDocument};
 use crate::report::sample;
@@ -124,7 +126,7 @@ fn key_errors_name_the_fix() {
         fs::write(&path, content).unwrap();
         path
     };
-    let message = |error: KeyError| error.to_string();
+    let message = |error: anyhow::Error| error.to_string();
 
     let missing = message(PrivateKey::read(&dir.path().join("missing")).unwrap_err());
     assert!(missing.contains("cannot read "), "{missing}");
