@@ -37,7 +37,7 @@ const FILE_CHECKS: [(FileCheck, &str); 6] = [
 ];
 
 /// Result of [`check_plan`]. Serializes as `kraft-bridge preflight PLAN --json`.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PlanReport {
     /// One entry per check.
@@ -104,17 +104,19 @@ pub(crate) fn check_plan_with(
         ));
     }
     let running = captured.cluster.running_brokers();
-    groups.push(match (is_live, running.is_empty()) {
-        (true, false) if plan.manifest.source_release.starts_with("0.") => (
-            CONNECTIONS,
-            Vec::new(),
-            Some("the brokers may be older than Kafka 1.0"),
-        ),
-        (true, false) => (CONNECTIONS, connection_findings(plan, &running), None),
-        (true, true) => (CONNECTIONS, Vec::new(), Some(NO_BROKERS)),
-        (false, _) => (CONNECTIONS, Vec::new(), Some("the source is not a live cluster")),
-    });
-    Ok(PlanReport::new(groups, &accepted))
+    let is_old = plan.manifest.source_release.starts_with("0.");
+    let (connections, skipped) = match (is_live, running.is_empty()) {
+        (true, false) if is_old => (Vec::new(), Some("the brokers may be older than Kafka 1.0")),
+        (true, false) => (connection_findings(plan, &running), None),
+        (true, true) => (Vec::new(), Some(NO_BROKERS)),
+        (false, _) => (Vec::new(), Some("the source is not a live cluster")),
+    };
+    groups.push((CONNECTIONS, connections, skipped));
+    let mut report = PlanReport::default();
+    for (name, findings, skipped) in groups.into_iter().rev() {
+        report.prepend(name, findings, skipped, &accepted);
+    }
+    Ok(report)
 }
 
 /// Runs the checks of `preflight --from` for the plan's method and target release.
@@ -191,53 +193,29 @@ fn is_closed(endpoint: &Endpoint) -> bool {
 }
 
 impl PlanReport {
-    /// Creates a report from each check's name, its findings, and why it is incomplete.
-    fn new(
-        groups: Vec<(&'static str, Vec<Finding>, Option<&'static str>)>,
-        accepted: &[Acceptance],
-    ) -> PlanReport {
-        let (mut checks, mut all, mut found) = (Vec::new(), Vec::new(), 0);
-        for (name, mut findings, skipped) in groups {
-            found += count_blockers(&findings);
-            accept(&mut findings, accepted);
-            let is_elsewhere = findings
-                .iter()
-                .any(|finding| finding.code == Code::NotCheckedHere);
-            checks.push(Check {
-                name,
-                blockers: count_blockers(&findings),
-                warnings: findings
-                    .iter()
-                    .filter(|finding| finding.severity == Severity::Warning)
-                    .count(),
-                not_checked: skipped.or(is_elsewhere.then_some(ON_OTHER_HOSTS)),
-            });
-            all.extend(findings);
-        }
-        all.sort_by_key(|finding| Reverse(finding.severity));
-        let blockers = count_blockers(&all);
-        PlanReport {
-            checks,
-            blockers,
-            accepted: found - blockers,
-            findings: all,
-        }
-    }
-
-    /// Adds the findings of another check, before those of the same severity.
-    pub(crate) fn with_check(
-        self,
+    /// Inserts a check before the others. `skipped` is the reason why it is incomplete.
+    pub(crate) fn prepend(
+        &mut self,
         name: &'static str,
-        findings: Vec<Finding>,
+        mut findings: Vec<Finding>,
+        skipped: Option<&'static str>,
         accepted: &[Acceptance],
-    ) -> PlanReport {
-        let mut report = PlanReport::new(vec![(name, findings, None)], accepted);
-        report.checks.extend(self.checks);
-        report.blockers += self.blockers;
-        report.accepted += self.accepted;
-        report.findings.extend(self.findings);
-        report.findings.sort_by_key(|finding| Reverse(finding.severity));
-        report
+    ) {
+        let found = count_blockers(&findings);
+        accept(&mut findings, accepted);
+        let is_elsewhere = findings.iter().any(|it| it.code == Code::NotCheckedHere);
+        let warnings = findings.iter().filter(|it| it.severity == Severity::Warning);
+        let check = Check {
+            name,
+            blockers: count_blockers(&findings),
+            warnings: warnings.count(),
+            not_checked: skipped.or(is_elsewhere.then_some(ON_OTHER_HOSTS)),
+        };
+        self.blockers += check.blockers;
+        self.accepted += found - check.blockers;
+        self.checks.insert(0, check);
+        self.findings.splice(..0, findings);
+        self.findings.sort_by_key(|finding| Reverse(finding.severity));
     }
 
     /// Returns true if there are no blockers.

@@ -46,15 +46,17 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
     let (mut plan, generated) = generate(&request, directory)?;
     plan.manifest.accepted = accepted;
     let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
-    let report = check_plan_with(&plan, &source, &[]).with_context(|| {
+    let mut report = check_plan_with(&plan, &source, &[]).with_context(|| {
         format!(
             "cannot check the plan that was written to {}; run `kraft-bridge preflight` on it",
             plan.path.display()
         )
     })?;
+    let (changes, accepted) = (changes::distinct(&generated), &plan.manifest.accepted);
+    report.prepend("the brokers' files", generated.findings, None, accepted);
     Ok(Summary {
-        changes: changes::distinct(&generated),
-        report: report.with_check("the brokers' files", generated.findings, &plan.manifest.accepted),
+        changes,
+        report,
         path: plan.path,
         manifest: plan.manifest,
     })
