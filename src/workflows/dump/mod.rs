@@ -23,28 +23,12 @@ mod zookeeper;
 use std::path::Path;
 
 use kind::FileKind;
-use kraft_bridge_admin::LiveQuorum;
+pub(crate) use quorum::dump_quorum;
 
-use super::quorum::Quorum;
 use crate::output::LineWriter;
 
 /// Placeholder for a secret.
 const REDACTED: &str = "[redacted]";
-
-/// Prints a live quorum's log. With `follow`, continues with each record that it commits.
-///
-/// # Errors
-///
-/// Fails if the quorum cannot be read, or has another id than `cluster_id`.
-pub(crate) fn dump_quorum(
-    target: &Quorum,
-    cluster_id: Option<&str>,
-    follow: bool,
-    lines: &mut LineWriter,
-) -> anyhow::Result<()> {
-    let quorum = LiveQuorum::connect(&target.uri, &target.config()?, cluster_id)?;
-    quorum::dump(quorum, &target.uri, follow, lines)
-}
 
 /// Prints a file of any supported type.
 ///

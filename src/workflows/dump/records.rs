@@ -1,8 +1,6 @@
 //! Redacts the secrets in metadata records.
 
-use kraft_bridge_metadata::records::{
-    ConfigRecord, ConfigResource, MetadataRecord, ScramMechanism, UserScramCredentialRecord,
-};
+use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, MetadataRecord, ScramMechanism};
 use kraft_bridge_migration::capture::redact;
 use serde::{Serialize, Serializer};
 
@@ -14,9 +12,15 @@ pub(super) struct RedactedRecord<'a>(pub(super) &'a MetadataRecord);
 impl Serialize for RedactedRecord<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self.0 {
-            MetadataRecord::UserScramCredential(credential) => {
-                RedactedCredential::new(credential).serialize(serializer)
+            MetadataRecord::UserScramCredential(credential) => RedactedCredential {
+                name: &credential.name,
+                mechanism: credential.mechanism,
+                salt: REDACTED,
+                stored_key: REDACTED,
+                server_key: REDACTED,
+                iterations: credential.iterations,
             }
+            .serialize(serializer),
             MetadataRecord::Config(config) => redact_config(config).serialize(serializer),
             other => other.serialize_data(serializer),
         }
@@ -33,19 +37,6 @@ struct RedactedCredential<'a> {
     stored_key: &'static str,
     server_key: &'static str,
     iterations: i32,
-}
-
-impl<'a> RedactedCredential<'a> {
-    fn new(credential: &'a UserScramCredentialRecord) -> RedactedCredential<'a> {
-        RedactedCredential {
-            name: &credential.name,
-            mechanism: credential.mechanism,
-            salt: REDACTED,
-            stored_key: REDACTED,
-            server_key: REDACTED,
-            iterations: credential.iterations,
-        }
-    }
 }
 
 fn redact_config(config: &ConfigRecord) -> ConfigRecord {
