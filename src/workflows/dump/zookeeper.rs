@@ -50,14 +50,14 @@ pub(super) fn dump_log(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()
 
 #[derive(Serialize)]
 #[serde(tag = "kind", rename = "transaction")]
-struct TransactionLine {
+struct TransactionLine<'a> {
     position: u64,
     #[serde(flatten)]
     header: TxnHeader,
-    changes: Vec<TxnOp>,
+    changes: Vec<TxnOp<'a>>,
 }
 
-impl fmt::Display for TransactionLine {
+impl fmt::Display for TransactionLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let TxnHeader { session, zxid, time } = self.header;
         write!(
@@ -76,29 +76,29 @@ impl fmt::Display for TransactionLine {
 /// One operation of a transaction.
 #[derive(Serialize)]
 #[serde(tag = "op", rename_all = "camelCase", rename_all_fields = "camelCase")]
-enum TxnOp {
+enum TxnOp<'a> {
     Create {
-        path: String,
+        path: &'a str,
         #[serde(flatten)]
         payload: Payload,
         ephemeral_owner: i64,
     },
     Delete {
-        path: String,
+        path: &'a str,
     },
     SetData {
-        path: String,
+        path: &'a str,
         #[serde(flatten)]
         payload: Payload,
         version: i32,
     },
     SetAcl {
-        path: String,
+        path: &'a str,
         version: i32,
     },
     CreateSession,
     CloseSession {
-        paths: Vec<String>,
+        paths: Vec<&'a str>,
     },
     Check,
     Error {
@@ -106,7 +106,7 @@ enum TxnOp {
     },
 }
 
-impl fmt::Display for TxnOp {
+impl fmt::Display for TxnOp<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             TxnOp::Create {
@@ -136,7 +136,7 @@ impl fmt::Display for TxnOp {
 }
 
 /// Returns the operations of a transaction, in order.
-fn changes(txn: Txn<'_>) -> Vec<TxnOp> {
+fn changes(txn: Txn<'_>) -> Vec<TxnOp<'_>> {
     let change = match txn {
         Txn::Multi(txns) => return txns.iter().flat_map(changes).collect(),
         Txn::Create {
@@ -146,24 +146,19 @@ fn changes(txn: Txn<'_>) -> Vec<TxnOp> {
             parent_cversion: _,
         } => TxnOp::Create {
             payload: Payload::new(path, data),
-            path: path.to_owned(),
+            path,
             ephemeral_owner,
         },
-        Txn::Delete { path } => TxnOp::Delete {
-            path: path.to_owned(),
-        },
+        Txn::Delete { path } => TxnOp::Delete { path },
         Txn::SetData { path, data, version } => TxnOp::SetData {
             payload: Payload::new(path, data),
-            path: path.to_owned(),
+            path,
             version,
         },
-        Txn::SetAcl { path, version } => TxnOp::SetAcl {
-            path: path.to_owned(),
-            version,
-        },
+        Txn::SetAcl { path, version } => TxnOp::SetAcl { path, version },
         Txn::CreateSession => TxnOp::CreateSession,
         Txn::CloseSession { paths } => TxnOp::CloseSession {
-            paths: paths.iter().map(str::to_owned).collect(),
+            paths: paths.iter().collect(),
         },
         Txn::Check => TxnOp::Check,
         Txn::Error { code } => TxnOp::Error { code },
