@@ -48,10 +48,7 @@ pub(crate) struct Finalize {
 
 impl Finalize {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let (apply, action) = (
-            self.migration.apply,
-            self.migration.action(MigrationAction::Finalize),
-        );
+        let apply = self.migration.apply;
         match self.migration.target.resolve()? {
             Target::Quorum(quorum) => {
                 self.executor.reject_for_quorum()?;
@@ -60,7 +57,7 @@ impl Finalize {
                     !apply || self.confirm.is_some(),
                     "--apply requires --confirm <TOKEN>; run the command without --apply to get the token"
                 );
-                let response = quorum.send(action, self.confirm)?;
+                let response = quorum.send(self.migration.action(MigrationAction::Finalize), self.confirm)?;
                 ActionOutput::for_finalize(response).print(out)
             }
             Target::Plan(_) if self.confirm.is_some() => bail!("a plan takes no --confirm; use --yes"),

@@ -50,18 +50,10 @@ pub(crate) struct Rollback {
 
 impl Rollback {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let (apply, action) = (
-            self.migration.apply,
-            self.migration.action(MigrationAction::Rollback),
-        );
         match self.migration.target.resolve()? {
-            Target::Quorum(quorum) => {
-                self.executor.reject_for_quorum()?;
-                self.accept.reject_for_quorum()?;
-                run_on_quorum(&quorum, action, self.source.as_ref(), out)
-            }
+            Target::Quorum(quorum) => self.run_on_quorum(&quorum, out),
             Target::Plan(_) if self.source.is_some() => bail!("a plan names its own source; omit --from"),
-            Target::Plan(plan) if apply => {
+            Target::Plan(plan) if self.migration.apply => {
                 self.executor
                     .resume(&self.accept.add_to(plan, true)?, Goal::RollBack, false, out)
             }
@@ -71,30 +63,27 @@ impl Rollback {
             }
         }
     }
-}
 
-fn run_on_quorum(
-    quorum: &Quorum,
-    action: MigrationAction,
-    source: Option<&SourceArgs>,
-    out: &mut Output,
-) -> anyhow::Result<Outcome> {
-    let response = quorum.send(action, None)?;
-    let is_reversible = matches!(
-        response.phase,
-        MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack
-    );
-    if action == MigrationAction::Rollback || !is_reversible {
-        return ActionOutput::for_rollback(response).print(out);
+    fn run_on_quorum(&self, quorum: &Quorum, out: &mut Output) -> anyhow::Result<Outcome> {
+        self.executor.reject_for_quorum()?;
+        self.accept.reject_for_quorum()?;
+        let response = quorum.send(self.migration.action(MigrationAction::Rollback), None)?;
+        let is_reversible = matches!(
+            response.phase,
+            MigrationPhase::PreMigration | MigrationPhase::Migration | MigrationPhase::RollingBack
+        );
+        if self.migration.apply || !is_reversible {
+            return ActionOutput::for_rollback(response).print(out);
+        }
+        let Some(source) = &self.source else {
+            let warning = "the rollback was not rehearsed; to run it on an in-memory copy of ZooKeeper, \
+                 add --from with a broker's ZooKeeper-mode server.properties";
+            return ActionOutput::for_rollback(response)
+                .with_warning(warning)
+                .print(out);
+        };
+        let output = rehearse(&Source::from(source), quorum, response)?;
+        out.print(&output)?;
+        Ok(Outcome::from_blockers(&output.status.assessment.blockers))
     }
-    let Some(source) = source else {
-        let warning = "the rollback was not rehearsed; to run it on an in-memory copy of ZooKeeper, add \
-             --from with a broker's ZooKeeper-mode server.properties";
-        return ActionOutput::for_rollback(response)
-            .with_warning(warning)
-            .print(out);
-    };
-    let output = rehearse(&Source::from(source), quorum, response)?;
-    out.print(&output)?;
-    Ok(Outcome::from_blockers(&output.status.assessment.blockers))
 }

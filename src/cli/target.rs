@@ -33,12 +33,12 @@ impl TargetArgs {
     /// # Errors
     ///
     /// Fails if the argument is neither, or if a plan is combined with `--command-config`.
-    pub(super) fn resolve(self) -> anyhow::Result<Target> {
+    pub(super) fn resolve(&self) -> anyhow::Result<Target> {
         let path = Path::new(&self.target);
         if self.target.starts_with(SCHEME) || (self.target.contains(':') && !path.is_dir()) {
             return Ok(Target::Quorum(Quorum {
                 uri: self.target.parse()?,
-                command_config: self.command_config,
+                command_config: self.command_config.clone(),
             }));
         }
         ensure!(
