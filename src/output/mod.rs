@@ -113,6 +113,11 @@ pub(crate) fn or_none(value: Option<impl Display>) -> String {
     value.map_or_else(|| "none".to_owned(), |value| value.to_string())
 }
 
+/// Formats an optional value; `-` if it is unknown.
+pub(crate) fn or_dash(value: Option<impl Display>) -> String {
+    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
+}
+
 /// Streaming output: one line of text or one JSON object per item.
 #[derive(Debug)]
 pub(crate) struct LineWriter {

@@ -13,7 +13,7 @@ use kraft_bridge_protocol::text::{counted, grouped};
 
 use super::next::next;
 use crate::output::Column::{Left, Right};
-use crate::output::{Diagnostic, FindingsText, Level, Terminal, or_none};
+use crate::output::{Diagnostic, FindingsText, Level, Terminal, or_dash, or_none};
 use crate::report::age::age;
 
 /// Maximum number of differences printed; the rest are counted.
@@ -132,13 +132,7 @@ fn write_totals(f: &mut fmt::Formatter<'_>, report: &ParityReport) -> fmt::Resul
         Right("EXPLAINED"),
         Right("IGNORED"),
     ];
-    let cell = |count: u64| {
-        if count == 0 {
-            "-".to_owned()
-        } else {
-            grouped(count)
-        }
-    };
+    let cell = |count: u64| or_dash((count > 0).then(|| grouped(count)));
     let rows = report.totals.iter().map(|(kind, totals)| {
         [
             kind.title().to_owned(),

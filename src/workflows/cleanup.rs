@@ -21,7 +21,7 @@ use super::quorum::Quorum;
 use crate::Source;
 use crate::observe::metadata::KraftMetadata;
 use crate::output::progress::Progress;
-use crate::output::{Terminal, assessment};
+use crate::output::{Terminal, assessment, or_dash};
 use crate::workflows::source::SourceLocation;
 
 const NO_CLUSTER: &str =
@@ -204,7 +204,7 @@ impl CleanupOutput {
                 Err(_) => ("kept", path.clone()),
             });
         let head = [
-            ("cluster", self.cluster_id.as_deref().unwrap_or("-").to_owned()),
+            ("cluster", or_dash(self.cluster_id.as_ref())),
             ("Kafka znodes", self.znodes.to_string()),
         ];
         let znodes = counted(self.znodes, "znode", "znodes");

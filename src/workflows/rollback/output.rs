@@ -14,7 +14,7 @@ use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
-use crate::output::{Terminal, assessment, or_none};
+use crate::output::{Terminal, assessment, or_dash, or_none};
 
 /// Result of rolling back the in-memory copy.
 pub(super) struct SimulatedRollback {
@@ -150,11 +150,7 @@ impl RehearsalOutput {
             ("znodes changed", list(&self.znodes.changed)),
             ("znodes deleted", list(&self.znodes.deleted)),
             ("znodes rewritten as is", list(&self.znodes.rewritten)),
-            (
-                "parity with the log",
-                self.verdict
-                    .map_or_else(|| "-".to_owned(), |verdict| verdict.to_string()),
-            ),
+            ("parity with the log", or_dash(self.verdict)),
             ("partitions without leader", list(&self.without_leader)),
         ]
     }

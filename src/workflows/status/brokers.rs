@@ -9,8 +9,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
-use super::or_dash;
-use crate::output::{Column, Diagnostic, Terminal};
+use crate::output::{Column, Diagnostic, Terminal, or_dash};
 
 const COLUMNS: [Column; 5] = [
     Column::Right("BROKER"),

@@ -11,10 +11,9 @@ use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
-use super::or_dash;
 use super::progress::Progress;
 use crate::observe::NO_LEADER;
-use crate::output::{Column, Diagnostic, Terminal};
+use crate::output::{Column, Diagnostic, Terminal, or_dash, or_none};
 
 const CONTROLLERS: [Column; 4] = [
     Column::Right("CONTROLLER"),
@@ -108,10 +107,7 @@ impl ClusterStatus {
     /// Returns the fields of an online migration that is in progress.
     fn migration_fields(&self) -> Option<Vec<(&'static str, String)>> {
         let migration = self.migration.as_ref()?;
-        let list = |blockers: &[String]| match blockers {
-            [] => "none".to_owned(),
-            blockers => blockers.join(". "),
-        };
+        let list = |blockers: &[String]| or_none((!blockers.is_empty()).then(|| blockers.join(". ")));
         let lag = migration
             .zookeeper_lag
             .map(|lag| counted(lag, "record", "records"));

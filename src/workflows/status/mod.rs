@@ -7,7 +7,6 @@ mod progress;
 mod quorum;
 mod retired_controllers;
 
-use std::fmt;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -147,10 +146,6 @@ fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> O
 /// Returns the time to sleep after an observation, so that a large cluster is read at most half of the time.
 fn pause(started: Instant, interval: Duration) -> Duration {
     interval.max(started.elapsed())
-}
-
-fn or_dash(value: Option<impl fmt::Display>) -> String {
-    value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
 #[cfg(test)]

@@ -16,10 +16,9 @@ use kraft_bridge_protocol::text::{counted, span};
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
-use super::or_dash;
 use super::retired_controllers::RetiredController;
 use crate::observe::Observer;
-use crate::output::{Column, Diagnostic, Terminal, assessment};
+use crate::output::{Column, Diagnostic, Terminal, assessment, or_dash};
 use crate::workflows::quorum::Quorum;
 
 /// Describes a quorum, its migration and its brokers.
