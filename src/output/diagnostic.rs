@@ -11,7 +11,7 @@ use std::fmt::{self, Display};
 
 use anstyle::{AnsiColor, Style};
 use kraft_bridge_diagnostics::Severity;
-use kraft_bridge_protocol::text::Escaped;
+use kraft_bridge_protocol::text::{Escaped, counted};
 
 use super::Terminal;
 
@@ -75,6 +75,11 @@ impl Diagnostic {
     /// Creates a diagnostic for a failure or a blocker.
     pub(crate) fn error(headline: impl Display) -> Diagnostic {
         Diagnostic::new(Level::Error, headline)
+    }
+
+    /// Creates the final line of a command that changed nothing because of blockers.
+    pub(crate) fn blocked(blockers: usize) -> Diagnostic {
+        Diagnostic::error(counted(blockers, "blocker", "blockers") + "; nothing was changed")
     }
 
     /// Creates a warning.

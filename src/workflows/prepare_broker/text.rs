@@ -35,9 +35,7 @@ impl PrepareOutput {
     fn conclusion(&self) -> Diagnostic {
         let blockers = count_blockers(&self.plan.findings);
         if blockers > 0 {
-            let blockers = counted(blockers, "blocker", "blockers");
-            Diagnostic::error(format!("{blockers}; nothing was changed"))
-                .line("next", "fix the errors above, then run prepare-broker again")
+            Diagnostic::blocked(blockers).line("next", "fix the errors above, then run prepare-broker again")
         } else if self.failed_check {
             Diagnostic::error("the broker is not prepared; do not start it in KRaft mode")
                 .line("next", "use --apply to make these changes")

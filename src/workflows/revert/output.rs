@@ -110,9 +110,8 @@ impl MetadataOutput {
     fn conclusion(&self) -> Diagnostic {
         let backup = self.summary.backup.display();
         if !self.is_clear() {
-            let blockers = counted(self.blockers, "blocker", "blockers");
-            let error = Diagnostic::error(format!("{blockers}; nothing was changed"));
-            return error.line("next", "fix the errors above, then run the command again");
+            return Diagnostic::blocked(self.blockers)
+                .line("next", "fix the errors above, then run the command again");
         }
         match (self.mode, self.verified) {
             (Mode::Undo, _) if self.is_restored => {

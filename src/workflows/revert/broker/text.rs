@@ -44,7 +44,7 @@ impl RevertOutput {
     pub(crate) fn conclusion(&self) -> Diagnostic {
         let is_interrupted = self.directories.iter().any(|it| it.stage == Stage::InProgress);
         match count_blockers(&self.findings) {
-            1.. => blocked(count_blockers(&self.findings)),
+            blockers @ 1.. => Diagnostic::blocked(blockers),
             0 if self.backups.is_some() => Diagnostic::ok(
                 "the broker is ready for ZooKeeper mode; --undo restores its directories until it starts",
             )
@@ -75,17 +75,10 @@ impl fmt::Display for UndoOutput {
                 let restored = counted(restored, "log directory", "log directories");
                 Diagnostic::ok(format!("broker {node}: restored {restored} for KRaft mode"))
             }
-            (blockers, _) => blocked(blockers),
+            (blockers, _) => Diagnostic::blocked(blockers),
         };
         conclusion.fmt(f)
     }
-}
-
-fn blocked(blockers: usize) -> Diagnostic {
-    Diagnostic::error(format!(
-        "{}; nothing was changed",
-        counted(blockers, "blocker", "blockers")
-    ))
 }
 
 /// Describes the changes to a directory, one per line.
