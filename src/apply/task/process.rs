@@ -8,23 +8,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_config::{KafkaConfig, Properties, log_dirs};
+use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
-use kraft_bridge_log_dir::log_dir_paths;
 use rustix::fs::{major, minor};
-
-use crate::output::error_message;
-
-/// The result of looking for a node's process.
-#[derive(Debug)]
-pub(super) enum Lookup {
-    Running(NodeProcess),
-    /// No log directory is locked, and no visible process is configured with one.
-    NotRunning,
-    /// The process may run, but cannot be identified for this reason.
-    Unknown(String),
-}
 
 /// The process of a broker or controller.
 #[derive(Debug)]
@@ -39,16 +26,13 @@ pub(super) struct NodeProcess {
     pub(super) overrides: Vec<(String, String)>,
 }
 
-/// Looks for the process that uses the log directories of `config`, in either mode.
-pub(super) fn find(config: &KafkaConfig) -> Lookup {
-    match search(&log_dir_paths(config)) {
-        Ok(Some(process)) => Lookup::Running(process),
-        Ok(None) => Lookup::NotRunning,
-        Err(error) => Lookup::Unknown(error_message(&error)),
-    }
-}
-
-fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProcess>> {
+/// Looks for the process that uses the log `directories`, in either mode. Returns `None` if none is locked, and
+/// no visible process is configured with one.
+///
+/// # Errors
+///
+/// Fails if the process may run, but cannot be identified.
+pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProcess>> {
     if let Some(pid) = lock_holder(directories)? {
         let process = NodeProcess::read(pid).with_context(|| format!("cannot read process {pid}"))?;
         return Ok(Some(process));

@@ -17,9 +17,8 @@ use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 
 use super::inputs::{migration_broker_config, voter_configs};
-use super::process::{self, Lookup};
 use super::revert::RevertInput;
-use super::{CommandLine, Response, directories};
+use super::{CommandLine, Response, directories, process};
 use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::format::{FormatOptions, format_node};
 use crate::workflows::migrate_in_plan;
@@ -197,15 +196,14 @@ impl<'a> Runner<'a> {
     }
 
     fn find_process(&mut self) -> anyhow::Result<()> {
-        let config = self.load(Stage::Final)?;
-        let (is_running, text) = match process::find(&config) {
-            Lookup::Running(process) => (true, format!("the node runs as process {}", process.pid)),
-            Lookup::NotRunning => (false, "the node has no process".to_owned()),
+        let paths = log_dir_paths(&self.load(Stage::Final)?);
+        let (is_running, text) = match process::search(&paths) {
+            Ok(Some(process)) => (true, format!("the node runs as process {}", process.pid)),
+            Ok(None) => (false, "the node has no process".to_owned()),
             // A node locks its directories before it recovers or serves them.
-            Lookup::Unknown(reason) => {
-                let paths = log_dir_paths(&config);
+            Err(error) => {
                 let locks: Result<Vec<bool>, _> = paths.iter().map(|path| DirLock::is_held(path)).collect();
-                (locks?.contains(&true), reason)
+                (locks?.contains(&true), error_message(&error))
             }
         };
         self.response.is_running = Some(is_running);

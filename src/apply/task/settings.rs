@@ -6,11 +6,12 @@ use std::{fs, io};
 
 use anyhow::{Context, bail};
 use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_plan::{RunningConfig, Stage};
 use serde::{Deserialize, Serialize};
 
 use super::inputs::unresolved;
-use super::process::{self, Lookup};
+use super::process;
 use super::runner::Runner;
 
 /// `USER_HZ`, the unit of the times in `/proc`.
@@ -47,8 +48,9 @@ impl std::fmt::Debug for CommandLine {
 impl Runner<'_> {
     /// Reads the configuration of the node's process, or else the file in its `last` command line.
     pub(super) fn read_settings(&self, last: Option<CommandLine>) -> anyhow::Result<ProcessConfig> {
-        let (command_line, readable, start) = match (process::find(&self.load(Stage::Final)?), last) {
-            (Lookup::Running(process), _) => {
+        let found = process::search(&log_dir_paths(&self.load(Stage::Final)?));
+        let (command_line, readable, start) = match (found, last) {
+            (Ok(Some(process)), _) => {
                 let (pid, overrides) = (process.pid, process.overrides);
                 let (path, readable) = (process.config_path.zip(process.readable_path))
                     .with_context(|| format!("the command line of process {pid} has an unknown form"))?;
@@ -64,8 +66,8 @@ impl Runner<'_> {
                 )
             }
             (_, Some(last)) => (last.clone(), last.path, None),
-            (Lookup::NotRunning, None) => bail!("no process uses its log directories"),
-            (Lookup::Unknown(reason), None) => bail!(reason),
+            (Ok(None), None) => bail!("no process uses its log directories"),
+            (Err(error), None) => return Err(error),
         };
         let modified = changed_at(&readable).map_err(FileError::at(&command_line.path, "stat"))?;
         let overrides = command_line
