@@ -108,23 +108,6 @@ impl<'a> Revert<'a> {
         })
     }
 
-    pub(super) fn run_task(
-        &mut self,
-        task: RevertTask,
-        nodes: &[&Node],
-        executor: &Executor<'_>,
-        console: &mut Console,
-    ) -> anyhow::Result<()> {
-        let responses = self.send(task, nodes, executor, console)?;
-        if task == RevertTask::Check {
-            self.directories = responses
-                .into_iter()
-                .flat_map(|(_, response)| response.directories)
-                .collect();
-        }
-        Ok(())
-    }
-
     pub(super) fn operate(
         &mut self,
         operation: RevertOperation,
@@ -170,14 +153,14 @@ impl<'a> Revert<'a> {
         })
     }
 
-    /// Runs a task, stores its results, and returns the responses.
-    fn send<'n>(
-        &self,
+    /// Runs a task and stores its results.
+    pub(super) fn run_task(
+        &mut self,
         task: RevertTask,
-        nodes: &[&'n Node],
+        nodes: &[&Node],
         executor: &Executor<'_>,
         console: &mut Console,
-    ) -> anyhow::Result<Vec<(&'n Node, Response)>> {
+    ) -> anyhow::Result<()> {
         let plan = self.plan;
         let directory = exports(plan, !matches!(task, RevertTask::Export | RevertTask::Check));
         let request = |node: &Node| self.request(task, node, &directory);
@@ -192,9 +175,13 @@ impl<'a> Revert<'a> {
             RevertTask::CheckFinal => tasks::store_offsets(&directory, &responses)?,
             RevertTask::CheckStopped => stamps::compare(&directory, &responses)?,
             RevertTask::Apply => stamps::store_reverted(&directory, &responses)?,
-            RevertTask::Check | RevertTask::Undo | RevertTask::SetAside => {}
+            RevertTask::Check => {
+                let changes = responses.into_iter().map(|(_, response)| response.directories);
+                self.directories = itertools::concat(changes);
+            }
+            RevertTask::Undo | RevertTask::SetAside => {}
         }
-        Ok(responses)
+        Ok(())
     }
 
     fn request(&self, task: RevertTask, node: &Node, exports: &Path) -> anyhow::Result<Request> {
