@@ -200,12 +200,11 @@ impl<'a> Revert<'a> {
                 .controllers()
                 .map(|node| export_file(exports, node.id));
             for path in exports.chain([plan.config(node, self.stage())]) {
-                request.add_file(plan, &path, &path)?;
+                request.add_file(plan, &path)?;
             }
         }
         if task == RevertTask::Apply {
-            let receipt = receipt_file(exports);
-            request.add_file(plan, &receipt, &receipt)?;
+            request.add_file(plan, &receipt_file(exports))?;
         }
         Ok(request)
     }

@@ -128,15 +128,15 @@ impl Request {
         })
     }
 
-    /// Adds the content of `source` as the file `name` of the plan.
+    /// Adds a file of the plan.
     ///
     /// # Errors
     ///
     /// Fails if it cannot be read.
-    pub(crate) fn add_file(&mut self, plan: &Plan, name: &Path, source: &Path) -> anyhow::Result<()> {
-        let content = fs::read(source).with_context(|| format!("cannot read {}", source.display()))?;
+    pub(crate) fn add_file(&mut self, plan: &Plan, path: &Path) -> anyhow::Result<()> {
+        let content = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
         self.files.insert(
-            name.strip_prefix(&plan.path)?.to_owned(),
+            path.strip_prefix(&plan.path)?.to_owned(),
             STANDARD.encode(content),
         );
         Ok(())
