@@ -111,28 +111,17 @@ impl Verb {
 
 impl ExecutorOptions {
     fn services(&self) -> Box<dyn Services + '_> {
-        match self {
-            Self {
-                ansible: Some(inventory),
-                ..
-            } => Box::new(ansible::Ansible(inventory)),
-            Self {
-                hook: Some(script), ..
-            } => Box::new(hook::Hook(script)),
+        match (&self.ansible, &self.hook) {
+            (Some(inventory), _) => Box::new(ansible::Ansible(inventory)),
+            (_, Some(script)) => Box::new(hook::Hook(script)),
             _ => Box::new(manual::Manual),
         }
     }
 
     fn transport(&self) -> Box<dyn Transport + '_> {
-        match self {
-            Self {
-                ansible: Some(inventory),
-                ..
-            } => Box::new(ansible::Ansible(inventory)),
-            Self {
-                node_hook: Some(script),
-                ..
-            } => Box::new(hook::NodeHook(script)),
+        match (&self.ansible, &self.node_hook) {
+            (Some(inventory), _) => Box::new(ansible::Ansible(inventory)),
+            (_, Some(script)) => Box::new(hook::NodeHook(script)),
             _ if self.is_manual() => Box::new(manual::Manual),
             _ => Box::new(local::Local),
         }
