@@ -26,7 +26,7 @@ use kraft_bridge_protocol::rpc::{
     DescribeQuorumPartitionResponse, DescribeQuorumRequest, DescribeQuorumResponse, DescribeQuorumTopic,
     ENDPOINT_TYPE_CONTROLLER, ErrorCode, QuorumTopic,
 };
-use kraft_bridge_raft::observer::ObserverError;
+use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
@@ -50,14 +50,6 @@ pub enum QueryResult {
     NotLeader(String, Vec<Endpoint>),
     /// The client is not authorized to describe the quorum.
     NotAuthorized,
-}
-
-/// Search state of one server.
-enum ServerState {
-    /// Not queried yet.
-    Pending,
-    /// The reason of the last failure, and whether it is permanent.
-    Failed { reason: String, is_final: bool },
 }
 
 /// Queries the given and the discovered servers until one responds as the leader. Waits for at most the
@@ -87,7 +79,8 @@ struct LeaderSearch {
     settings: ConnectionSettings,
     started: Instant,
     timeout: Duration,
-    servers: BTreeMap<Endpoint, ServerState>,
+    /// The last failure of each server; `None` if it was not queried yet.
+    servers: BTreeMap<Endpoint, Option<FetchFailure>>,
     /// The servers whose last query failed for lack of a ticket or a token.
     without_credentials: BTreeSet<Endpoint>,
 }
@@ -98,11 +91,7 @@ impl LeaderSearch {
             if let Some(status) = self.round(config).await? {
                 return Ok(status);
             }
-            if self
-                .servers
-                .values()
-                .any(|state| matches!(state, ServerState::Pending))
-            {
+            if self.servers.values().any(Option::is_none) {
                 continue;
             }
             let waited = self.started.elapsed();
@@ -156,12 +145,15 @@ impl LeaderSearch {
                     });
                 }
                 Ok(QueryResult::NotLeader(reason, discovered)) => {
-                    self.record_failure(server, reason, false);
+                    let failure = FetchFailure {
+                        reason,
+                        is_permanent: false,
+                    };
+                    self.servers.insert(server, Some(failure));
                     self.add(discovered);
                 }
                 Err(error) => {
-                    let loss = connection_loss(&error);
-                    self.record_failure(server, loss.reason, loss.is_permanent);
+                    self.servers.insert(server, Some(connection_loss(&error)));
                 }
             }
         }
@@ -171,35 +163,24 @@ impl LeaderSearch {
     fn add(&mut self, servers: Vec<Endpoint>) {
         for server in servers {
             if self.servers.len() < SERVERS_MAX {
-                self.servers.entry(server).or_insert(ServerState::Pending);
+                self.servers.entry(server).or_default();
             }
         }
     }
 
-    fn record_failure(&mut self, server: Endpoint, reason: String, is_final: bool) {
-        self.servers
-            .insert(server, ServerState::Failed { reason, is_final });
-    }
-
     /// Returns the servers not queried yet, or else all whose failure is retriable.
     fn candidates(&self) -> Vec<Endpoint> {
-        let select = |predicate: fn(&ServerState) -> bool| -> Vec<Endpoint> {
-            let found = self.servers.iter().filter(|(_, state)| predicate(state));
-            found.map(|(server, _)| server.clone()).collect()
-        };
-        let new = select(|state| matches!(state, ServerState::Pending));
-        if new.is_empty() {
-            select(|state| matches!(state, ServerState::Failed { is_final: false, .. }))
-        } else {
-            new
-        }
+        let has_new = self.servers.values().any(Option::is_none);
+        let is_due = |failure: &FetchFailure| !has_new && !failure.is_permanent;
+        let servers = self.servers.iter();
+        let found = servers.filter(|(_, failure)| failure.as_ref().is_none_or(is_due));
+        found.map(|(server, _)| server.clone()).collect()
     }
 
     fn reasons(&self) -> String {
-        let mut reasons = self.servers.iter().filter_map(|(server, state)| match state {
-            ServerState::Pending => None,
-            ServerState::Failed { reason, .. } => Some(format!("{server} {reason}")),
-        });
+        let servers = self.servers.iter();
+        let mut reasons =
+            servers.filter_map(|(server, failure)| Some(format!("{server} {}", failure.as_ref()?.reason)));
         reasons.join("; ")
     }
 }
