@@ -7,33 +7,24 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
-use super::OFFSETS_TOPIC;
 use super::replica_name::ReplicaKind;
 use super::scan::{LogDir, ReplicaDir};
+use super::{OFFSETS_TOPIC, Segments};
 
 /// The broker config that is the default for `cleanup.policy`.
 pub const LOG_CLEANUP_POLICY: &str = "log.cleanup.policy";
 
-/// A problem that the replicas of a topic can have.
-struct Rule {
-    code: Code,
-    /// Tests a replica, given its topic's `cleanup.policy`.
-    applies: fn(&ReplicaDir, &str) -> bool,
-}
+/// Tests a replica for a problem, given its topic's `cleanup.policy`.
+type Rule = fn(&Segments, &str) -> bool;
 
-const RULES: [Rule; 3] = [
-    Rule {
-        code: Code::OldFormatCompacted,
-        applies: |replica, policy| policy.contains("compact") && replica.segments.has_old_format,
-    },
-    Rule {
-        code: Code::OldFormatRetention,
-        applies: |replica, policy| policy.contains("delete") && replica.segments.is_active_untimed,
-    },
-    Rule {
-        code: Code::OldFormatTimeSearch,
-        applies: |replica, _| replica.segments.has_untimed,
-    },
+const RULES: [(Code, Rule); 3] = [
+    (Code::OldFormatCompacted, |log, policy| {
+        policy.contains("compact") && log.has_old_format
+    }),
+    (Code::OldFormatRetention, |log, policy| {
+        policy.contains("delete") && log.is_active_untimed
+    }),
+    (Code::OldFormatTimeSearch, |log, _| log.has_untimed),
 ];
 
 /// Returns the warnings for the replicas of migrated topics.
@@ -54,11 +45,11 @@ pub fn findings(
     let mut findings = Vec::new();
     for (topic, replicas) in &topics {
         let policy = cleanup_policy(cluster, node, topic).or(static_policy);
-        for rule in &RULES {
+        for (code, applies) in RULES {
             let affected = replicas
                 .iter()
-                .filter(|replica| (rule.applies)(replica, policy.unwrap_or("delete")));
-            findings.extend(warning(topic, affected, rule.code, rule.code.info().summary));
+                .filter(|replica| applies(&replica.segments, policy.unwrap_or("delete")));
+            findings.extend(warning(topic, affected, code, code.info().summary));
         }
         findings.extend(expiring_offsets(topic, replicas));
     }
