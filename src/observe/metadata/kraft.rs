@@ -15,7 +15,7 @@ use kraft_bridge_protocol::features::check_kraft_version;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 use kraft_bridge_raft::storage::batch_reader::{Entry, RecordLocation};
 
-use super::target::{KraftReadError, LogFiles};
+use super::target::{KraftReadError, LogFiles, RecordError};
 use crate::output::progress;
 
 /// Maximum number of consecutive attempts to read a live log from its start.
@@ -73,35 +73,27 @@ impl ReplayedLog {
             offset: Offset(location.offset.0 + 1),
         };
         let offset = location.offset;
-        let log = || self.name.clone();
-        let unsupported = |error| KraftReadError::Unsupported {
-            log: log(),
+        self.apply(offset, entry).map_err(|error| KraftReadError::Record {
+            log: self.name.clone(),
             offset,
             error,
-        };
+        })
+    }
+
+    fn apply(&mut self, offset: Offset, entry: Entry<'_>) -> Result<(), RecordError> {
         let bytes = match entry {
             Entry::Data(bytes) => bytes,
             Entry::Control(ControlRecord::KRaftVersion(record)) => {
-                return check_kraft_version(record.kraft_version).map_err(unsupported);
+                return Ok(check_kraft_version(record.kraft_version)?);
             }
             Entry::Control(_) => return Ok(()),
         };
-        let (record, _) = MetadataRecord::decode(bytes).map_err(|error| KraftReadError::Record {
-            log: log(),
-            offset,
-            error,
-        })?;
-        check_feature_level(&record).map_err(unsupported)?;
+        let (record, _) = MetadataRecord::decode(bytes)?;
+        check_feature_level(&record)?;
         if !self.scopes.contains(&Scope::All) && !is_delta_boundary(&record, offset, &self.replay) {
             Scope::add_record(&record, self.replay.image(), &mut self.scopes);
         }
-        self.replay
-            .push(offset, record)
-            .map_err(|error| KraftReadError::Replay {
-                log: log(),
-                offset,
-                error,
-            })
+        Ok(self.replay.push(offset, record)?)
     }
 }
 

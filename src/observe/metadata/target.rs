@@ -63,25 +63,15 @@ pub(crate) enum KraftReadError {
     /// A file is corrupt, truncated or missing.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// A record cannot be decoded.
-    #[error("{log}, offset {offset}: unknown or malformed metadata record: {error}")]
+    /// A record cannot be replayed.
+    #[error("{log}, offset {offset}: {error}")]
     Record {
         /// The log.
         log: String,
         /// Offset of the record.
         offset: Offset,
         /// The cause.
-        error: WireError,
-    },
-    /// A record sets a feature level that this build does not support.
-    #[error("{log}, offset {offset}: {error}")]
-    Unsupported {
-        /// The log.
-        log: String,
-        /// Offset of the record.
-        offset: Offset,
-        /// The level.
-        error: UnsupportedLevelError,
+        error: RecordError,
     },
     /// The quorum cannot be read.
     #[error(transparent)]
@@ -92,18 +82,20 @@ pub(crate) enum KraftReadError {
         /// The log.
         log: String,
     },
-    /// A record is inconsistent with the preceding ones.
-    #[error(
-        "{log}, offset {offset}: {error}; earlier records are missing, so specify the whole log directory"
-    )]
-    Replay {
-        /// The log.
-        log: String,
-        /// Offset of the record.
-        offset: Offset,
-        /// The cause.
-        error: ReplayError,
-    },
+}
+
+/// The reason why a record cannot be replayed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RecordError {
+    /// It cannot be decoded.
+    #[error("unknown or malformed metadata record: {0}")]
+    Malformed(#[from] WireError),
+    /// It sets a feature level that this build does not support.
+    #[error(transparent)]
+    Unsupported(#[from] UnsupportedLevelError),
+    /// It is inconsistent with the preceding ones.
+    #[error("{0}; earlier records are missing, so specify the whole log directory")]
+    Inconsistent(#[from] ReplayError),
 }
 
 impl LogFiles {
