@@ -7,7 +7,7 @@ use std::{fs, io};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
 use kraft_bridge_files::DirLock;
-use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists};
+use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists, list_names};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
@@ -373,10 +373,8 @@ fn last_leader_epoch(content: &[u8]) -> Option<LeaderEpoch> {
 
 /// Returns the sorted names in a replica directory; none if a running broker has just removed it.
 pub(super) fn file_names(path: &Path) -> Result<Vec<String>, FileError> {
-    match entries(path) {
-        Err(error) if error.source.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-        entries => Ok(entries?.into_iter().map(|(name, _)| name).collect()),
-    }
+    let names = if_exists(list_names(path)).map_err(FileError::at(path, "list"))?;
+    Ok(names.unwrap_or_default())
 }
 
 /// Returns the sorted names in a directory, each with whether it is a directory. Non-UTF-8 names get a

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept};
+use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
@@ -250,10 +250,7 @@ impl<'a> Runner<'a> {
     /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
     fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
         let text = FindingsText::for_run(&findings).to_string();
-        let is_clear = findings
-            .iter()
-            .all(|finding| finding.severity < Severity::Blocker);
-        ensure!(is_clear, "blockers were found:\n{text}");
+        ensure!(count_blockers(&findings) == 0, "blockers were found:\n{text}");
         self.response.log += &text;
         // Preflight reports those that are not the principal of a node.
         findings.retain(|finding| finding.code != Code::SuperUsersAdded);

@@ -8,6 +8,7 @@ use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{
     DescribeQuorumPartition, DescribeQuorumRequest, DescribeQuorumTopic, ErrorCode, MetadataRequest,
+    QuorumTopic,
 };
 use tokio::time::{Instant, sleep};
 
@@ -170,11 +171,7 @@ impl<'a> Cluster<'a> {
     /// Returns a controller that does not have the committed log. Fails unless `leader` is the leader.
     async fn lagging_voter(&self, leader: &SandboxNode<'_>) -> anyhow::Result<Option<&'a SandboxNode<'a>>> {
         let request = DescribeQuorumRequest {
-            topics: vec![DescribeQuorumTopic {
-                topic_name: "__cluster_metadata".to_owned(),
-                partitions: vec![DescribeQuorumPartition::default()],
-                ..Default::default()
-            }],
+            topics: DescribeQuorumTopic::metadata_log(DescribeQuorumPartition::default()),
             ..Default::default()
         };
         let response = self

@@ -25,6 +25,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
+use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 
@@ -115,7 +116,7 @@ impl Sandbox {
             names: names.map(|name| name.to_lowercase()).collect(),
             ports,
             controllers,
-            production_dirs: all.iter().flat_map(directories).collect(),
+            production_dirs: all.iter().flat_map(|node| log_dir_paths(&node.config)).collect(),
             verifies_host_names: shared_stores.is_empty() && literals.iter().all(|host| host == LOOPBACK),
             shared_stores,
         })
@@ -176,12 +177,6 @@ fn endpoints(node: &PlannedNode) -> Vec<(String, Endpoint)> {
         endpoint.host.clone_from(&node.host);
     }
     endpoints
-}
-
-fn directories(node: &PlannedNode) -> Vec<PathBuf> {
-    let mut directories = node.config.log_dirs.clone();
-    directories.push(node.config.metadata_log_dir.clone());
-    directories
 }
 
 fn shared_stores(nodes: &[PlannedNode]) -> BTreeSet<String> {
