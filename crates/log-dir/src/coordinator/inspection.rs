@@ -1,7 +1,7 @@
 //! Replays the replicas of the coordinators' topics, and collects what a revert would lose or change.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::batch::Header;
@@ -18,50 +18,26 @@ use crate::{BrokerDirError, records};
 /// Attempts to read a replica of a running broker, whose log cleaner may replace a segment at any time.
 const LIVE_ATTEMPTS: usize = 5;
 
-/// The findings for the coordinators' replicas on one broker.
-#[derive(Debug)]
-pub(crate) struct Inspection {
-    conversion: Conversion,
+/// Reads every record of one broker's `replicas`, converts it without writing the result, and returns the
+/// findings, ordered by path. `is_live` is true if the broker may be running.
+///
+/// # Errors
+///
+/// Fails if a segment is unreadable or corrupt.
+pub(crate) fn inspect_replicas(
+    replicas: &[(CoordinatorTopic, PathBuf)],
+    conversion: &Conversion,
     is_live: bool,
-    /// Findings by path and code. A replica and its future replica contain the same groups.
-    findings: BTreeMap<(String, Code), Finding>,
-}
-
-impl Inspection {
-    /// Starts an inspection. `is_live` is true if the broker may be running.
-    pub(crate) fn new(conversion: Conversion, is_live: bool) -> Inspection {
-        Inspection {
-            conversion,
-            is_live,
-            findings: BTreeMap::new(),
+) -> Result<Vec<Finding>, BrokerDirError> {
+    let attempts = if is_live { LIVE_ATTEMPTS } else { 1 };
+    // A replica and its future replica contain the same groups.
+    let mut findings = BTreeMap::new();
+    for (topic, directory) in replicas {
+        for finding in retry(attempts, directory, || inspect(*topic, directory, conversion))? {
+            findings.insert((finding.path.clone(), finding.code), finding);
         }
     }
-
-    /// Reads every record of the replica in `directory`, and converts it without writing the result.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a segment is unreadable or corrupt.
-    pub(crate) fn add_replica(
-        &mut self,
-        topic: CoordinatorTopic,
-        directory: &Path,
-    ) -> Result<(), BrokerDirError> {
-        let attempts = if self.is_live { LIVE_ATTEMPTS } else { 1 };
-        let findings = retry(attempts, directory, || {
-            inspect(topic, directory, &self.conversion)
-        })?;
-        for finding in findings {
-            self.findings
-                .insert((finding.path.clone(), finding.code), finding);
-        }
-        Ok(())
-    }
-
-    /// Returns the findings, ordered by path.
-    pub(crate) fn finish(self) -> Vec<Finding> {
-        self.findings.into_values().collect()
-    }
+    Ok(findings.into_values().collect())
 }
 
 fn inspect(

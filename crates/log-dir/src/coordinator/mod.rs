@@ -31,7 +31,7 @@ use std::path::Path;
 use std::time::Duration;
 
 pub(crate) use compression::unsupported_compression;
-pub(crate) use inspection::Inspection;
+pub(crate) use inspection::inspect_replicas;
 pub(super) use inspection::read_transactions;
 use kraft_bridge_config::ConfigError;
 use kraft_bridge_migration::config::ZkBrokerConfig;
@@ -116,8 +116,8 @@ impl Conversion {
 ///
 /// # Errors
 ///
-/// Fails if the segment is unreadable or corrupt, has a record that [`Inspection`] reports as unconvertible, or
-/// `out` fails. The output is then incomplete.
+/// Fails if the segment is unreadable or corrupt, has a record that [`inspect_replicas`] reports as
+/// unconvertible, or `out` fails. The output is then incomplete.
 pub(crate) fn convert_segment(
     topic: CoordinatorTopic,
     segment: &Path,

@@ -11,7 +11,7 @@ use super::journal::{RevertJournal, RevertRun};
 use super::replicas::{self, SortedReplicas};
 use super::state::{self, DirectoryState, Stage};
 use super::{BrokerRevert, identity, metadata_log, space};
-use crate::coordinator::{CoordinatorTopic, Inspection, unsupported_compression};
+use crate::coordinator::{CoordinatorTopic, inspect_replicas, unsupported_compression};
 use crate::{BrokerDirError, LogDir};
 
 /// The revert of one broker's log directories.
@@ -179,17 +179,17 @@ fn inspect(
     directories: &[(&LogDir, SortedReplicas<'_>)],
     is_running: bool,
 ) -> Result<Vec<Finding>, BrokerDirError> {
-    let mut inspection = Inspection::new(revert.conversion, is_running);
+    let mut coordinators = Vec::new();
     let mut findings = Vec::new();
     for (directory, replicas) in directories {
         for replica in &replicas.kept {
             let path = directory.path.join(&replica.directory);
             if let Some(topic) = CoordinatorTopic::from_name(&replica.name.topic) {
-                inspection.add_replica(topic, &path)?;
+                coordinators.push((topic, path.clone()));
             }
             findings.extend(unsupported_compression(&path, revert.release)?);
         }
     }
-    findings.extend(inspection.finish());
+    findings.extend(inspect_replicas(&coordinators, &revert.conversion, is_running)?);
     Ok(findings)
 }

@@ -1,4 +1,4 @@
-//! Tests of [`Inspection`] and [`unsupported_compression`].
+//! Tests of [`inspect_replicas`] and [`unsupported_compression`].
 
 use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_protocol::ProducerId;
@@ -65,13 +65,10 @@ fn streams_group_is_reported_once_for_two_replicas() {
         ]
         .concat(),
     );
-    let mut inspection = Inspection::new(to("3.9"), true);
-    for _ in 0..2 {
-        inspection.add_replica(Offsets, &replica.path).unwrap();
-    }
+    let replicas = vec![(Offsets, replica.path.clone()); 2];
 
-    let problems: Vec<String> = inspection
-        .finish()
+    let problems: Vec<String> = inspect_replicas(&replicas, &to("3.9"), true)
+        .unwrap()
         .into_iter()
         .map(|finding| finding.problem)
         .collect();

@@ -67,9 +67,7 @@ impl Replica {
     }
 
     fn inspect(&self, topic: CoordinatorTopic, release: &str) -> Result<Vec<Finding>, BrokerDirError> {
-        let mut inspection = Inspection::new(to(release), false);
-        inspection.add_replica(topic, &self.path)?;
-        Ok(inspection.finish())
+        inspect_replicas(&[(topic, self.path.clone())], &to(release), false)
     }
 }
 
