@@ -186,8 +186,7 @@ impl<'a> Driver<'a> {
                     Effect::Report(progress) => self.report(progress)?,
                     Effect::Observe(scope) => input = Some(Input::Observed(self.observer.observe(scope))),
                     Effect::FindProcesses(nodes) => {
-                        let found =
-                            tasks::find_processes(self.plan, &self.executor, &nodes, &mut self.console);
+                        let found = self.find_processes(nodes);
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
                     }
                     Effect::Execute(Action::Cluster(Operation::CheckTransactions(point))) => {
@@ -271,16 +270,6 @@ impl<'a> Driver<'a> {
                     None => Ok(()),
                 }
             }
-        }
-    }
-
-    fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {
-        let nodes = self.nodes(nodes)?;
-        match task {
-            Task::Revert(task) => {
-                in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console)
-            }
-            _ => tasks::run(self.plan, &self.executor, task, &nodes, &mut self.console),
         }
     }
 

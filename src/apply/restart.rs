@@ -8,15 +8,13 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_plan::Node;
 use kraft_bridge_plan::restart::{
     BrokerLogs, RestartAssessment, RestartCheck, RestartPoint, TRANSACTIONS_TOPIC,
 };
 use kraft_bridge_plan::sequencer::{Input, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 
-use super::{Driver, files, operations, plain_text, tasks};
-use crate::apply::task::Request;
+use super::{Driver, operations, plain_text};
 use crate::apply::task::revert::exports;
 use crate::data_check::{find_hanging, reverted_topics};
 use crate::workflows::revert::CommittedMetadata;
@@ -184,10 +182,7 @@ impl Driver<'_> {
             }
             _ => return Ok(BTreeMap::new()),
         };
-        files::recreate(&files::tasks(plan))?;
-        let request = |node: &Node| Request::new(plan, task, node, None);
-        let brokers = plan.manifest.brokers().collect_vec();
-        let responses = tasks::exchange(plan, &self.executor, &brokers, &request, &mut self.console)?;
+        let responses = self.send_task(task, &plan.manifest.brokers().collect_vec())?;
         let logs = responses.into_iter().map(|(node, response)| {
             let logs = response
                 .logs

@@ -13,34 +13,58 @@ use kraft_bridge_protocol::NodeId;
 
 use super::console::Console;
 use super::executor::{Exchange, Executor};
-use super::{files, operations};
+use super::{Driver, files, in_revert, operations};
 use crate::apply::task::{Request, Response};
 
 /// Creates a node's request.
 pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<Request>;
 
-/// Runs a task of a migration or a rollback on the nodes' hosts.
-///
-/// # Errors
-///
-/// Fails if the task fails on any node, or if the nodes' results contradict each other.
-pub(super) fn run(
-    plan: &Plan,
-    executor: &Executor<'_>,
-    task: Task,
-    nodes: &[&Node],
-    console: &mut Console,
-) -> anyhow::Result<()> {
-    files::recreate(&files::tasks(plan))?;
-    let capture = capture_for(plan, task)?;
-    let request = |node: &Node| Request::new(plan, task, node, capture.as_deref());
-    let responses = exchange(plan, executor, nodes, &request, console)?;
-    match task {
-        Task::Check => check_owners(&responses),
-        Task::Prepare => {
-            check_digests(&responses).and_then(|()| store_offsets(&files::offsets(plan), &responses))
+impl Driver<'_> {
+    /// Runs a task on the nodes' hosts.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the task fails on any node, or if the nodes' results contradict each other.
+    pub(super) fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {
+        let (plan, nodes) = (self.plan, self.nodes(nodes)?);
+        if let Task::Revert(task) = task {
+            return in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console);
         }
-        _ => Ok(()),
+        let responses = self.send_task(task, &nodes)?;
+        match task {
+            Task::Check => check_owners(&responses),
+            Task::Prepare => {
+                check_digests(&responses).and_then(|()| store_offsets(&files::offsets(plan), &responses))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Sends a task with the capture that it reads, and returns the responses.
+    pub(super) fn send_task<'n>(
+        &mut self,
+        task: Task,
+        nodes: &[&'n Node],
+    ) -> anyhow::Result<Vec<(&'n Node, Response)>> {
+        let plan = self.plan;
+        files::recreate(&files::tasks(plan))?;
+        let capture = capture_for(plan, task)?;
+        let request = |node: &Node| Request::new(plan, task, node, capture.as_deref());
+        exchange(plan, &self.executor, nodes, &request, &mut self.console)
+    }
+
+    /// Returns those of the nodes whose processes run.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the task cannot run on one of their hosts.
+    pub(super) fn find_processes(&mut self, ids: Vec<NodeId>) -> anyhow::Result<Vec<NodeId>> {
+        let nodes = self.nodes(ids)?;
+        let mut responses = self
+            .send_task(Task::FindProcess, &nodes)
+            .context("cannot check whether a node that does not respond is running")?;
+        responses.retain(|(_, response)| response.is_running != Some(false));
+        Ok(responses.iter().map(|(node, _)| node.id).collect())
     }
 }
 
@@ -72,28 +96,6 @@ pub(super) fn exchange<'a>(
     files::recreate(&directory)?;
     require_success(&responses)?;
     Ok(responses)
-}
-
-/// Returns those of the nodes whose processes run.
-///
-/// # Errors
-///
-/// Fails if the task cannot run on one of their hosts.
-pub(super) fn find_processes(
-    plan: &Plan,
-    executor: &Executor<'_>,
-    ids: &[NodeId],
-    console: &mut Console,
-) -> anyhow::Result<Vec<NodeId>> {
-    files::recreate(&files::tasks(plan))?;
-    let nodes = ids.iter().filter_map(|&id| plan.manifest.node(id)).collect_vec();
-    let request = |node: &Node| Request::new(plan, Task::FindProcess, node, None);
-    let responses = exchange(plan, executor, &nodes, &request, console)
-        .context("cannot check whether a node that does not respond is running")?;
-    let running = responses
-        .iter()
-        .filter(|(_, response)| response.is_running != Some(false));
-    Ok(running.map(|(node, _)| node.id).collect())
 }
 
 /// Returns the capture that a task reads, after taking it if it must be current.
