@@ -19,150 +19,120 @@ const UNCLEAN_ELECTIONS: &str = "unclean.leader.election.enable";
 /// Minimum number of in-sync replicas required to acknowledge a write.
 pub(crate) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
-/// Unit of a broker config.
-#[derive(Clone, Copy)]
-enum Unit {
-    /// Same unit as the topic config.
-    Same,
-    /// Minutes; the topic config is in milliseconds.
-    Minutes,
-    /// Hours; the topic config is in milliseconds.
-    Hours,
-}
-
-use Unit::{Hours, Minutes, Same};
-
-/// A topic config, the broker config that it inherits from, and the latter's unit.
-type Synonym = (&'static str, &'static str, Unit);
+/// A topic config, and a broker config that it inherits from.
+type Synonym = (&'static str, &'static str);
 
 /// Broker synonyms of topic configs, sorted by topic config and then by precedence.
 ///
 /// Source: `ServerTopicConfigSynonyms` of Kafka 3.9 and 4.4.
 const SYNONYMS: &[Synonym] = &[
-    ("cleanup.policy", "log.cleanup.policy", Same),
-    ("compression.gzip.level", "compression.gzip.level", Same),
-    ("compression.lz4.level", "compression.lz4.level", Same),
-    ("compression.type", "compression.type", Same),
-    ("compression.zstd.level", "compression.zstd.level", Same),
-    ("delete.retention.ms", "log.cleaner.delete.retention.ms", Same),
-    ("file.delete.delay.ms", "log.segment.delete.delay.ms", Same),
-    ("flush.messages", "log.flush.interval.messages", Same),
-    ("flush.ms", "log.flush.interval.ms", Same),
-    ("flush.ms", "log.flush.scheduler.interval.ms", Same),
-    ("index.interval.bytes", "log.index.interval.bytes", Same),
-    ("local.retention.bytes", "log.local.retention.bytes", Same),
-    ("local.retention.ms", "log.local.retention.ms", Same),
-    ("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", Same),
-    (
-        "max.decompressed.message.bytes",
-        "max.decompressed.message.bytes",
-        Same,
-    ),
-    ("max.message.bytes", "message.max.bytes", Same),
+    ("cleanup.policy", "log.cleanup.policy"),
+    ("compression.gzip.level", "compression.gzip.level"),
+    ("compression.lz4.level", "compression.lz4.level"),
+    ("compression.type", "compression.type"),
+    ("compression.zstd.level", "compression.zstd.level"),
+    ("delete.retention.ms", "log.cleaner.delete.retention.ms"),
+    ("file.delete.delay.ms", "log.segment.delete.delay.ms"),
+    ("flush.messages", "log.flush.interval.messages"),
+    ("flush.ms", "log.flush.interval.ms"),
+    ("flush.ms", "log.flush.scheduler.interval.ms"),
+    ("index.interval.bytes", "log.index.interval.bytes"),
+    ("local.retention.bytes", "log.local.retention.bytes"),
+    ("local.retention.ms", "log.local.retention.ms"),
+    ("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"),
+    ("max.decompressed.message.bytes", "max.decompressed.message.bytes"),
+    ("max.message.bytes", "message.max.bytes"),
     (
         "message.downconversion.enable",
         "log.message.downconversion.enable",
-        Same,
     ),
-    ("message.format.version", "log.message.format.version", Same),
+    ("message.format.version", "log.message.format.version"),
     (
         "message.timestamp.after.max.ms",
         "log.message.timestamp.after.max.ms",
-        Same,
     ),
     (
         "message.timestamp.before.max.ms",
         "log.message.timestamp.before.max.ms",
-        Same,
     ),
     (
         "message.timestamp.difference.max.ms",
         "log.message.timestamp.difference.max.ms",
-        Same,
     ),
-    ("message.timestamp.type", "log.message.timestamp.type", Same),
-    (
-        "min.cleanable.dirty.ratio",
-        "log.cleaner.min.cleanable.ratio",
-        Same,
-    ),
-    ("min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", Same),
-    (MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, Same),
-    ("preallocate", "log.preallocate", Same),
-    ("remote.copy.lag.bytes", "log.remote.copy.lag.bytes", Same),
-    ("remote.copy.lag.ms", "log.remote.copy.lag.ms", Same),
-    ("retention.bytes", "log.retention.bytes", Same),
-    ("retention.ms", "log.retention.ms", Same),
-    ("retention.ms", "log.retention.minutes", Minutes),
-    ("retention.ms", "log.retention.hours", Hours),
-    ("segment.bytes", "log.segment.bytes", Same),
-    ("segment.index.bytes", "log.index.size.max.bytes", Same),
-    ("segment.jitter.ms", "log.roll.jitter.ms", Same),
-    ("segment.jitter.ms", "log.roll.jitter.hours", Hours),
-    ("segment.ms", "log.roll.ms", Same),
-    ("segment.ms", "log.roll.hours", Hours),
-    (UNCLEAN_ELECTIONS, UNCLEAN_ELECTIONS, Same),
+    ("message.timestamp.type", "log.message.timestamp.type"),
+    ("min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio"),
+    ("min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"),
+    (MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS),
+    ("preallocate", "log.preallocate"),
+    ("remote.copy.lag.bytes", "log.remote.copy.lag.bytes"),
+    ("remote.copy.lag.ms", "log.remote.copy.lag.ms"),
+    ("retention.bytes", "log.retention.bytes"),
+    ("retention.ms", "log.retention.ms"),
+    ("retention.ms", "log.retention.minutes"),
+    ("retention.ms", "log.retention.hours"),
+    ("segment.bytes", "log.segment.bytes"),
+    ("segment.index.bytes", "log.index.size.max.bytes"),
+    ("segment.jitter.ms", "log.roll.jitter.ms"),
+    ("segment.jitter.ms", "log.roll.jitter.hours"),
+    ("segment.ms", "log.roll.ms"),
+    ("segment.ms", "log.roll.hours"),
+    (UNCLEAN_ELECTIONS, UNCLEAN_ELECTIONS),
 ];
 
 /// Returns the static broker configs that topics inherit from.
 pub fn inherited_keys() -> impl Iterator<Item = &'static str> {
-    SYNONYMS.iter().map(|(_, key, _)| *key)
+    SYNONYMS.iter().map(|(_, key)| *key)
 }
 
 /// Returns the topic config whose default this broker config sets, in the same unit.
 pub fn inheriting_topic_config(broker_key: &str) -> Option<&'static str> {
     let mut rows = SYNONYMS.iter();
-    let row = rows.find(|(_, key, unit)| *key == broker_key && matches!(unit, Same));
-    row.map(|(topic_key, _, _)| *topic_key)
+    let row = rows.find(|(_, key)| *key == broker_key && factor(key) == 1);
+    row.map(|(topic_key, _)| *topic_key)
 }
 
 /// Returns the broker configs that set the same topic config as `broker_key`, in order of precedence. Each has
 /// the factor that converts it to the unit of the first. Empty if no topic config inherits from `broker_key`.
 pub fn broker_synonyms(broker_key: &str) -> Vec<(&'static str, i64)> {
-    let row = SYNONYMS.iter().find(|(_, key, _)| *key == broker_key);
-    let rows = row.into_iter().flat_map(|(topic_key, _, _)| synonyms(topic_key));
-    rows.map(|(_, key, unit)| (*key, unit.factor())).collect()
+    let row = SYNONYMS.iter().find(|(_, key)| *key == broker_key);
+    let rows = row.into_iter().flat_map(|(topic_key, _)| synonyms(topic_key));
+    rows.map(|(_, key)| (*key, factor(key))).collect()
 }
 
-impl Unit {
-    fn factor(self) -> i64 {
-        match self {
-            Same => 1,
-            Minutes => 60_000,
-            Hours => 3_600_000,
-        }
+/// Returns the factor that converts a broker config to the unit of its topic config. The key ends in its unit.
+fn factor(broker_key: &str) -> i64 {
+    match broker_key.rsplit('.').next() {
+        Some("minutes") => 60_000,
+        Some("hours") => 3_600_000,
+        _ => 1,
     }
+}
 
-    fn to_topic_unit(self, value: &str) -> Cow<'_, str> {
-        let millis = match self {
-            Same => return value.into(),
-            Minutes | Hours => self.factor(),
-        };
-        match value.trim().parse::<i64>() {
-            // Any negative value means unlimited.
-            Ok(number) => number.saturating_mul(millis).max(-1).to_string().into(),
-            Err(_) => value.into(),
-        }
+fn to_topic_unit<'a>(broker_key: &str, value: &'a str) -> Cow<'a, str> {
+    match (factor(broker_key), value.trim().parse::<i64>()) {
+        (1, _) | (_, Err(_)) => value.into(),
+        // Any negative value means unlimited.
+        (millis, Ok(number)) => number.saturating_mul(millis).max(-1).to_string().into(),
     }
 }
 
 /// Returns the synonyms of a topic config, in order of precedence.
 fn synonyms(topic_key: &str) -> &'static [Synonym] {
-    let from = SYNONYMS.partition_point(|(name, _, _)| *name < topic_key);
+    let from = SYNONYMS.partition_point(|(name, _)| *name < topic_key);
     let rows = &SYNONYMS[from..];
-    &rows[..rows.partition_point(|(name, _, _)| *name == topic_key)]
+    &rows[..rows.partition_point(|(name, _)| *name == topic_key)]
 }
 
 /// Returns the broker configs that a topic config inherits from, in order of precedence.
 pub(crate) fn inherited_from(topic_key: &str) -> Vec<&'static str> {
-    synonyms(topic_key).iter().map(|(_, key, _)| *key).collect()
+    synonyms(topic_key).iter().map(|(_, key)| *key).collect()
 }
 
 /// Returns a broker config followed by its lower-precedence synonyms.
 pub(crate) fn with_fallbacks(key: &str) -> Vec<&str> {
-    let row = SYNONYMS.iter().find(|(_, name, _)| *name == key);
+    let row = SYNONYMS.iter().find(|(_, name)| *name == key);
     match row {
-        Some((topic_key, _, _)) => inherited_from(topic_key)
+        Some((topic_key, _)) => inherited_from(topic_key)
             .into_iter()
             .skip_while(|name| *name != key)
             .collect(),
@@ -183,7 +153,7 @@ pub(crate) fn inherited<'a>(layers: &[ConfigLayer<'a>], name: &str) -> Option<(C
         let configs = configs.filter(|configs| !configs.is_empty())?;
         let value = rows
             .iter()
-            .find_map(|(_, key, unit)| Some(unit.to_topic_unit(configs.get(*key)?)));
+            .find_map(|(_, key)| Some(to_topic_unit(key, configs.get(*key)?)));
         Some((*source, value?))
     })
 }
@@ -251,11 +221,11 @@ impl Draft<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Hours, SYNONYMS, Same, inherited_from};
+    use super::{SYNONYMS, inherited_from, to_topic_unit};
 
     #[test]
     fn synonyms_are_found_by_topic_config() {
-        assert!(SYNONYMS.is_sorted_by_key(|(topic_key, _, _)| topic_key));
+        assert!(SYNONYMS.is_sorted_by_key(|(topic_key, _)| topic_key));
         let retention = ["log.retention.ms", "log.retention.minutes", "log.retention.hours"];
         assert_eq!(inherited_from("retention.ms"), retention);
         assert!(inherited_from("follower.replication.throttled.replicas").is_empty());
@@ -263,9 +233,12 @@ mod tests {
 
     #[test]
     fn unlimited_value_is_preserved_in_any_unit() {
-        assert_eq!(Hours.to_topic_unit("2"), "7200000");
+        assert_eq!(to_topic_unit("log.retention.hours", "2"), "7200000");
         assert_eq!(
-            (Hours.to_topic_unit("-1"), Same.to_topic_unit("-1")),
+            (
+                to_topic_unit("log.retention.hours", "-1"),
+                to_topic_unit("log.retention.ms", "-1")
+            ),
             ("-1".into(), "-1".into())
         );
     }
