@@ -204,7 +204,7 @@ fn find(acls: &Acls, filters: &[AclFilter]) -> Result<Vec<Result<Vec<Uuid>, ApiE
     let too_many = |message: String| Err(invalid_request(message));
     let (mut found, mut unique_ids, mut matches) = (Vec::new(), BTreeSet::new(), 0);
     for filter in filters {
-        let ids = Filter::new(filter).map(|filter| filter.select(acls).iter().map(|acl| acl.id).collect());
+        let ids = select(acls, filter).map(|selected| selected.iter().map(|acl| acl.id).collect());
         unique_ids.extend(ids.iter().flatten().copied());
         matches += ids.as_ref().map_or(0, Vec::<Uuid>::len);
         if unique_ids.len() > BATCH_RECORDS_MAX {
@@ -247,8 +247,8 @@ pub fn describe_acls(image: &MetadataImage, request: &DescribeAclsRequest) -> De
         permission_type: request.permission_type,
         ..Default::default()
     };
-    let filter = match Filter::new(&filter) {
-        Ok(filter) => filter,
+    let mut found = match select(&image.acls, &filter) {
+        Ok(found) => found,
         Err(error) => {
             return DescribeAclsResponse {
                 error_code: error.code,
@@ -257,7 +257,6 @@ pub fn describe_acls(image: &MetadataImage, request: &DescribeAclsRequest) -> De
             };
         }
     };
-    let mut found = filter.select(&image.acls);
     found.sort_by_key(|acl| binding(acl));
     let same_resource = |a: &&AccessControlEntryRecord, b: &&AccessControlEntryRecord| {
         let resource = |acl: &AccessControlEntryRecord| (acl.resource_type, acl.pattern_type);
@@ -286,86 +285,43 @@ fn to_described(acl: &AccessControlEntryRecord) -> DescribedAcl {
     }
 }
 
-/// A validated ACL filter. A field that is `None` matches any value.
-struct Filter<'a> {
-    resource_type: Option<ResourceType>,
-    pattern: Pattern,
-    name: Option<&'a str>,
-    principal: Option<&'a str>,
-    host: Option<&'a str>,
-    operation: Option<AclOperation>,
-    permission: Option<AclPermission>,
+/// Validates a filter, and returns the ACLs that it matches.
+fn select<'a>(acls: &'a Acls, filter: &AclFilter) -> Result<Vec<&'a AccessControlEntryRecord>, ApiError> {
+    let pattern = filter.pattern_type_filter;
+    let is_known_pattern = pattern == MATCH || is_known(pattern, PatternType::from_code);
+    if !is_known_pattern || !is_known(filter.resource_type_filter, ResourceType::from_code) {
+        return Err(invalid_request("Unknown patternFilter."));
+    }
+    if !is_known(filter.operation, AclOperation::from_code)
+        || !is_known(filter.permission_type, AclPermission::from_code)
+    {
+        return Err(invalid_request("Unknown entryFilter."));
+    }
+    let is_selected = |acl: &&AccessControlEntryRecord| matches(filter, acl);
+    Ok(match &filter.resource_name_filter {
+        Some(name) => acls.matching(name).filter(is_selected).collect(),
+        None => acls.values().filter(is_selected).collect(),
+    })
 }
 
-enum Pattern {
-    /// Literal or prefixed patterns with exactly this name.
-    Any,
-    /// All patterns that apply to a resource with this name.
-    Match,
-    /// Patterns of this type with exactly this name.
-    Only(PatternType),
+/// Returns true if a filter code is `ANY` or the code of a value.
+fn is_known<T>(code: i8, decode: impl Fn(i8) -> Option<T>) -> bool {
+    code == ANY || decode(code).is_some()
 }
 
-impl<'a> Filter<'a> {
-    fn new(filter: &'a AclFilter) -> Result<Filter<'a>, ApiError> {
-        let unknown = |field: &str| invalid_request(format!("Unknown {field}."));
-        let pattern = match filter.pattern_type_filter {
-            ANY => Pattern::Any,
-            MATCH => Pattern::Match,
-            code => Pattern::Only(PatternType::from_code(code).ok_or_else(|| unknown("patternFilter"))?),
-        };
-        Ok(Filter {
-            resource_type: any_or(filter.resource_type_filter, ResourceType::from_code)
-                .ok_or_else(|| unknown("patternFilter"))?,
-            pattern,
-            name: filter.resource_name_filter.as_deref(),
-            principal: filter.principal_filter.as_deref(),
-            host: filter.host_filter.as_deref(),
-            operation: any_or(filter.operation, AclOperation::from_code)
-                .ok_or_else(|| unknown("entryFilter"))?,
-            permission: any_or(filter.permission_type, AclPermission::from_code)
-                .ok_or_else(|| unknown("entryFilter"))?,
-        })
-    }
-
-    /// Returns the matching ACLs.
-    fn select<'i>(&self, acls: &'i Acls) -> Vec<&'i AccessControlEntryRecord> {
-        let matches = |acl: &&AccessControlEntryRecord| self.matches(acl);
-        match self.name {
-            Some(name) => acls.matching(name).filter(matches).collect(),
-            None => acls.values().filter(matches).collect(),
-        }
-    }
-
-    fn matches(&self, acl: &AccessControlEntryRecord) -> bool {
-        self.resource_type
-            .is_none_or(|expected| expected == acl.resource_type)
-            && self.matches_name(acl)
-            && self.principal.is_none_or(|expected| expected == acl.principal)
-            && self.host.is_none_or(|expected| expected == acl.host)
-            && self.operation.is_none_or(|expected| expected == acl.operation)
-            && self
-                .permission
-                .is_none_or(|expected| expected == acl.permission_type)
-    }
-
-    fn matches_name(&self, acl: &AccessControlEntryRecord) -> bool {
-        let is_same = self.name.is_none_or(|name| name == acl.resource_name);
-        match self.pattern {
-            Pattern::Any => is_same,
-            Pattern::Only(expected) => expected == acl.pattern_type && is_same,
-            Pattern::Match => self.name.is_none_or(|name| match acl.pattern_type {
-                PatternType::Literal => is_same || acl.resource_name == WILDCARD,
-                PatternType::Prefixed => name.starts_with(&acl.resource_name),
-            }),
-        }
-    }
-}
-
-/// Decodes a filter code. Returns `Some(None)` for `ANY`, and `None` for an unknown code.
-fn any_or<T>(code: i8, decode: impl Fn(i8) -> Option<T>) -> Option<Option<T>> {
-    match code {
-        ANY => Some(None),
-        code => decode(code).map(Some),
-    }
+fn matches(filter: &AclFilter, acl: &AccessControlEntryRecord) -> bool {
+    let code = |expected: i8, actual: i8| expected == ANY || expected == actual;
+    let text = |expected: Option<&str>, actual: &str| expected.is_none_or(|expected| expected == actual);
+    let name = filter.resource_name_filter.as_deref();
+    let matches_pattern = match (filter.pattern_type_filter, acl.pattern_type) {
+        (MATCH, PatternType::Literal) => text(name, &acl.resource_name) || acl.resource_name == WILDCARD,
+        (MATCH, PatternType::Prefixed) => name.is_none_or(|name| name.starts_with(&acl.resource_name)),
+        (expected, actual) => code(expected, actual.code()) && text(name, &acl.resource_name),
+    };
+    matches_pattern
+        && code(filter.resource_type_filter, acl.resource_type.code())
+        && text(filter.principal_filter.as_deref(), &acl.principal)
+        && text(filter.host_filter.as_deref(), &acl.host)
+        && code(filter.operation, acl.operation.code())
+        && code(filter.permission_type, acl.permission_type.code())
 }
