@@ -21,12 +21,9 @@ pub(crate) enum Task {
     SweepTokens,
 }
 
-/// The next deadline of each task.
+/// The next deadline and the interval of each enabled task.
 #[derive(Debug)]
-pub(crate) struct Schedule {
-    next: BTreeMap<Task, Duration>,
-    intervals: BTreeMap<Task, Duration>,
-}
+pub(crate) struct Schedule(BTreeMap<Task, (Duration, Duration)>);
 
 impl Schedule {
     /// Schedules each task one interval from `now`.
@@ -37,35 +34,26 @@ impl Schedule {
             (Task::ElectUnclean, Some(settings.unclean_interval)),
             (Task::SweepTokens, Some(settings.token_sweep_interval)),
         ];
-        let intervals: BTreeMap<Task, Duration> = intervals
+        let enabled = intervals
             .into_iter()
-            .filter_map(|(task, interval)| Some((task, interval?)))
-            .collect();
-        let next = intervals.iter().map(|(task, interval)| (*task, now + *interval));
-        Schedule {
-            next: next.collect(),
-            intervals,
-        }
+            .filter_map(|(task, interval)| Some((task, (now + interval?, interval?))));
+        Schedule(enabled.collect())
     }
 
     /// Returns a task that is due, and reschedules it one interval from `now`.
     pub(crate) fn next_due(&mut self, now: Duration) -> Option<Task> {
-        let task = self
-            .next
-            .iter()
-            .find(|(_, due)| **due <= now)
-            .map(|(task, _)| *task)?;
-        self.next.insert(task, now + self.intervals[&task]);
-        Some(task)
+        let (task, (due, interval)) = self.0.iter_mut().find(|(_, (due, _))| *due <= now)?;
+        *due = now + *interval;
+        Some(*task)
     }
 
     /// Reschedules a task that has work left to run again shortly.
     pub(crate) fn reschedule_soon(&mut self, task: Task, now: Duration) {
-        self.next.insert(task, now + RERUN_DELAY);
+        self.0.entry(task).and_modify(|(due, _)| *due = now + RERUN_DELAY);
     }
 
     /// Returns the earliest deadline.
     pub(crate) fn deadline(&self) -> Option<Duration> {
-        self.next.values().min().copied()
+        self.0.values().map(|(due, _)| *due).min()
     }
 }
