@@ -96,13 +96,13 @@ fn check_copy_lag(draft: &Draft<'_>, configs: &BTreeMap<String, String>, unit: &
     }
 }
 
-/// Checks that remote storage is disabled only if the remote data is deleted. `previous` returns the old
-/// configs.
-pub(super) fn check_disable<'a>(
-    previous: impl Fn(&str) -> Option<&'a String>,
+/// Checks that remote storage is disabled only if the remote data is deleted.
+pub(super) fn check_disable(
+    previous: Option<&BTreeMap<String, String>>,
     configs: &BTreeMap<String, String>,
 ) -> Result<(), ApiError> {
-    if !is_on(previous(ENABLE)) || is_on(configs.get(ENABLE)) || is_on(configs.get(DELETE_ON_DISABLE)) {
+    let was_on = previous.is_some_and(|previous| is_on(previous.get(ENABLE)));
+    if !was_on || is_on(configs.get(ENABLE)) || is_on(configs.get(DELETE_ON_DISABLE)) {
         return Ok(());
     }
     invalid(

@@ -18,7 +18,7 @@ use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 use super::effective::MIN_INSYNC_REPLICAS;
 use super::value::VALUE_TOO_LONG;
 use super::zk_compat::check_zk_compatible;
-use super::{check_client_metrics, check_group, check_topic_change, client_metrics, group, topic};
+use super::{check_client_metrics, check_group, check_topic, client_metrics, group, remote_storage, topic};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
 use crate::draft::{Draft, Size};
@@ -148,12 +148,14 @@ fn check_changes(
             check_broker(draft, name)
         }
         ConfigResource::Topic => {
-            check_topic_name(name)?;
+            check_not_empty(name, "Default topic resources are not allowed.")?;
+            topics::check_name(name)?;
             let release = draft.release();
             let configs = merged(draft, kind, name, changes, |key| {
                 topic::kind(key, release).is_some()
             });
-            check_topic_change(draft, name, &configs)?;
+            check_topic(draft, &configs)?;
+            remote_storage::check_disable(draft.image.configs.get(kind, name), &configs)?;
             check_topic_exists(draft.image, name)
         }
         ConfigResource::ClientMetrics => {
@@ -183,11 +185,6 @@ pub(super) fn check_not_empty(name: &str, message: &str) -> Result<(), ApiError>
     } else {
         Ok(())
     }
-}
-
-fn check_topic_name(name: &str) -> Result<(), ApiError> {
-    check_not_empty(name, "Default topic resources are not allowed.")?;
-    topics::check_name(name)
 }
 
 pub(super) fn check_topic_exists(image: &MetadataImage, name: &str) -> Result<(), ApiError> {

@@ -6,7 +6,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_protocol::rpc::{ConfigSource, ConfigType};
 
@@ -142,18 +141,6 @@ pub(crate) fn check_topic(draft: &Draft<'_>, configs: &BTreeMap<String, String>)
         }
     }
     check_combination(draft, configs)
-}
-
-/// Validates the new configs of an existing topic.
-pub(crate) fn check_topic_change(
-    draft: &Draft<'_>,
-    topic: &str,
-    configs: &BTreeMap<String, String>,
-) -> Result<(), ApiError> {
-    let overrides = draft.image.configs.get(ConfigResource::Topic, topic);
-    let previous = |name: &str| overrides.and_then(|overrides| overrides.get(name));
-    check_topic(draft, configs)?;
-    remote_storage::check_disable(previous, configs)
 }
 
 /// Returns true if brokers at this metadata version can start with this topic config. They ignore unknown
