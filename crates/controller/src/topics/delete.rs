@@ -131,21 +131,16 @@ fn delete_one(
             return reject("You may not specify both topic name and topic id.");
         }
         (None, Uuid::ZERO) => return reject("Neither topic name nor id were specified."),
-        (Some(name), _) => {
-            let id = draft.image.topics.get(name).map(|topic| topic.id);
-            if !is_authorized(requester, AclOperation::Describe, name) {
-                return Err(ErrorCode::TopicAuthorizationFailed.into());
-            }
-            (name.clone(), id.ok_or(ErrorCode::UnknownTopicOrPartition)?)
-        }
+        (Some(name), _) => (name.clone(), draft.image.topics.get(name).map(|topic| topic.id)),
         (None, id) => {
             let name = draft.image.topics.name(id).ok_or(ErrorCode::UnknownTopicId)?;
-            if !is_authorized(requester, AclOperation::Describe, name) {
-                return Err(ErrorCode::TopicAuthorizationFailed.into());
-            }
-            (name.to_owned(), id)
+            (name.to_owned(), Some(id))
         }
     };
+    if !is_authorized(requester, AclOperation::Describe, &name) {
+        return Err(ErrorCode::TopicAuthorizationFailed.into());
+    }
+    let id = id.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     if !is_authorized(requester, AclOperation::Delete, &name) {
         return Err(ErrorCode::TopicAuthorizationFailed.into());
     }
