@@ -38,50 +38,40 @@ impl Diff<'_> {
         sink: &mut dyn DiffSink,
     ) {
         let entity = || Entity::Topic(name.to_owned());
-        if self.observed.is_pending_deletion(name) {
-            return self.deleted_topic(name, zookeeper, kraft, sink);
-        }
+        let is_pending_deletion = self.observed.is_pending_deletion(name);
         sink.count_present(Kind::Topics, zookeeper.is_some(), kraft.is_some());
         match (zookeeper, kraft) {
+            (_, Some(_)) if is_pending_deletion => {
+                sink.item(DiffItem::plain(
+                    entity(),
+                    "deletion",
+                    "to be deleted",
+                    "to be kept",
+                ));
+            }
             (Some(zookeeper), Some(kraft)) => {
                 self.topic_id(name, zookeeper, kraft, sink);
                 self.partitions(name, zookeeper, kraft, sink);
                 self.topic_configs(name, sink);
             }
             (Some(zookeeper), None) => {
-                let ignored = (!zookeeper.has_replicas()).then_some(Rule::NoAssignment);
-                let item = DiffItem::missing(entity(), self.observed_summary(name, zookeeper));
-                sink.item(item.with_rule(ignored));
-            }
-            (None, Some(kraft)) => sink.item(DiffItem::only_in_kraft(
-                entity(),
-                self.wanted_summary(name, kraft),
-            )),
-            (None, None) => {}
-        }
-    }
-
-    /// Checks that a topic pending deletion in ZooKeeper does not exist in KRaft.
-    fn deleted_topic(
-        &self,
-        name: &str,
-        zookeeper: Option<&Topic>,
-        kraft: Option<&image::Topic>,
-        sink: &mut dyn DiffSink,
-    ) {
-        let entity = Entity::Topic(name.to_owned());
-        sink.count_present(Kind::Topics, zookeeper.is_some(), kraft.is_some());
-        match (zookeeper, kraft) {
-            (Some(zookeeper), None) => {
-                let item = DiffItem::missing(entity, self.observed_summary(name, zookeeper));
-                sink.item(item.with_rule(Rule::PendingDeletion));
+                let rule = if is_pending_deletion {
+                    Some(Rule::PendingDeletion)
+                } else {
+                    (!zookeeper.has_replicas()).then_some(Rule::NoAssignment)
+                };
+                let configs = self.observed.topic_configs.get(name);
+                let value = summary(zookeeper.id, zookeeper.partitions.len(), configs);
+                sink.item(DiffItem::missing(entity(), value).with_rule(rule));
                 // A new topic with the same name would inherit these configs.
-                if self.wanted.topic_configs(name).is_some() {
+                if is_pending_deletion && self.wanted.topic_configs(name).is_some() {
                     self.orphaned_configs(name, sink);
                 }
             }
-            (_, Some(_)) => {
-                sink.item(DiffItem::plain(entity, "deletion", "to be deleted", "to be kept"));
+            (None, Some(kraft)) => {
+                let configs = self.wanted.topic_configs(name);
+                let value = summary(Some(kraft.id), kraft.partitions.len(), configs);
+                sink.item(DiffItem::only_in_kraft(entity(), value));
             }
             (None, None) => {}
         }
@@ -171,16 +161,6 @@ impl Diff<'_> {
         } else {
             pair.leadership(&entity, sink);
         }
-    }
-
-    fn observed_summary(&self, name: &str, topic: &Topic) -> DiffValue {
-        let configs = self.observed.topic_configs.get(name);
-        summary(topic.id, topic.partitions.len(), configs)
-    }
-
-    fn wanted_summary(&self, name: &str, topic: &image::Topic) -> DiffValue {
-        let configs = self.wanted.topic_configs(name);
-        summary(Some(topic.id), topic.partitions.len(), configs)
     }
 }
 
