@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_metadata::release::ELR_FEATURE;
-use kraft_bridge_protocol::NodeId;
 use sha2::{Digest, Sha256};
 
 use super::kind::Kind;
@@ -55,32 +54,23 @@ impl Diff<'_> {
     /// Diffs the per-broker and cluster-wide dynamic configs.
     pub(super) fn broker_configs(&self, sink: &mut dyn DiffSink) {
         let wanted = self.wanted.broker_configs();
-        for (broker, zookeeper, kraft) in outer_join(self.observed.broker_configs.iter(), wanted.iter()) {
-            self.single_broker_configs(*broker, zookeeper, kraft.copied(), sink);
-        }
-    }
-
-    fn single_broker_configs(
-        &self,
-        broker: Option<NodeId>,
-        zookeeper: Option<&ConfigMap>,
-        kraft: Option<&ConfigMap>,
-        sink: &mut dyn DiffSink,
-    ) {
         let elr = self.wanted.image.features.levels.contains_key(ELR_FEATURE);
         let number = |value: Option<&String>| value.and_then(|value| value.trim().parse().ok());
-        let cluster_wide = self.wanted.broker_configs().get(&None).copied();
+        let cluster_wide = wanted.get(&None).copied();
         let cluster_wide: Option<u32> =
             number(cluster_wide.and_then(|configs| configs.get(MIN_INSYNC_REPLICAS)));
-        let rule = |key: &str, (zookeeper, kraft): Values<'_>| {
-            let has_moved = match broker {
-                Some(_) => kraft.is_none() && cluster_wide >= number(zookeeper),
-                None => cluster_wide.is_some() && self.is_previous_maximum(cluster_wide),
+        for (&broker, zookeeper, kraft) in outer_join(self.observed.broker_configs.iter(), wanted.iter()) {
+            let rule = |key: &str, (zookeeper, kraft): Values<'_>| {
+                let has_moved = match broker {
+                    Some(_) => kraft.is_none() && cluster_wide >= number(zookeeper),
+                    None => cluster_wide.is_some() && self.is_previous_maximum(cluster_wide),
+                };
+                (elr && has_moved && key == MIN_INSYNC_REPLICAS).then_some(Rule::MinInsyncReplicas)
             };
-            (elr && has_moved && key == MIN_INSYNC_REPLICAS).then_some(Rule::MinInsyncReplicas)
-        };
-        let entity = |key: &str| Entity::BrokerConfig(broker, key.to_owned());
-        self.config_map(Kind::BrokerConfigs, zookeeper, kraft, &entity, &rule, sink);
+            let kraft = kraft.copied();
+            let entity = |key: &str| Entity::BrokerConfig(broker, key.to_owned());
+            self.config_map(Kind::BrokerConfigs, zookeeper, kraft, &entity, &rule, sink);
+        }
     }
 
     /// Returns whether `value` is the highest `min.insync.replicas` that any broker had. If the static value
