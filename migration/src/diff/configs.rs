@@ -9,7 +9,7 @@ use sha2::{Digest, Sha256};
 
 use super::kind::Kind;
 use super::sink::{count, outer_join};
-use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule, SecretDigest};
+use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
 use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::ConfigMap;
 use crate::translate::target::REMOVED_TOPIC_CONFIGS;
@@ -147,6 +147,6 @@ impl Diff<'_> {
             digest.update(count(part.len()).to_be_bytes());
             digest.update(part);
         }
-        DiffValue::Secret(SecretDigest(digest.finalize().into()))
+        DiffValue::Secret(digest.finalize().into())
     }
 }

@@ -10,13 +10,9 @@ use super::{Entity, Rule};
 pub enum DiffValue {
     /// A non-secret value, as text.
     Plain(String),
-    /// The salted digest of a secret.
-    Secret(SecretDigest),
+    /// The salted SHA-256 of a secret. Comparable only within one run.
+    Secret([u8; 32]),
 }
-
-/// Salted SHA-256 of a secret. Comparable only within one run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SecretDigest(pub [u8; 32]);
 
 impl DiffValue {
     /// Creates a non-secret value.

@@ -38,7 +38,7 @@ pub use decisions::CIDR_DECISION;
 pub(crate) use decisions::kraft_host_matching;
 pub use difference::{Difference, DifferenceKind};
 pub use entity::Entity;
-pub use item::{DiffItem, DiffValue, SecretDigest};
+pub use item::{DiffItem, DiffValue};
 pub use kind::Kind;
 pub(crate) use kind::ParseKindError;
 use kraft_bridge_metadata::image::MetadataImage;
