@@ -20,7 +20,7 @@ use super::{
 };
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
-use crate::diff::{Diff, DiffItem, Difference, Kind, Relation, Rule, Scope, relation};
+use crate::diff::{Diff, DiffItem, Difference, Kind, Relation, Scope, relation};
 use crate::legacy::LegacyCluster;
 use crate::translate::ids;
 use crate::translate::project::Projection;
@@ -176,13 +176,8 @@ fn run<'a>(
 ) -> (Tally<'a>, ParityCheck) {
     let pending = confirmed.map_or(&[][..], |confirmed| &confirmed.pending);
     let not_compared = conditions::not_compared(observed, wanted, &options.kinds, pending);
-    let mut tally = Tally::new(
-        &options.kinds,
-        &options.ignore,
-        conditions::unknown(observed),
-        confirmed.map(|confirmed| &confirmed.keys),
-    )
-    .with_suspended_rule(suspended_rule(projection.image));
+    let keys = confirmed.map(|confirmed| &confirmed.keys);
+    let mut tally = Tally::new(options, projection.image, conditions::unknown(observed), keys);
     diff(observed, wanted, projection, options).for_kinds_in_parallel(&options.kinds, &mut tally);
     let mut differences: Vec<Difference> = tally.differences.iter().map(Difference::from).collect();
     differences.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));
@@ -221,9 +216,7 @@ pub fn unexplained(
 ) -> Vec<DiffItem> {
     let projection = Projection::new(wanted.replay.image()).sharing_acls(&observed.cluster.acls);
     let unknown = conditions::unknown(&observed);
-    let mut tally = Tally::new(&options.kinds, &options.ignore, unknown, None)
-        .with_suspended_rule(suspended_rule(projection.image))
-        .without_limit();
+    let mut tally = Tally::new(options, projection.image, unknown, None).without_limit();
     let diff = diff(&observed, &wanted, &projection, options);
     if scopes.contains(&Scope::All) {
         diff.for_kinds(&options.kinds, &mut tally);
@@ -233,14 +226,6 @@ pub fn unexplained(
         }
     }
     tally.differences
-}
-
-/// Returns the rule to suspend while ZooKeeper-mode brokers exist: they do not enforce what ZooKeeper cannot
-/// store, such as a DENY ACL.
-fn suspended_rule(image: &MetadataImage) -> Option<Rule> {
-    let mut brokers = image.brokers.values();
-    let has_zk_brokers = brokers.any(|broker| broker.is_migrating_zk_broker);
-    has_zk_brokers.then_some(Rule::NotRepresentable)
 }
 
 fn diff<'a>(

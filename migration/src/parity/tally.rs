@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_metadata::image::MetadataImage;
+
 use super::settle::DifferenceKey;
-use super::{IgnoreList, Totals};
+use super::{CompareOptions, IgnoreList, Totals};
 use crate::diff::{DiffItem, DiffSink, DifferenceKind, Entity, Kind, Rule};
 
 /// Maximum number of differences listed per kind. Further ones are only counted.
@@ -14,7 +16,6 @@ const EXPLAINED_LISTED_MAX: usize = 1_000;
 /// A [`DiffSink`] that classifies and counts differences.
 #[derive(Debug)]
 pub(super) struct Tally<'a> {
-    kinds: &'a BTreeSet<Kind>,
     ignore: &'a IgnoreList,
     unknown: UnreadableData,
     confirmed: Option<&'a BTreeSet<DifferenceKey>>,
@@ -87,31 +88,28 @@ impl UnreadableData {
 }
 
 impl<'a> Tally<'a> {
-    /// Creates a tally for the given kinds.
+    /// Creates a tally for the kinds that `options` selects.
     pub(super) fn new(
-        kinds: &'a BTreeSet<Kind>,
-        ignore: &'a IgnoreList,
+        options: &'a CompareOptions,
+        image: &MetadataImage,
         unknown: UnreadableData,
         confirmed: Option<&'a BTreeSet<DifferenceKey>>,
     ) -> Tally<'a> {
+        // ZooKeeper-mode brokers do not enforce what ZooKeeper cannot store, such as a DENY ACL.
+        let has_zk_brokers = image.brokers.values().any(|broker| broker.is_migrating_zk_broker);
+        let totals = options.kinds.iter().map(|kind| (*kind, Totals::default()));
         Tally {
-            kinds,
-            ignore,
+            ignore: &options.ignore,
             unknown,
             confirmed,
-            suspended: None,
+            suspended: has_zk_brokers.then_some(Rule::NotRepresentable),
             listed_max: LISTED_MAX,
             transient: 0,
-            totals: kinds.iter().map(|kind| (*kind, Totals::default())).collect(),
+            totals: totals.collect(),
             differences: Vec::new(),
             explained: BTreeMap::new(),
             ignored: Vec::new(),
         }
-    }
-
-    /// Treats the differences that this rule explains as unexplained.
-    pub(super) fn with_suspended_rule(self, suspended: Option<Rule>) -> Tally<'a> {
-        Tally { suspended, ..self }
     }
 
     /// Removes the listing limit. An unlisted difference would be mistaken for a resolved one.
@@ -126,7 +124,7 @@ impl<'a> Tally<'a> {
 impl DiffSink for Tally<'_> {
     fn item(&mut self, item: DiffItem) {
         let kind = item.entity.kind();
-        if !self.kinds.contains(&kind) || self.unknown.covers(&item.entity) {
+        if !self.totals.contains_key(&kind) || self.unknown.covers(&item.entity) {
             return;
         }
         let totals = self.totals.entry(kind).or_default();
@@ -188,8 +186,9 @@ mod tests {
 
     #[test]
     fn listing_is_capped_but_count_is_not() {
-        let (kinds, ignore) = (BTreeSet::from([Kind::Topics]), IgnoreList::default());
-        let tally = || Tally::new(&kinds, &ignore, UnreadableData::default(), None);
+        let options = CompareOptions::new(kraft_bridge_protocol::Timestamp(0), [0; 32]);
+        let image = MetadataImage::default();
+        let tally = || Tally::new(&options, &image, UnreadableData::default(), None);
         let listed = |mut tally: Tally<'_>| {
             for number in 0..=LISTED_MAX {
                 let topic = Entity::Topic(number.to_string());
