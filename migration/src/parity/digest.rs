@@ -9,7 +9,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_metadata::acls::Acl;
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
@@ -160,8 +159,10 @@ struct CanonicalHasher {
 }
 
 impl CanonicalHasher {
-    fn tag(&mut self, tag: Tag) {
+    /// Starts an entity with its tag and its text fields.
+    fn entity(&mut self, tag: Tag, texts: &[&str]) {
         self.buffer.push(tag as u8);
+        texts.iter().for_each(|text| self.part(text.as_bytes()));
     }
 
     fn part(&mut self, bytes: &[u8]) {
@@ -185,13 +186,12 @@ impl CanonicalHasher {
     }
 
     fn topic(&mut self, name: &str, id: Option<Uuid>) {
-        self.tag(Tag::Topic);
-        self.part(name.as_bytes());
+        self.entity(Tag::Topic, &[name]);
         self.part(&id.unwrap_or(Uuid::ZERO).0);
     }
 
     fn partition(&mut self, row: &Row<'_>) {
-        self.tag(Tag::Partition);
+        self.entity(Tag::Partition, &[]);
         self.ids(
             [
                 row.id.0,
@@ -229,74 +229,47 @@ impl CanonicalHasher {
 
     fn configs(&mut self, configs: Option<&ConfigMap>, is_secret: fn(&str, &str) -> bool) {
         for (key, value) in configs.into_iter().flatten() {
-            self.tag(Tag::Config);
-            self.part(key.as_bytes());
             // Only the presence of a secret is hashed, not its value.
-            self.part(if is_secret(key, value) {
-                b""
-            } else {
-                value.as_bytes()
-            });
+            let value = if is_secret(key, value) { "" } else { value.as_str() };
+            self.entity(Tag::Config, &[key, value]);
         }
     }
 
     fn broker(&mut self, broker: Option<NodeId>, configs: &ConfigMap) {
         if !configs.is_empty() {
-            self.tag(Tag::Broker);
+            self.entity(Tag::Broker, &[]);
             self.numbers(&[broker.map_or(-1, |id| id.0.into())]);
             self.configs(Some(configs), is_redacted_broker_config);
         }
     }
 
     fn quotas(&mut self, entity: &QuotaEntity, quotas: &BTreeMap<String, f64>) {
-        self.tag(Tag::QuotaEntity);
         // Hash the path, which distinguishes a user named `<default>` from the default entity.
-        self.part(quota_path(entity).as_bytes());
+        self.entity(Tag::QuotaEntity, &[&quota_path(entity)]);
         for (key, value) in quotas {
-            self.tag(Tag::Quota);
-            self.part(key.as_bytes());
+            self.entity(Tag::Quota, &[key]);
             self.part(&value.to_be_bytes());
         }
     }
 
     fn credential(&mut self, user: &str, mechanism: &str, iterations: i32) {
-        self.tag(Tag::Credential);
-        self.part(user.as_bytes());
-        self.part(mechanism.as_bytes());
+        self.entity(Tag::Credential, &[user, mechanism]);
         self.numbers(&[iterations.into()]);
     }
 
     fn acls(&mut self, acls: &Acls) {
         for (pattern, acls) in acls {
-            self.tag(Tag::Resource);
-            for part in [
-                pattern.resource_type.name(),
-                pattern.pattern_type.name(),
-                &pattern.name,
-            ] {
-                self.part(part.as_bytes());
+            let (resource_type, pattern_type) = (pattern.resource_type.name(), pattern.pattern_type.name());
+            self.entity(Tag::Resource, &[resource_type, pattern_type, &pattern.name]);
+            for acl in acls {
+                let (operation, permission) = (acl.operation.name(), acl.permission.name());
+                self.entity(Tag::Acl, &[&acl.principal, &acl.host, operation, permission]);
             }
-            acls.iter().for_each(|acl| self.acl(acl));
-        }
-    }
-
-    fn acl(&mut self, acl: &Acl) {
-        self.tag(Tag::Acl);
-        for part in [
-            &acl.principal,
-            &acl.host,
-            acl.operation.name(),
-            acl.permission.name(),
-        ] {
-            self.part(part.as_bytes());
         }
     }
 
     fn token(&mut self, id: &str, token: &DelegationToken) {
-        self.tag(Tag::Token);
-        for part in [id, &token.owner, &token.requester] {
-            self.part(part.as_bytes());
-        }
+        self.entity(Tag::Token, &[id, &token.owner, &token.requester]);
         let renewers: BTreeSet<&String> = token.renewers.iter().collect();
         self.buffer
             .extend_from_slice(&(renewers.len() as u64).to_be_bytes());
