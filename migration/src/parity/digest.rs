@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_metadata::image;
 use kraft_bridge_metadata::records::LeaderRecovery;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, PartitionEpoch, PartitionId, Uuid};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 use sha2::{Digest, Sha256};
 
 use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
@@ -154,8 +154,6 @@ enum Tag {
 struct CanonicalHasher {
     digest: Sha256,
     buffer: Vec<u8>,
-    /// Scratch buffer, reused because there may be millions of sets.
-    sorted: Vec<NodeId>,
 }
 
 impl CanonicalHasher {
@@ -203,7 +201,9 @@ impl CanonicalHasher {
         );
         self.ids(row.replicas.iter().map(|id| id.0));
         for set in [row.adding, row.removing, row.isr, row.eligible] {
-            self.set(set);
+            let mut sorted: NodeIds = set.iter().copied().collect();
+            sorted.sort_unstable();
+            self.ids(sorted.iter().map(|id| id.0));
         }
         self.buffer.push(row.recovering.into());
         self.flush_if_full();
@@ -212,19 +212,6 @@ impl CanonicalHasher {
     fn ids(&mut self, ids: impl ExactSizeIterator<Item = i32>) {
         self.buffer.extend_from_slice(&(ids.len() as u64).to_be_bytes());
         ids.for_each(|id| self.buffer.extend_from_slice(&id.to_be_bytes()));
-    }
-
-    /// Hashes ids regardless of their order.
-    fn set(&mut self, ids: &[NodeId]) {
-        if ids.is_sorted() {
-            return self.ids(ids.iter().map(|id| id.0));
-        }
-        self.sorted.clear();
-        self.sorted.extend_from_slice(ids);
-        self.sorted.sort_unstable();
-        let sorted = std::mem::take(&mut self.sorted);
-        self.ids(sorted.iter().map(|id| id.0));
-        self.sorted = sorted;
     }
 
     fn configs(&mut self, configs: Option<&ConfigMap>, is_secret: fn(&str, &str) -> bool) {
