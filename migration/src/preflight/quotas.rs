@@ -10,30 +10,18 @@ use crate::legacy::paths::quota_path;
 use crate::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 use crate::znode::sanitizer;
 
+/// Reports invalid IP addresses, and spellings of one address, such as `::1` and `0:0:0:0:0:0:0:1`, that have
+/// different quotas.
 pub(super) fn check(cluster: &LegacyCluster, findings: &mut Findings) {
-    same_address(cluster, findings);
-    for entity in cluster.quotas.keys() {
-        if let QuotaEntity::Ip(QuotaName::Named(address)) = entity
-            && address.parse::<IpAddr>().is_err()
-        {
-            let problem = format!("{address:?} is not an IP address");
-            findings.add(
-                Code::InvalidIpQuota,
-                format!("/config/ips/{}", sanitizer::encode(address)),
-                problem,
-            );
-        }
-    }
-}
-
-/// Reports spellings of one IP address, such as `::1` and `0:0:0:0:0:0:0:1`, that have different quotas.
-fn same_address(cluster: &LegacyCluster, findings: &mut Findings) {
     let mut first_by_address = BTreeMap::new();
     for (entity, quotas) in &cluster.quotas {
         let QuotaEntity::Ip(QuotaName::Named(name)) = entity else {
             continue;
         };
         let Ok(address) = name.parse::<IpAddr>() else {
+            let path = format!("/config/ips/{}", sanitizer::encode(name));
+            let problem = format!("{name:?} is not an IP address");
+            findings.add(Code::InvalidIpQuota, path, problem);
             continue;
         };
         let (first, first_quotas) = *first_by_address
