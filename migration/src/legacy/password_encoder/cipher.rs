@@ -12,38 +12,18 @@ use sha2::{Sha224, Sha256, Sha384, Sha512};
 
 use super::PasswordError;
 
-/// Hash function of PBKDF2.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Hash {
-    Sha1,
-    Sha224,
-    Sha256,
-    Sha384,
-    Sha512,
-}
+/// PBKDF2 with one hash function: derives `key` from the secret.
+pub(super) type DeriveKey = fn(secret: &[u8], salt: &[u8], iterations: u32, key: &mut [u8]);
 
-impl Hash {
-    /// Parses a `keyFactoryAlgorithm`.
-    pub(super) fn from_name(name: &str) -> Result<Hash, PasswordError> {
-        Ok(match name.to_ascii_lowercase().as_str() {
-            "pbkdf2withhmacsha1" => Hash::Sha1,
-            "pbkdf2withhmacsha224" => Hash::Sha224,
-            "pbkdf2withhmacsha256" => Hash::Sha256,
-            "pbkdf2withhmacsha384" => Hash::Sha384,
-            "pbkdf2withhmacsha512" => Hash::Sha512,
-            _ => return Err(PasswordError::Unsupported(name.to_owned())),
-        })
-    }
-
-    /// Derives `key` from the secret with PBKDF2.
-    pub(super) fn derive_key(self, secret: &[u8], salt: &[u8], iterations: u32, key: &mut [u8]) {
-        match self {
-            Hash::Sha1 => pbkdf2_hmac::<Sha1>(secret, salt, iterations, key),
-            Hash::Sha224 => pbkdf2_hmac::<Sha224>(secret, salt, iterations, key),
-            Hash::Sha256 => pbkdf2_hmac::<Sha256>(secret, salt, iterations, key),
-            Hash::Sha384 => pbkdf2_hmac::<Sha384>(secret, salt, iterations, key),
-            Hash::Sha512 => pbkdf2_hmac::<Sha512>(secret, salt, iterations, key),
-        }
+/// Parses a `keyFactoryAlgorithm`.
+pub(super) fn key_factory(name: &str) -> Result<DeriveKey, PasswordError> {
+    match name.to_ascii_lowercase().as_str() {
+        "pbkdf2withhmacsha1" => Ok(pbkdf2_hmac::<Sha1>),
+        "pbkdf2withhmacsha224" => Ok(pbkdf2_hmac::<Sha224>),
+        "pbkdf2withhmacsha256" => Ok(pbkdf2_hmac::<Sha256>),
+        "pbkdf2withhmacsha384" => Ok(pbkdf2_hmac::<Sha384>),
+        "pbkdf2withhmacsha512" => Ok(pbkdf2_hmac::<Sha512>),
+        _ => Err(PasswordError::Unsupported(name.to_owned())),
     }
 }
 

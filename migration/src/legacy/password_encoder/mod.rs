@@ -21,7 +21,7 @@ use std::str::FromStr;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 pub use broker_configs::{decrypt_passwords, is_password};
-use cipher::{Cipher, Hash};
+use cipher::{Cipher, DeriveKey};
 use kraft_bridge_protocol::Secret;
 use sha2::{Digest, Sha512};
 
@@ -96,7 +96,7 @@ impl PasswordEncoder {
 
 fn encode(secret: &Secret<String>, plaintext: &str, salt: &[u8], initialization_vector: [u8; 16]) -> String {
     let mut key = [0; 16];
-    Hash::Sha512.derive_key(secret.0.as_bytes(), salt, ITERATIONS, &mut key);
+    pbkdf2::pbkdf2_hmac::<Sha512>(secret.0.as_bytes(), salt, ITERATIONS, &mut key);
     let encrypted = cipher::encrypt(key, initialization_vector, plaintext.as_bytes());
     format!(
         "keyFactoryAlgorithm:PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,salt:{},\
@@ -116,7 +116,7 @@ pub fn is_encoded(text: &str) -> bool {
 
 /// A parsed encrypted password.
 struct EncodedPassword {
-    hash: Hash,
+    derive_key: DeriveKey,
     cipher: Cipher,
     /// Key length, in bytes.
     key_length: usize,
@@ -151,7 +151,7 @@ impl EncodedPassword {
             return Err(malformed("authenticationTagLength is not 128"));
         }
         Ok(EncodedPassword {
-            hash: Hash::from_name(required(&pairs, "keyFactoryAlgorithm")?)?,
+            derive_key: cipher::key_factory(required(&pairs, "keyFactoryAlgorithm")?)?,
             cipher,
             key_length: key_length / 8,
             salt: bytes(&pairs, "salt")?,
@@ -166,8 +166,7 @@ impl EncodedPassword {
     fn decrypt(&self, secret: &Secret<String>) -> Option<Secret<String>> {
         let mut key = [0; 32];
         let key = &mut key[..self.key_length];
-        self.hash
-            .derive_key(secret.0.as_bytes(), &self.salt, self.iterations, key);
+        (self.derive_key)(secret.0.as_bytes(), &self.salt, self.iterations, key);
         let plaintext = self
             .cipher
             .decrypt(key, &self.initialization_vector, &self.encrypted)?;
