@@ -39,14 +39,6 @@ impl<'a> FindingSink<'a> {
         self.add(Code::Undecodable, format!("malformed payload: {problem}"));
     }
 
-    /// Adds findings that were created elsewhere.
-    pub(super) fn extend(&mut self, findings: Vec<Finding>) {
-        for finding in findings {
-            let path = self.path.to_owned();
-            self.push(Finding { path, ..finding });
-        }
-    }
-
     /// Adds a finding. Beyond the limit, counts it in a final one, which has the severity and the fix of the
     /// most severe among them.
     fn push(&mut self, finding: Finding) {

@@ -247,8 +247,7 @@ impl Decoder {
         let undecrypted = &mut self.cluster.undecrypted_passwords;
         undecrypted.retain(|(owner, _), _| *owner != broker);
         if let Passwords::Decrypt(encoder) = &self.passwords {
-            let findings = decrypt_passwords(broker, &mut configs, encoder.as_ref(), undecrypted);
-            sink.extend(findings);
+            decrypt_passwords(broker, &mut configs, encoder.as_ref(), undecrypted, sink);
         }
         self.cluster.broker_configs.insert(broker, configs);
     }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{PasswordEncoder, PasswordError, is_encoded};
 use crate::legacy::ConfigMap;
-use crate::legacy::paths::broker_config_path;
+use crate::legacy::finding_sink::FindingSink;
 use crate::znode::redacted::REDACTED_SECRET;
 
 /// Suffixes of Kafka's password-typed dynamic configs. A listener prefix can precede them.
@@ -27,19 +27,19 @@ pub fn is_password(key: &str) -> bool {
     PASSWORD_SUFFIXES.iter().any(|suffix| key.ends_with(suffix))
 }
 
-/// Decrypts the passwords in a broker's configs in place and returns the findings. `broker` is `None` for the
+/// Decrypts the passwords in a broker's configs in place and reports the findings. `broker` is `None` for the
 /// cluster-wide default, and `encoder` is `None` if `password.encoder.secret` is unknown.
 ///
 /// A password that cannot be decrypted is moved to `undecrypted` and reported as a blocker. A KRaft broker
 /// would use the ciphertext as the password, so accepting the blocker migrates the cluster without that
 /// config.
-pub fn decrypt_passwords(
+pub(in crate::legacy) fn decrypt_passwords(
     broker: Option<NodeId>,
     configs: &mut ConfigMap,
     encoder: Option<&PasswordEncoder>,
     undecrypted: &mut BTreeMap<(Option<NodeId>, String), Secret<String>>,
-) -> Vec<Finding> {
-    let mut findings = Vec::new();
+    sink: &mut FindingSink<'_>,
+) {
     let mut decrypted_count = 0_usize;
     configs.retain(|key, value| match decrypt(key, value, encoder) {
         Ok(None) => true,
@@ -53,16 +53,15 @@ pub fn decrypt_passwords(
             if !keep {
                 undecrypted.insert((broker, key.clone()), Secret(value.clone()));
             }
-            findings.push(code.at(broker_config_path(broker), problem));
+            sink.add(code, problem);
             keep
         }
     });
     if decrypted_count > 0 {
         let passwords = counted(decrypted_count, "encrypted password", "encrypted passwords");
         let problem = format!("{passwords} will be stored in plaintext");
-        findings.push(Code::PasswordInPlaintext.at(broker_config_path(broker), problem));
+        sink.add(Code::PasswordInPlaintext, problem);
     }
-    findings
 }
 
 /// Returns the plaintext, or `None` if the config is not a password. The error is a finding's code and

@@ -20,7 +20,8 @@ use std::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-pub use broker_configs::{decrypt_passwords, is_password};
+pub(super) use broker_configs::decrypt_passwords;
+pub use broker_configs::is_password;
 use cipher::{Cipher, DeriveKey};
 use kraft_bridge_protocol::Secret;
 use sha2::{Digest, Sha512};

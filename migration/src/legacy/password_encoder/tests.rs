@@ -4,6 +4,8 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::legacy::LegacyCluster;
+use crate::legacy::finding_sink::FindingSink;
+use crate::legacy::paths::broker_config_path;
 use crate::znode::redacted::REDACTED_SECRET;
 
 /// The password `pâss-1`, encrypted with the secret `correct horse` and a short salt.
@@ -22,15 +24,13 @@ fn plaintext(text: &str) -> Result<Secret<String>, PasswordError> {
 }
 
 fn decrypt_broker_passwords(cluster: &mut LegacyCluster, encoder: Option<&PasswordEncoder>) -> Vec<Finding> {
-    let LegacyCluster {
-        broker_configs,
-        undecrypted_passwords: unopened_passwords,
-        ..
-    } = cluster;
-    let findings_by_broker = broker_configs
-        .iter_mut()
-        .map(|(broker, configs)| decrypt_passwords(*broker, configs, encoder, unopened_passwords));
-    findings_by_broker.flatten().collect()
+    let (mut findings, undecrypted) = (Vec::new(), &mut cluster.undecrypted_passwords);
+    for (broker, configs) in &mut cluster.broker_configs {
+        let path = broker_config_path(*broker);
+        let sink = &mut FindingSink::new(&path, &mut findings);
+        decrypt_passwords(*broker, configs, encoder, undecrypted, sink);
+    }
+    findings
 }
 
 #[test]
