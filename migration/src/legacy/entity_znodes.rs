@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_diagnostics::{Code, Finding};
 
+use super::decoder::put;
 use super::finding_sink::FindingSink;
 use super::paths::{quota_path, user_path};
 use super::{LegacyCluster, QuotaEntity, QuotaName, ScramCredential, ScramMechanism, configs, quotas, scram};
@@ -111,27 +112,19 @@ impl EntityZnodes {
 
     /// Updates the model's quotas and credentials of one entity.
     fn resolve(&self, cluster: &mut LegacyCluster, entity: &QuotaEntity) {
-        match self.values(cluster, entity, |znode| &znode.quotas).first() {
-            Some(&(_, quotas)) if !quotas.is_empty() => drop(
-                cluster
-                    .quotas
-                    .insert(entity.clone(), quotas.iter().cloned().collect()),
-            ),
-            _ => drop(cluster.quotas.remove(entity)),
-        }
+        let quotas = self.values(cluster, entity, |znode| &znode.quotas);
+        let quotas = quotas.first().filter(|(_, first)| !first.is_empty());
+        let quotas = quotas.map(|(_, first)| first.iter().cloned().collect());
+        put(&mut cluster.quotas, entity.clone(), quotas);
         let QuotaEntity::User(QuotaName::Named(user)) = entity else {
             return;
         };
         let credentials = self.values(cluster, entity, |znode| &znode.credentials);
+        let credentials = credentials.first().map_or(&[][..], |(_, first)| *first);
         for mechanism in ScramMechanism::ALL {
-            let key = (user.clone(), *mechanism);
-            match credentials
-                .first()
-                .and_then(|(_, first)| first.iter().find(|(other, _)| other == mechanism))
-            {
-                Some((_, credential)) => drop(cluster.scram.insert(key, credential.clone())),
-                None => drop(cluster.scram.remove(&key)),
-            }
+            let found = credentials.iter().find(|(other, _)| other == mechanism);
+            let credential = found.map(|(_, credential)| credential.clone());
+            put(&mut cluster.scram, (user.clone(), *mechanism), credential);
         }
     }
 

@@ -477,7 +477,7 @@ impl ZnodeSink for Decoder {
 }
 
 /// Inserts the decoded value, or removes the previous one if there is none.
-fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
+pub(super) fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
     match decoded {
         Some(value) => drop(map.insert(key, value)),
         None => drop(map.remove(&key)),
