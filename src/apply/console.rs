@@ -1,16 +1,19 @@
-//! The progress output of `apply`, and its one question.
+//! The progress output of `apply`, and its questions.
 
-use std::fmt;
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, IsTerminal, Write};
 use std::path::PathBuf;
+use std::time::Duration;
+use std::{fmt, thread};
 
-use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_diagnostics::{Finding, name_brokers};
+use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::span;
+use kraft_bridge_protocol::text::{counted, span};
 use serde::Serialize;
 
 use super::findings::Findings;
+use super::interrupt;
 use crate::output::{FindingsText, LineWriter, Terminal};
 
 /// Columns before the text of a step, as in `[ 3/12] `.
@@ -63,8 +66,13 @@ impl Console {
         if matches!(event, Event::Findings(findings) if findings.is_empty()) {
             return Ok(());
         }
-        self.lines.line(event)?;
-        self.lines.flush()
+        let written = self.lines.line(event).and_then(|()| self.lines.flush());
+        // Ctrl-C also ends a `tee` that reads stdout, and the restart must still complete.
+        if interrupt::is_requested() {
+            Ok(())
+        } else {
+            written
+        }
     }
 
     /// Prints all findings and the question, and returns true if the answer is `yes`.
@@ -82,10 +90,20 @@ impl Console {
                 ""
             )?;
         }
-        let mut answer = String::new();
-        io::stdin().lock().read_line(&mut answer)?;
-        Ok(answer.trim().eq_ignore_ascii_case("yes"))
+        Ok(read_answer()?.is_some_and(|answer| answer.trim().eq_ignore_ascii_case("yes")))
     }
+}
+
+/// Reads a line from stdin; `None` at its end, or after Ctrl-C, which does not interrupt a read.
+fn read_answer() -> io::Result<Option<String>> {
+    let reader = thread::Builder::new().spawn(|| io::stdin().lines().next().transpose())?;
+    while !reader.is_finished() {
+        if interrupt::is_requested() {
+            return Ok(None);
+        }
+        pause(Duration::from_millis(20));
+    }
+    reader.join().expect("reading a line does not panic")
 }
 
 impl fmt::Display for Event {
@@ -96,6 +114,26 @@ impl fmt::Display for Event {
             }
             Event::Progress(Progress::Waiting(reason)) => (String::new(), format!("waiting: {reason}")),
             Event::Progress(Progress::Warning(text)) => (String::new(), format!("warning: {text}")),
+            Event::Progress(Progress::Restarting(brokers)) => {
+                (String::new(), format!("restarting {}", name_brokers(brokers)))
+            }
+            Event::Progress(Progress::Restarted {
+                brokers,
+                elapsed_ms,
+                remaining,
+                estimated_ms,
+            }) => {
+                let mut text = format!(
+                    "restarted {} in {}",
+                    name_brokers(brokers),
+                    exact_span(*elapsed_ms)
+                );
+                if *remaining > 0 {
+                    let restarts = counted(*remaining, "restart remains", "restarts remain");
+                    text += &format!("; {restarts}, about {}", span(*estimated_ms));
+                }
+                (String::new(), text)
+            }
             Event::Progress(Progress::Finished { elapsed_ms }) => {
                 (String::new(), format!("done in {}", exact_span(*elapsed_ms)))
             }

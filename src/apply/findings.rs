@@ -50,6 +50,11 @@ impl Findings {
         self.step = title.to_owned();
     }
 
+    /// Returns the title of the current step; empty before the first one.
+    pub(super) fn step(&self) -> &str {
+        &self.step
+    }
+
     /// Adds findings to the current step.
     pub(super) fn add(&mut self, node: Option<NodeId>, findings: impl IntoIterator<Item = Finding>) {
         for finding in findings {

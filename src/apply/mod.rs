@@ -14,6 +14,7 @@ mod edits;
 mod executor;
 mod files;
 mod findings;
+mod interrupt;
 mod operations;
 mod preview;
 mod process;
@@ -34,7 +35,7 @@ use anyhow::Context;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
-    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Progress, RevertOperation,
+    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Progress, RevertOperation,
     Sequencer, Task,
 };
 use kraft_bridge_plan::{Node, Plan, Stage};
@@ -54,7 +55,7 @@ use crate::observe::Observer;
 use crate::output::{Output, error_message};
 
 /// Options of [`run`].
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct ApplyOptions {
     /// The executor of node actions.
     pub(crate) executor: ExecutorOptions,
@@ -64,6 +65,8 @@ pub(crate) struct ApplyOptions {
     pub(crate) timeout: Duration,
     /// The timeout of a hook or task.
     pub(crate) hook_timeout: Duration,
+    /// The limits of this run.
+    pub(crate) pace: Pace,
 }
 
 struct Driver<'a> {
@@ -94,15 +97,24 @@ pub(crate) fn run(
 ) -> anyhow::Result<Ending> {
     let (mut driver, sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
-    let ending = driver.drive(goal, sequencer)?;
+    let (own_plan, own_options) = (plan.clone(), options.clone());
+    interrupt::install(
+        move || match Summary::new(&Ending::Paused, &own_plan, goal, &own_options) {
+            Ok(summary) => summary.to_string(),
+            Err(error) => plain_text(&error),
+        },
+    )?;
+    let ending = driver
+        .drive(goal, sequencer)
+        .map_err(|error| match driver.console.findings.step() {
+            "" => error,
+            step => error.context(format!("stopped at this step: {step}")),
+        })?;
     driver.console.print_new_findings()?;
-    driver.console.lines.line(&Summary {
-        ending: &ending,
-        plan,
-        goal,
-        revert: sequencer::position(&plan.manifest, driver.journal.entries())?.revert,
-        executor: &options.executor,
-    })?;
+    driver
+        .console
+        .lines
+        .line(&Summary::new(&ending, plan, goal, options)?)?;
     driver.console.lines.flush()?;
     Ok(ending)
 }
@@ -130,7 +142,8 @@ impl<'a> Driver<'a> {
                 is_confirmed: options.is_confirmed,
                 ..sequencer::Options::default()
             },
-        )?;
+        )?
+        .with_pace(options.pace.clone())?;
         let release = match goal {
             Goal::Revert(release) => Some(release),
             _ => sequencer::position(&plan.manifest, journal.entries())?
@@ -180,6 +193,9 @@ impl<'a> Driver<'a> {
                 .take()
                 .expect("the last effect of a step exits or has an input");
             let now = Timestamp(start.0.saturating_add(clock.elapsed().as_millis().try_into()?));
+            if interrupt::is_requested() {
+                sequencer.interrupt();
+            }
             for effect in sequencer.step(now, next) {
                 match effect {
                     Effect::Record(entry) => self.journal.append(entry)?,

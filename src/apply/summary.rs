@@ -4,37 +4,59 @@ use std::fmt;
 
 use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_plan::sequencer::{Ending, Goal, RevertState};
+use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
 use kraft_bridge_plan::{Method, Plan};
 use serde::Serialize;
 
 use super::console::exact_span;
-use super::executor::{ExecutorOptions, quoted};
-use super::{files, revert};
+use super::executor::quoted;
+use super::{ApplyOptions, files, revert};
+use crate::journal;
 use crate::output::{Diagnostic, Terminal};
 
 /// The result of a run.
 #[derive(Debug, Serialize)]
 pub(super) struct Summary<'a> {
-    pub(super) ending: &'a Ending,
+    ending: &'a Ending,
     #[serde(skip)]
-    pub(super) plan: &'a Plan,
+    plan: &'a Plan,
     #[serde(skip)]
-    pub(super) goal: Goal,
-    /// The revert according to the journal, at the end of the run.
+    goal: Goal,
+    /// The progress according to the journal, at the end of the run.
     #[serde(skip)]
-    pub(super) revert: Option<RevertState>,
+    position: Position,
     #[serde(skip)]
-    pub(super) executor: &'a ExecutorOptions,
+    options: &'a ApplyOptions,
 }
 
-impl Summary<'_> {
+impl<'a> Summary<'a> {
+    /// Creates the summary of a run that has ended.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the journal cannot be read.
+    pub(super) fn new(
+        ending: &'a Ending,
+        plan: &'a Plan,
+        goal: Goal,
+        options: &'a ApplyOptions,
+    ) -> anyhow::Result<Summary<'a>> {
+        let position = position(&plan.manifest, &journal::read(plan)?)?;
+        Ok(Summary {
+            ending,
+            plan,
+            goal,
+            position,
+            options,
+        })
+    }
+
     fn apply_command(&self) -> String {
-        format!(
-            "`kraft-bridge apply {}{}`",
-            quoted(&self.plan.path),
-            self.executor.arguments()
-        )
+        let mut arguments = self.options.executor.arguments();
+        if let seconds @ 1.. = self.options.pace.interval.as_secs() {
+            arguments += &format!(" --interval {seconds}s");
+        }
+        format!("`kraft-bridge apply {}{arguments}`", quoted(&self.plan.path))
     }
 
     fn rollback_command(&self) -> String {
@@ -91,7 +113,7 @@ impl Summary<'_> {
             "continue",
             self.revert_command(&format!(" --to {release} --apply")),
         );
-        match self.revert {
+        match self.position.revert {
             None => diagnostic.line("note", "the cluster was not changed"),
             Some(state) if state.is_past_undo => diagnostic.line("undo", "no longer possible"),
             Some(_) => diagnostic
@@ -124,34 +146,57 @@ impl Summary<'_> {
     }
 
     fn paused(&self) -> Diagnostic {
-        if let Goal::Revert(release) = self.goal {
-            return self.revert_options(Diagnostic::warning("the revert is paused"), release);
-        }
-        let state = match self.plan.manifest.method {
-            Method::Offline => {
-                "the brokers are stopped, so the cluster is DOWN until you continue or roll back"
-            }
-            Method::Online => "the cluster is in dual write, and can stay there as long as you like",
+        let (position, manifest) = (&self.position, &self.plan.manifest);
+        let place = match (self.goal, &position.next) {
+            (Goal::Revert(_), _) => "the revert is paused",
+            (Goal::UndoRevert, _) => "the undo is paused",
+            (Goal::RollBack, _) => "the rollback is paused",
+            _ if position.is_finalize_in_doubt => "paused while finalizing, which may have succeeded",
+            _ if position.is_at_confirmation => "paused at the last point of rollback",
+            (_, Some(step)) => &format!("paused at step {}: {step}", position.finished + 1),
+            (_, None) => "paused",
         };
-        Diagnostic::warning(format!("paused at the last point of rollback; {state}"))
-            .line("continue", self.apply_command())
-            .line("roll back", self.rollback_command())
+        let is_in_dual_write =
+            self.goal == Goal::Migrate && position.is_at_confirmation && !position.is_finalize_in_doubt;
+        let state = match manifest.method {
+            _ if manifest.brokers().all(|node| position.down.contains(&node.id)) => {
+                "; the brokers are stopped, so the cluster is DOWN"
+            }
+            Method::Online if is_in_dual_write => {
+                "; the cluster is in dual write, and can stay there as long as you like"
+            }
+            _ => "",
+        };
+        self.with_commands(
+            Diagnostic::warning(format!("{place}{state}")),
+            "",
+            !position.is_past_rollback,
+        )
     }
 
-    fn failed(&self, step: &str, can_roll_back: bool) -> Diagnostic {
-        let failed = Diagnostic::error(format!("stopped at this step: {step}"));
-        let retry = |command| format!("fix the problem, then run {command}");
+    /// Adds the nodes that are down, and the commands that continue and reverse an unfinished run.
+    fn with_commands(&self, diagnostic: Diagnostic, first: &str, can_roll_back: bool) -> Diagnostic {
+        let nodes = self
+            .position
+            .down
+            .iter()
+            .filter_map(|id| self.plan.manifest.node(*id));
+        let down = nodes
+            .map(|node| format!("node {} on {}", node.id, node.host))
+            .join(", ");
+        let diagnostic = diagnostic.lines("not ready", Some(down).filter(|down| !down.is_empty()));
+        let retry = |command| format!("{first}{command}");
         let rollback = match self.goal {
-            Goal::Revert(release) => return self.revert_options(failed, release),
-            Goal::UndoRevert => return failed.line("continue", retry(self.revert_command(" --undo"))),
-            Goal::RollBack => return failed.line("continue", retry(self.rollback_command())),
+            Goal::Revert(release) => return self.revert_options(diagnostic, release),
+            Goal::UndoRevert => return diagnostic.line("continue", retry(self.revert_command(" --undo"))),
+            Goal::RollBack => return diagnostic.line("continue", retry(self.rollback_command())),
             Goal::Migrate if can_roll_back => self.rollback_command(),
             Goal::Migrate => format!(
                 "no longer possible; {} checks a return to ZooKeeper with an outage",
                 self.revert_command("")
             ),
         };
-        failed
+        diagnostic
             .line("continue", retry(self.apply_command()))
             .line("roll back", rollback)
     }
@@ -185,7 +230,8 @@ impl fmt::Display for Summary<'_> {
                 for line in problem.lines() {
                     f.write_str(&Terminal::PLAIN.paragraph(line))?;
                 }
-                self.failed(step, *can_roll_back)
+                let failed = Diagnostic::error(format!("stopped at this step: {step}"));
+                self.with_commands(failed, "fix the problem, then run ", *can_roll_back)
             }
         };
         write!(f, "\n{}", diagnostic.to_string().trim_end())

@@ -1,11 +1,12 @@
 //! `kraft-bridge apply`, and the options that `finalize PLAN`, `rollback PLAN` and `revert` share with it.
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Ending, Goal};
+use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
 
 use super::Outcome;
 use super::plan_args::{AcceptArgs, PlanArgs};
@@ -22,6 +23,8 @@ const HOOK_TIMEOUT: &str = "10m";
 /// rollback. Any other answer than `yes` pauses the migration there. After a pause, a failure or a crash, run the
 /// command again to resume, or run `rollback PLAN`.
 ///
+/// Ctrl-C completes the current restart and pauses. A second Ctrl-C exits at once, and names the nodes that are down.
+///
 /// The executor defaults to that of the last run. Without one, the command prints each node to stop or start, and
 /// waits until you have done so.
 ///
@@ -33,6 +36,15 @@ pub(crate) struct Apply {
     /// Pass the last point of rollback without asking.
     #[arg(long)]
     yes: bool,
+    /// Online: pause after this number of broker restarts.
+    #[arg(long, value_name = "N")]
+    limit: Option<NonZeroUsize>,
+    /// Pause before this step of the runbook: its number, or a part of its title.
+    #[arg(long, value_name = "STEP")]
+    until: Option<String>,
+    /// Online: wait this long between two broker restarts.
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    interval: Option<Duration>,
     #[command(flatten)]
     executor: ExecutorArgs,
 }
@@ -67,9 +79,19 @@ pub(super) struct ExecutorArgs {
 
 impl Apply {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        self.executor
-            .resume(&self.plan.load()?, Goal::Migrate, self.yes, out)
+        let plan = self.plan.load()?;
+        let mut options = self.executor.or_last_used(&plan, self.yes)?;
+        options.pace = Pace {
+            limit: self.limit,
+            until: self.until,
+            interval: self.interval.unwrap_or_default(),
+        };
+        apply::run(&plan, Goal::Migrate, &options, out).map(outcome)
     }
+}
+
+fn outcome(ending: Ending) -> Outcome {
+    Outcome::from_success(!matches!(ending, Ending::Paused | Ending::Failed { .. }))
 }
 
 impl Preview {
@@ -106,11 +128,7 @@ impl ExecutorArgs {
         is_confirmed: bool,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
-        let ending = apply::run(plan, goal, &self.or_last_used(plan, is_confirmed)?, out)?;
-        Ok(Outcome::from_success(!matches!(
-            ending,
-            Ending::Paused | Ending::Failed { .. }
-        )))
+        apply::run(plan, goal, &self.or_last_used(plan, is_confirmed)?, out).map(outcome)
     }
 
     /// Performs and prints the dry run of [`ExecutorArgs::resume`].
@@ -142,6 +160,7 @@ impl ExecutorArgs {
             is_confirmed,
             timeout: self.timeout,
             hook_timeout: self.hook_timeout,
+            pace: Pace::default(),
         })
     }
 

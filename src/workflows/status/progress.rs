@@ -97,7 +97,9 @@ mod tests {
                 goal,
                 is_at_confirmation: false,
                 is_past_rollback: false,
+                is_finalize_in_doubt: false,
                 running: [].into(),
+                down: Vec::new(),
                 revert: None,
             };
             Progress::new(position, "p", " --hook h")

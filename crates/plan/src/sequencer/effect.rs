@@ -126,6 +126,19 @@ pub enum Progress {
     Waiting(String),
     /// A consequence of the next action.
     Warning(String),
+    /// These brokers are stopped next, in a rolling restart.
+    Restarting(Vec<NodeId>),
+    /// Brokers are back in their ISRs after a restart.
+    Restarted {
+        /// The brokers.
+        brokers: Vec<NodeId>,
+        /// The duration of the restart and of its gates, in milliseconds.
+        elapsed_ms: i64,
+        /// The number of broker restarts until the goal.
+        remaining: usize,
+        /// Their duration with the intervals, in milliseconds, at the average of this run.
+        estimated_ms: i64,
+    },
     /// The step has finished.
     Finished {
         /// Its duration in this run, in milliseconds.
@@ -154,7 +167,7 @@ pub enum Ending {
     RevertUndone,
     /// A dry run has passed its checks and gates.
     Checked,
-    /// The operator did not confirm the point of no return, or the outage of a revert.
+    /// The operator has declined a confirmation, or has limited or interrupted the run.
     Paused,
     /// A gate timed out, an action failed, or the cluster does not match the journal.
     Failed {

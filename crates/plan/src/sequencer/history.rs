@@ -127,6 +127,18 @@ impl History {
         self.processes.get(&node).copied().unwrap_or(Process::Stopped)
     }
 
+    /// Returns the nodes that have run and are not ready.
+    pub(super) fn down(&self, manifest: &Manifest) -> Vec<NodeId> {
+        let have_run = manifest
+            .nodes
+            .iter()
+            .filter(|node| node.broker.is_some() || self.may_have_run(node.id));
+        have_run
+            .map(|node| node.id)
+            .filter(|&id| self.process(id) != Process::Ready)
+            .collect()
+    }
+
     /// Returns true if the last start of `node` was with `setup`.
     pub(super) fn has_launch(&self, node: NodeId, setup: Setup) -> bool {
         self.launches.get(&node) == Some(&setup.launch(node))

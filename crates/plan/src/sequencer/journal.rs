@@ -110,6 +110,14 @@ pub enum Rejection {
     /// A broker ran during the outage of an offline migration.
     #[error("{0}")]
     CaptureInvalid(String),
+    /// [`Pace::until`](super::Pace::until) does not name one of the remaining steps.
+    #[error("--until names {problem}; omit it, or pass the number of a remaining step{remaining}")]
+    Until {
+        /// What it names instead.
+        problem: &'static str,
+        /// The remaining steps, each on a new line.
+        remaining: String,
+    },
     /// The plan needs steps that the sequencer does not have.
     #[error("the plan cannot be applied: {0}")]
     Unsupported(&'static str),
@@ -142,8 +150,12 @@ pub struct Position {
     pub is_at_confirmation: bool,
     /// True if the journal shows that a rollback is impossible. False if the outcome of `finalize` is unknown.
     pub is_past_rollback: bool,
+    /// True if a request to finalize has an unknown outcome.
+    pub is_finalize_in_doubt: bool,
     /// The last launch of each node. A controller that was never started is missing.
     pub running: BTreeMap<NodeId, Launch>,
+    /// The nodes that the plan has stopped or started, and that have not been ready since.
+    pub down: Vec<NodeId>,
     /// The revert; `None` unless the goal is a revert or its undo.
     pub revert: Option<RevertState>,
 }
@@ -162,6 +174,8 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
         goal: history.goal(),
         is_at_confirmation: history.procedure().is_at_confirmation(),
         is_past_rollback: history.is_past_rollback(),
+        is_finalize_in_doubt: history.is_finalize_in_doubt(),
+        down: history.down(manifest),
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,
     })

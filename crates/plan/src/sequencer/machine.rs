@@ -14,6 +14,7 @@ use super::header::Header;
 use super::history::History;
 use super::journal::Event;
 use super::mismatch::{Mismatch, stale_capture};
+use super::pace::{Pace, Pacer};
 use super::preconditions::Preconditions;
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::Step;
@@ -75,6 +76,7 @@ pub struct Sequencer {
     programs_checked_at: Option<usize>,
     /// True if producers may have started since the transactions were checked.
     are_transactions_stale: bool,
+    pacer: Pacer,
     compared: Compared,
     preconditions: Preconditions,
     pending: Pending,
@@ -124,6 +126,7 @@ impl Sequencer {
             programs_checked_at: None,
             // A resumed revert repeats its check, unless it has already stopped brokers.
             are_transactions_stale: goal == Goal::Migrate,
+            pacer: Pacer::default(),
             compared: Compared::default(),
             preconditions: Preconditions {
                 has_paused: !journal.is_empty(),
@@ -145,6 +148,21 @@ impl Sequencer {
         self.is_dry_run = true;
         self.options.timeout = self.options.timeout.into_iter().chain([DRY_RUN_TIMEOUT]).min();
         self
+    }
+
+    /// Limits this run.
+    ///
+    /// # Errors
+    ///
+    /// [`Rejection`], if the pace does not fit the remaining steps.
+    pub fn with_pace(mut self, pace: Pace) -> Result<Sequencer, Rejection> {
+        self.pacer = Pacer::new(pace, &self.manifest, &self.history)?;
+        Ok(self)
+    }
+
+    /// Makes the run pause before its next action, or after the restart that is in progress.
+    pub fn interrupt(&mut self) {
+        self.pacer.is_interrupted = true;
     }
 
     /// Returns the titles of the steps that remain.
@@ -202,6 +220,10 @@ impl Sequencer {
 
     /// Makes decisions from one observation, until one of them needs an input or a gate is closed.
     fn advance(&mut self, observation: &Observation) -> Gate {
+        if self.pacer.is_interrupted && !self.has_begun {
+            self.effects.push(Effect::Exit(Ending::Paused));
+            return Ok(());
+        }
         if let Some(mismatch) = self.mismatch(observation)? {
             self.reject(mismatch);
             return Ok(());
@@ -210,6 +232,9 @@ impl Sequencer {
             self.begin();
         }
         while let Some(step) = self.history.step() {
+            if self.keep_pace(observation).is_break() {
+                return Ok(());
+            }
             self.announce(step);
             if self.history.is_program_check_due(step, self.programs_checked_at) {
                 self.programs_checked_at = Some(self.history.procedure().next);
@@ -221,12 +246,28 @@ impl Sequencer {
                 self.check(check);
                 return Ok(());
             }
-            if self.carry_out(step, decision).is_break() {
+            if self.carry_out(step, decision, observation).is_break() {
                 return Ok(());
             }
         }
         self.exit();
         Ok(())
+    }
+
+    /// Breaks if the run pauses here, or waits for the interval between two restarts.
+    fn keep_pace(&mut self, observation: &Observation) -> ControlFlow<()> {
+        let situation = self.situation(observation);
+        if self.pacer.is_pause_due(&situation) {
+            self.effects.push(Effect::Exit(Ending::Paused));
+        } else if let Some(rest) = self.pacer.remaining_interval(&situation) {
+            (self.progress_at, self.are_transactions_stale) = (self.now, true);
+            self.report_wait("the interval between two restarts has not passed".to_owned());
+            self.pending = Pending::Sleep(Scope::Nodes);
+            self.effects.push(Effect::Sleep(rest.min(RETRY_INTERVAL)));
+        } else {
+            return ControlFlow::Continue(());
+        }
+        ControlFlow::Break(())
     }
 
     /// Returns the reason why the run must not continue on this cluster. Before the run begins, waits until the
@@ -304,9 +345,12 @@ impl Sequencer {
     }
 
     /// Breaks if the decision ends the run or needs an input.
-    fn carry_out(&mut self, step: Step, decision: Decision) -> ControlFlow<()> {
+    fn carry_out(&mut self, step: Step, decision: Decision, observation: &Observation) -> ControlFlow<()> {
         match decision {
             Decision::Execute(action, warnings) => {
+                if let (Step::RestartBrokers(_), Action::Stop(brokers)) = (step, &action) {
+                    self.report(Progress::Restarting(brokers.clone()));
+                }
                 self.execute(action, warnings);
                 return ControlFlow::Break(());
             }
@@ -323,8 +367,14 @@ impl Sequencer {
             Decision::Record(Event::Finalized) => self.finish(Event::Finalized),
             Decision::Record(event) => {
                 self.done.has_ordered |= matches!(event, Event::Ordered(_));
-                self.record(event);
+                self.record(event.clone());
                 self.note_progress();
+                if let (Step::RestartBrokers(_), Event::Ready { nodes }) = (step, event) {
+                    let remaining = self.situation(observation).remaining_restarts();
+                    let since = self.step_since.unwrap_or(self.now);
+                    let restarted = self.pacer.count_restart(nodes, remaining, since, self.now);
+                    self.report(restarted);
+                }
             }
         }
         ControlFlow::Continue(())
@@ -516,14 +566,7 @@ impl Sequencer {
             let waited = span(self.now.0.saturating_sub(self.progress_at.0));
             return self.fail(format!("timed out after {waited}: {reason}"));
         }
-        // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
-        let is_due = |(last, at): &(String, Timestamp)| {
-            last.lines().next() != reason.lines().next() && elapsed(*at, self.now) >= REPORT_INTERVAL
-        };
-        if self.reason.as_ref().is_none_or(is_due) {
-            self.reason = Some((reason.clone(), self.now));
-            self.report(Progress::Waiting(reason));
-        }
+        self.report_wait(reason);
         if !lookups.is_empty() && waited >= LOOKUP_DELAY {
             self.pending = Pending::FindProcesses(lookups.clone());
             return self.effects.push(Effect::FindProcesses(lookups));
@@ -533,6 +576,17 @@ impl Sequencer {
         let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
         self.pending = Pending::Sleep(scope);
         self.effects.push(Effect::Sleep(interval));
+    }
+
+    fn report_wait(&mut self, reason: String) {
+        // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
+        let is_due = |(last, at): &(String, Timestamp)| {
+            last.lines().next() != reason.lines().next() && elapsed(*at, self.now) >= REPORT_INTERVAL
+        };
+        if self.reason.as_ref().is_none_or(is_due) {
+            self.reason = Some((reason.clone(), self.now));
+            self.report(Progress::Waiting(reason));
+        }
     }
 
     fn observe(&mut self, scope: Scope) {

@@ -13,8 +13,8 @@ use crate::restart::RestartPoint;
 use crate::sequencer::situation::LATE_EFFECT_PERIOD;
 use crate::sequencer::step::Group;
 use crate::sequencer::{
-    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
-    RevertTask, Scope, Sequencer, Task,
+    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Pace, Progress,
+    Rejection, RevertTask, Scope, Sequencer, Task,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -82,6 +82,9 @@ pub(super) struct Driver {
     pub(super) failing_check: Option<Check>,
     /// The options of each run, except for the timeout.
     pub(super) options: Options,
+    pub(super) pace: Pace,
+    /// The index in `effects` during which the operator presses Ctrl-C.
+    pub(super) interrupt_after: Option<usize>,
     /// Actions that take effect later, in order.
     delayed: VecDeque<(i64, Action, Context)>,
     context: Context,
@@ -107,6 +110,8 @@ impl Driver {
             missing_program: None,
             failing_check: None,
             options: Options::default(),
+            pace: Pace::default(),
+            interrupt_after: None,
             delayed: VecDeque::new(),
             context: Context::default(),
             has_injected_fault: false,
@@ -145,7 +150,8 @@ impl Driver {
             timeout,
             ..self.options
         };
-        let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, options)?;
+        let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, options)?
+            .with_pace(self.pace.clone())?;
         if self.is_dry_run {
             sequencer = sequencer.dry_run();
         }
@@ -157,6 +163,13 @@ impl Driver {
         };
         let mut input = Some(Input::Begin);
         while let Some(next) = input.take() {
+            if self
+                .interrupt_after
+                .take_if(|index| *index < self.effects.len())
+                .is_some()
+            {
+                sequencer.interrupt();
+            }
             let mut effects = sequencer.step(Timestamp(self.cluster.now), next);
             let is_last = |effect: &Effect| !matches!(effect, Effect::Record(_) | Effect::Report(_));
             assert_eq!(effects.iter().position(is_last), Some(effects.len() - 1));

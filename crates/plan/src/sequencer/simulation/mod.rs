@@ -11,6 +11,7 @@ mod faults;
 mod journals;
 mod mismatches;
 mod mutants;
+mod pace;
 mod preconditions;
 mod procedures;
 mod processes;

@@ -1,0 +1,155 @@
+//! The operator's pace: where a run pauses, how long it waits between restarts, and how long the rest will take.
+
+use std::num::NonZeroUsize;
+use std::time::Duration;
+
+use itertools::Itertools;
+use kraft_bridge_protocol::{NodeId, Timestamp};
+
+use super::history::{History, Process};
+use super::situation::{Situation, elapsed};
+use super::step::{Group, Step};
+use super::{Progress, Rejection};
+use crate::{Manifest, Method};
+
+/// The limits of one run. The default has none.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Pace {
+    /// The number of broker restarts after which the run pauses.
+    pub limit: Option<NonZeroUsize>,
+    /// The step before which the run pauses: its number, or a part of its title.
+    pub until: Option<String>,
+    /// The time from the end of one broker's restart to the next stop.
+    pub interval: Duration,
+}
+
+/// The state of a run's [`Pace`].
+#[derive(Debug, Default)]
+pub(super) struct Pacer {
+    pace: Pace,
+    /// The index of the step that [`Pace::until`] names.
+    until: Option<usize>,
+    pub(super) is_interrupted: bool,
+    /// The number of broker restarts that this run has completed, and their total duration in milliseconds.
+    restarts: usize,
+    restarts_ms: i64,
+    /// The time at which the last of them ended.
+    last_ready: Option<Timestamp>,
+}
+
+impl Pacer {
+    pub(super) fn new(pace: Pace, manifest: &Manifest, history: &History) -> Result<Pacer, Rejection> {
+        if manifest.method == Method::Offline && (pace.limit.is_some() || !pace.interval.is_zero()) {
+            return Err(Rejection::Unsupported(
+                "an offline migration stops all brokers together; omit --limit and --interval",
+            ));
+        }
+        let until = pace.until.as_ref().map(|name| find_step(name, manifest, history));
+        Ok(Pacer {
+            until: until.transpose()?,
+            pace,
+            ..Pacer::default()
+        })
+    }
+
+    /// Returns true if the run pauses instead of making its next decision.
+    pub(super) fn is_pause_due(&self, situation: &Situation<'_>) -> bool {
+        let history = situation.history;
+        let is_at_limit = self.pace.limit.is_some_and(|limit| self.restarts >= limit.get())
+            // A step whose last restart reaches the limit is still recorded as finished.
+            && situation.restarts_in_step() != Some(0);
+        let is_at_step = self.until.is_some_and(|index| history.procedure().next >= index);
+        (self.is_interrupted || is_at_limit || is_at_step) && !situation.is_restarting()
+    }
+
+    /// Returns the rest of the interval, if a restart is next.
+    pub(super) fn remaining_interval(&self, situation: &Situation<'_>) -> Option<Duration> {
+        let waited = elapsed(self.last_ready?, situation.now);
+        (situation.restarts_in_step()? > 0 && waited < self.pace.interval)
+            .then(|| self.pace.interval - waited)
+    }
+
+    /// Counts a restart that has just ended in a step that began at `step_since`, and returns its report.
+    pub(super) fn count_restart(
+        &mut self,
+        brokers: Vec<NodeId>,
+        remaining: usize,
+        step_since: Timestamp,
+        now: Timestamp,
+    ) -> Progress {
+        let interval_ms = i64::try_from(self.pace.interval.as_millis()).unwrap_or(i64::MAX);
+        let allowed_at = self
+            .last_ready
+            .replace(now)
+            .map_or(0, |at| at.0.saturating_add(interval_ms));
+        let elapsed_ms = now.0.saturating_sub(allowed_at.max(step_since.0));
+        self.restarts += brokers.len();
+        self.restarts_ms += elapsed_ms;
+        let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
+        let each_ms = (self.restarts_ms / count(self.restarts)).saturating_add(interval_ms);
+        Progress::Restarted {
+            brokers,
+            elapsed_ms,
+            remaining,
+            estimated_ms: each_ms.saturating_mul(count(remaining)),
+        }
+    }
+}
+
+/// Returns the index of the step that `name` stands for. It depends on all steps, so that repeating a command never
+/// runs to a later step with the same title.
+fn find_step(name: &str, manifest: &Manifest, history: &History) -> Result<usize, Rejection> {
+    let procedure = history.procedure();
+    let titles = procedure
+        .steps
+        .iter()
+        .map(|step| step.title(manifest))
+        .enumerate();
+    let matches = |(index, title): &(usize, String)| match name.parse::<usize>() {
+        Ok(number) => number == index + 1,
+        Err(_) => title.to_lowercase().contains(&name.to_lowercase()),
+    };
+    let problem = match titles.clone().filter(matches).at_most_one() {
+        Ok(Some((index, _))) if index >= procedure.next => return Ok(index),
+        Ok(Some(_)) => "a step that has already run",
+        Ok(None) => "no step",
+        Err(_) => "several steps",
+    };
+    let mut remaining = titles
+        .skip(procedure.next)
+        .map(|(index, title)| format!("\n{:3}. {title}", index + 1));
+    Err(Rejection::Until {
+        problem,
+        remaining: remaining.join(""),
+    })
+}
+
+impl Situation<'_> {
+    /// Returns true if this run has begun a start or a restart whose nodes are not ready yet.
+    fn is_restarting(&self) -> bool {
+        let is_outage = matches!(
+            self.history.step(),
+            Some(Step::StopBrokers | Step::StopControllers)
+        );
+        let mut handled = self.done.stopped.union(&self.done.started);
+        !is_outage && handled.any(|&node| self.history.process(node) != Process::Ready)
+    }
+
+    /// Returns the number of brokers that the current step has yet to restart; `None` if it restarts none.
+    fn restarts_in_step(&self) -> Option<usize> {
+        let Step::RestartBrokers(setup) = self.history.step()? else {
+            return None;
+        };
+        let brokers = Group::Brokers.nodes(self.manifest);
+        Some(brokers.filter(|node| !self.is_restarted(node.id, setup)).count())
+    }
+
+    /// Returns the number of broker restarts until the goal.
+    pub(super) fn remaining_restarts(&self) -> usize {
+        let later = self.history.remaining().iter().skip(1);
+        let rounds = later
+            .filter(|step| matches!(step, Step::RestartBrokers(_)))
+            .count();
+        self.restarts_in_step().unwrap_or(0) + rounds * self.manifest.brokers().count()
+    }
+}

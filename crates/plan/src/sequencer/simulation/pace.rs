@@ -1,0 +1,160 @@
+//! Runs that the operator limits, slows down or interrupts.
+
+use std::num::NonZeroUsize;
+use std::time::Duration;
+
+use itertools::Itertools;
+
+use super::Scenario;
+use super::driver::Driver;
+use super::dry_runs::REVERT;
+use super::procedures::migrated;
+use crate::Method;
+use crate::sequencer::journal::Event;
+use crate::sequencer::{Action, Effect, Ending, Goal, Position, Progress, position};
+
+fn online() -> Driver {
+    Driver::new(&Scenario::standard(Method::Online), 1)
+}
+
+impl Driver {
+    fn position(&self) -> Position {
+        position(&self.cluster.manifest, &self.journal).unwrap()
+    }
+
+    fn stops(&self) -> usize {
+        self.executed()
+            .filter(|action| matches!(action, Action::Stop(_)))
+            .count()
+    }
+
+    fn are_brokers_serving(&self) -> bool {
+        self.cluster
+            .manifest
+            .brokers()
+            .all(|node| self.cluster.is_serving(node.id))
+    }
+}
+
+#[test]
+fn limit_pauses_after_that_many_restarts() {
+    for limit in 1..=4 {
+        let mut driver = online();
+        driver.pace.limit = NonZeroUsize::new(limit);
+        for run in 1..=9 / limit {
+            assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+            assert_eq!(driver.stops(), run * limit);
+            assert!(driver.are_brokers_serving());
+        }
+        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    }
+}
+
+#[test]
+fn until_pauses_before_each_step_and_stays_there() {
+    for method in [Method::Offline, Method::Online] {
+        let mut driver = Driver::new(&Scenario::standard(method), 1);
+        for number in (1..=driver.position().total).flat_map(|number| [number; 2]) {
+            driver.pace.until = Some(number.to_string());
+            assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+            assert_eq!(driver.position().finished, number - 1);
+        }
+        driver.pace.until = None;
+        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    }
+}
+
+#[test]
+fn pace_that_cannot_be_kept_is_rejected() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Online));
+    for (until, expected) in [
+        ("migration mode", "already run"),
+        ("0", "no step"),
+        ("99", "no step"),
+        ("verify", "several steps"),
+    ] {
+        driver.pace.until = Some(until.to_owned());
+        let rejection = driver.run(Goal::Migrate).unwrap_err().to_string();
+        assert!(
+            rejection.contains(expected) && rejection.contains("18. Finalize"),
+            "{rejection}"
+        );
+    }
+    let mut offline = Driver::new(&Scenario::standard(Method::Offline), 1);
+    offline.pace.limit = Some(NonZeroUsize::MIN);
+    assert!(offline.run(Goal::Migrate).is_err());
+}
+
+#[test]
+fn interval_separates_the_restarts_and_is_not_part_of_the_timeout() {
+    let mut driver = online();
+    driver.pace.interval = Duration::from_secs(100);
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+
+    let times = driver.journal.iter().filter_map(|entry| match &entry.event {
+        Event::Ready { nodes }
+        | Event::Executing {
+            action: Action::Stop(nodes),
+        } if driver.cluster.is_broker(nodes[0]) => Some(entry.time.0),
+        _ => None,
+    });
+    let gaps = times
+        .skip(1)
+        .tuples()
+        .map(|(ready, stop)| (stop - ready) / 100_000);
+    assert_eq!(gaps.collect_vec(), [1; 8]);
+    let reports = driver.effects.iter().filter_map(|effect| match effect {
+        Effect::Report(Progress::Restarted {
+            remaining,
+            elapsed_ms,
+            estimated_ms,
+            ..
+        }) => {
+            let intervals = i64::try_from(*remaining).unwrap() * 100_000;
+            assert!((1..30_000).contains(elapsed_ms) && (intervals..=2 * intervals).contains(estimated_ms));
+            Some(*remaining)
+        }
+        _ => None,
+    });
+    itertools::assert_equal(reports, (0..9).rev());
+}
+
+#[test]
+fn interruption_completes_the_restart_and_begins_no_other() {
+    let [offline, rolling] = [Method::Offline, Method::Online].map(Scenario::standard);
+    for (mut base, goal, has_outage) in [
+        (online(), Goal::Migrate, false),
+        (Driver::paused(&rolling), Goal::RollBack, false),
+        (Driver::new(&offline, 1), Goal::Migrate, true),
+        (Driver::paused(&offline), Goal::RollBack, true),
+        (migrated(&offline), REVERT, true),
+    ] {
+        base.effects.clear();
+        let mut whole = base.clone();
+        whole.finish(goal);
+        for index in whole
+            .effects
+            .iter()
+            .positions(|effect| matches!(effect, Effect::Execute(_) | Effect::Confirm(_)))
+        {
+            let (mut driver, mut killed) = (base.clone(), base.clone());
+            (driver.interrupt_after, killed.kills) = (Some(index), vec![index + 1]);
+            killed.run(goal).unwrap();
+
+            assert!(!matches!(driver.finish(goal), Ending::Failed { .. }));
+
+            assert_eq!(driver.stops(), killed.stops(), "{goal:?}, {index}");
+            assert!(has_outage || driver.are_brokers_serving(), "{goal:?}, {index}");
+            for node in driver.cluster.manifest.brokers() {
+                assert_eq!(
+                    driver.position().down.contains(&node.id),
+                    !driver.cluster.is_serving(node.id)
+                );
+            }
+            assert!(!matches!(
+                driver.finish(goal),
+                Ending::Paused | Ending::Failed { .. }
+            ));
+        }
+    }
+}
