@@ -31,7 +31,7 @@ pub(super) enum Event {
         config: Option<PathBuf>,
         text: String,
     },
-    /// The question at the last point of rollback, or before the outage of a revert.
+    /// The question of a confirmation.
     Question(String),
     /// The findings of checks. Before the question, those of all steps so far.
     Findings(Vec<Finding>),

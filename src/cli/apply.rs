@@ -33,7 +33,7 @@ const HOOK_TIMEOUT: &str = "10m";
 pub(crate) struct Apply {
     #[command(flatten)]
     plan: PlanArgs,
-    /// Pass the last point of rollback without asking.
+    /// Pass the last point of rollback, and raise the feature levels, without asking.
     #[arg(long)]
     yes: bool,
     /// Online: pause after this number of broker restarts.

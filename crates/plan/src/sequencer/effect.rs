@@ -29,7 +29,7 @@ pub enum Goal {
 pub struct Options {
     /// The timeout of each gate; `None` waits without a limit, for an operator who executes the actions.
     pub timeout: Option<Duration>,
-    /// True if the question was answered in advance, so that the run does not pause there.
+    /// True if the questions were answered in advance, so that the run does not pause there.
     pub is_confirmed: bool,
     /// The largest number of brokers that a rolling restart stops together. The default is one.
     pub restart_size: NonZeroUsize,

@@ -22,7 +22,9 @@ impl History {
     /// is the index of the step at which this run last checked the programs.
     pub(super) fn is_program_check_due(&self, step: Step, checked_at: Option<usize>) -> bool {
         match step {
-            Step::Confirm | Step::ConfirmOutage => checked_at != Some(self.procedure().next),
+            Step::Confirm | Step::ConfirmFeatures | Step::ConfirmOutage => {
+                checked_at != Some(self.procedure().next)
+            }
             Step::StartBrokers(_) if self.can_undo() => checked_at != Some(self.procedure().next),
             _ => checked_at.is_none() && !step.is_check(),
         }

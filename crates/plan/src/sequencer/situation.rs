@@ -99,6 +99,12 @@ impl Situation<'_> {
             Step::Run(task, group) => Ok(self.run(task, group)),
             Step::Await(condition) => self.holds(condition).map(|()| Decision::Finish),
             Step::Confirm => Ok(Decision::Confirm(self.question())),
+            // The first confirmation has shown the findings.
+            Step::ConfirmFeatures if self.options.is_confirmed => Ok(Decision::Finish),
+            Step::ConfirmFeatures => Ok(Decision::Confirm(format!(
+                "Enable the features of Kafka {}? Older brokers cannot join the cluster afterwards.",
+                self.manifest.release
+            ))),
             Step::ConfirmOutage => Ok(Decision::Confirm(self.outage_question())),
             Step::Resume(group) => self.resume(group),
             Step::StopBrokers => self.stop_brokers(),

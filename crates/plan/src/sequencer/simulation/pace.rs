@@ -158,3 +158,17 @@ fn interruption_completes_the_restart_and_begins_no_other() {
         }
     }
 }
+
+#[test]
+fn feature_levels_have_their_own_confirmation() {
+    let mut driver = online();
+    driver.pace.until = Some("feature levels".to_owned());
+    assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+    (driver.pace.until, driver.answer) = (None, false);
+
+    assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+
+    assert!(driver.position().is_past_rollback && !driver.cluster.has_new_features);
+    driver.options.is_confirmed = true;
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+}
