@@ -71,7 +71,7 @@ pub struct LiveBroker {
 }
 
 /// The replication state of a partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionHealth {
     /// `topic-partition`
     pub name: String,
@@ -85,6 +85,10 @@ pub struct PartitionHealth {
     pub min_isr: usize,
     /// The effective `unclean.leader.election.enable`.
     pub allows_unclean_election: bool,
+    /// True while a reassignment adds or removes replicas.
+    pub is_reassigning: bool,
+    /// The lowest replication throttle of its brokers in bytes per second, if its topic has throttled replicas.
+    pub throttle: Option<u64>,
 }
 
 impl Phase {

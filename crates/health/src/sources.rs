@@ -12,6 +12,18 @@ use super::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, version};
 
 type ConfigMap = BTreeMap<String, String>;
 
+/// The topic config that lists throttled replicas, and the broker config with their rate (KIP-73).
+const THROTTLES: [(&str, &str); 2] = [
+    (
+        "leader.replication.throttled.replicas",
+        "leader.replication.throttled.rate",
+    ),
+    (
+        "follower.replication.throttled.replicas",
+        "follower.replication.throttled.rate",
+    ),
+];
+
 /// The values from the brokers' configuration files, which apply unless a dynamic config overrides them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StaticConfig {
@@ -65,14 +77,15 @@ impl StaticConfig {
 }
 
 /// The values that topics inherit from the brokers.
-pub struct BrokerDefaults {
+pub struct BrokerDefaults<'a> {
+    dynamic: BTreeMap<Option<NodeId>, &'a ConfigMap>,
     cluster: StaticConfig,
     brokers: BTreeMap<NodeId, StaticConfig>,
 }
 
-impl BrokerDefaults {
+impl<'a> BrokerDefaults<'a> {
     /// `dynamic` has the configs by broker, and `None` for the cluster-wide default.
-    pub fn new(config: StaticConfig, dynamic: &BTreeMap<Option<NodeId>, &ConfigMap>) -> BrokerDefaults {
+    pub fn new(config: StaticConfig, dynamic: BTreeMap<Option<NodeId>, &'a ConfigMap>) -> BrokerDefaults<'a> {
         let cluster = config.overridden_by(dynamic.get(&None).copied());
         let brokers = dynamic
             .iter()
@@ -80,7 +93,21 @@ impl BrokerDefaults {
         BrokerDefaults {
             cluster,
             brokers: brokers.collect(),
+            dynamic,
         }
+    }
+
+    /// Returns [`PartitionHealth::throttle`].
+    pub fn throttle(&self, topic: Option<&ConfigMap>, replicas: &[NodeId]) -> Option<u64> {
+        let topic = topic?;
+        let value = |id, key: &str| self.dynamic.get(&id)?.get(key);
+        let rate = |id, key| value(Some(id), key).or(value(None, key))?.trim().parse().ok();
+        let active = THROTTLES
+            .iter()
+            .filter(|(list, _)| topic.get(*list).is_some_and(|list| !list.is_empty()));
+        active
+            .flat_map(|&(_, key)| replicas.iter().filter_map(move |&id| rate(id, key)))
+            .min()
     }
 
     /// Returns a partition's effective values. Any replica can become the leader, and any broker the
@@ -104,7 +131,7 @@ impl ClusterHealth {
             "" => Some((None, configs)),
             id => Some((Some(id.parse().ok()?), configs)),
         });
-        let defaults = BrokerDefaults::new(config, &dynamic.collect());
+        let defaults = BrokerDefaults::new(config, dynamic.collect());
         let partitions = image.topics.partitions().map(|(topic, index, partition)| {
             let configs = image.configs.get(ConfigResource::Topic, &topic.name);
             let effective = defaults.effective(configs, &partition.replicas);
@@ -115,6 +142,8 @@ impl ClusterHealth {
                 leader: partition.leader,
                 min_isr: effective.min_isr,
                 allows_unclean_election: effective.allows_unclean_election,
+                is_reassigning: partition.reassignment.is_some(),
+                throttle: defaults.throttle(configs, &partition.replicas),
             }
         });
         ClusterHealth {

@@ -30,6 +30,7 @@ fn cluster(live: &[i32], partitions: &[(&[i32], &[i32], usize)]) -> ClusterHealt
         leader: isr.first().copied().map(NodeId),
         min_isr: *min_isr,
         allows_unclean_election: false,
+        ..PartitionHealth::default()
     });
     ClusterHealth {
         brokers: live.iter().map(|id| (NodeId(*id), broker.clone())).collect(),

@@ -21,12 +21,13 @@ impl LegacyCluster {
             (id, live)
         });
         let dynamic = self.broker_configs.iter().map(|(id, configs)| (*id, configs));
-        let defaults = BrokerDefaults::new(config, &dynamic.collect());
+        let defaults = BrokerDefaults::new(config, dynamic.collect());
         let mut partitions = Vec::new();
         for (name, topic) in self.live_topics() {
+            let configs = self.topic_configs.get(name);
             let assigned = topic.partitions.iter();
             for (index, partition) in assigned.filter(|(_, partition)| !partition.replicas.is_empty()) {
-                let effective = defaults.effective(self.topic_configs.get(name), &partition.replicas);
+                let effective = defaults.effective(configs, &partition.replicas);
                 partitions.push(PartitionHealth {
                     name: format!("{name}-{index}"),
                     replicas: partition.replicas.to_vec(),
@@ -34,6 +35,8 @@ impl LegacyCluster {
                     leader: partition.state.as_ref().and_then(|state| state.leader),
                     min_isr: effective.min_isr,
                     allows_unclean_election: effective.allows_unclean_election,
+                    is_reassigning: partition.reassignment.is_some(),
+                    throttle: defaults.throttle(configs, &partition.replicas),
                 });
             }
         }
@@ -65,6 +68,24 @@ mod tests {
 
     use super::*;
     use crate::testing::Znodes;
+
+    #[test]
+    fn throttle_needs_both_the_topic_config_and_a_rate() {
+        let (cluster, _) = Znodes::parse(
+            r#"
+/brokers/topics/a {"version":2,"partitions":{"0":[1],"1":[1,2]},"adding_replicas":{"1":[2]}}
+/brokers/topics/b {"partitions":{"0":[1,2]}}
+/config/topics/a {"version":1,"config":{"follower.replication.throttled.replicas":"1:2"}}
+/config/brokers/2 {"version":1,"config":{"follower.replication.throttled.rate":"9","leader.replication.throttled.rate":"1"}}
+"#,
+        )
+        .decode();
+        let partitions = cluster.health(StaticConfig::default()).partitions.unwrap();
+        itertools::assert_equal(
+            partitions.iter().map(|p| (p.is_reassigning, p.throttle)),
+            [(false, None), (true, Some(9)), (false, None)],
+        );
+    }
 
     #[test]
     fn health_uses_topic_then_broker_then_static_configs() {

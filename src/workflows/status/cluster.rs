@@ -212,6 +212,7 @@ pub(super) mod tests {
             leader: Some(NodeId(2)),
             min_isr: 1,
             allows_unclean_election: false,
+            ..PartitionHealth::default()
         };
         let leader = ControllerState {
             is_leader: true,

@@ -31,6 +31,7 @@ impl Fixture {
                 leader: None,
                 min_isr: 1,
                 allows_unclean_election: name.starts_with("unclean"),
+                ..PartitionHealth::default()
             };
             fixture.partitions.insert(name.to_owned(), partition);
             for &broker in replicas {

@@ -122,7 +122,7 @@ pub enum Progress {
         /// Its title.
         title: String,
     },
-    /// The reason to wait, such as `broker 2 is not live`. Reported when the reason changes.
+    /// The reason to wait, such as `broker 2 is not live`. Reported when it changes, and every two minutes.
     Waiting(String),
     /// A consequence of the next action.
     Warning(String),

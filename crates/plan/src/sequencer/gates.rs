@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 use kraft_bridge_health::{BrokerMode, ClusterHealth, PartitionHealth, Phase};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_protocol::text::{counted, grouped, short_list};
 
 use super::situation::Situation;
 use super::{ControllerState, Scope};
@@ -185,8 +185,38 @@ impl<'a> Situation<'a> {
                 names.push(&partition.name);
             }
         }
-        let state = format!("not in the ISR of {}", partition_list(&names));
+        let state = format!(
+            "not in the ISR of {}{}",
+            partition_list(&names),
+            self.lag_causes(names)?
+        );
         none_are("broker", lagging, &state).map_err(Wait::for_partitions)
+    }
+
+    /// Returns the reassignments and throttles that delay these partitions, as the end of a sentence.
+    pub(super) fn lag_causes<'n>(&self, names: impl IntoIterator<Item = &'n String>) -> Gate<String> {
+        let names = BTreeSet::from_iter(names);
+        let lagging = self
+            .partitions()?
+            .iter()
+            .filter(|partition| names.contains(&partition.name));
+        let moving = lagging.clone().filter(|partition| partition.is_reassigning);
+        let moving = moving.map(|partition| &partition.name).collect_vec();
+        let mut causes = String::new();
+        if !moving.is_empty() {
+            causes += &format!(
+                "; a reassignment of {} is in progress (`kafka-reassign-partitions --list`)",
+                partition_list(&moving)
+            );
+        }
+        if let Some(rate) = lagging.filter_map(|partition| partition.throttle).min() {
+            causes += &format!(
+                "; replication is throttled to {} bytes/s, so wait, or raise the brokers' \
+                 leader.replication.throttled.rate and follower.replication.throttled.rate",
+                grouped(rate)
+            );
+        }
+        Ok(causes)
     }
 
     /// Returns the partitions without a live leader.

@@ -31,6 +31,8 @@ const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// The shortest interval between reports of one wait, whose reason changes with every partition that catches up.
 const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The interval at which an unchanged reason is repeated, so that a long wait does not look like a hang.
+const REMINDER_INTERVAL: Duration = Duration::from_mins(2);
 /// The time that a wait lasts before processes are looked up, so that a slow connection costs no node task.
 const LOOKUP_DELAY: Duration = Duration::from_secs(2);
 const INTERVAL_MAX: Duration = Duration::from_secs(10);
@@ -581,7 +583,13 @@ impl Sequencer {
     fn report_wait(&mut self, reason: String) {
         // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
         let is_due = |(last, at): &(String, Timestamp)| {
-            last.lines().next() != reason.lines().next() && elapsed(*at, self.now) >= REPORT_INTERVAL
+            let is_new = last.lines().next() != reason.lines().next();
+            elapsed(*at, self.now)
+                >= if is_new {
+                    REPORT_INTERVAL
+                } else {
+                    REMINDER_INTERVAL
+                }
         };
         if self.reason.as_ref().is_none_or(is_due) {
             self.reason = Some((reason.clone(), self.now));

@@ -126,11 +126,12 @@ impl Situation<'_> {
             .restart_risk(&brokers.iter().copied().collect())
             .unwrap_or_default();
         let stopped = named("broker", brokers);
+        let causes = self.lag_causes(&risk.lagging)?;
         require(risk.lagging.is_empty(), || {
             let partitions = partition_list(&risk.lagging);
             format!(
                 "stopping {stopped} would take {partitions} below min.insync.replicas, because other \
-                 replicas are out of sync"
+                 replicas are out of sync{causes}"
             )
         })
         .map_err(Wait::for_partitions)?;

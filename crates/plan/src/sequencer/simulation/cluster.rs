@@ -110,6 +110,7 @@ impl Cluster {
             leader: None,
             min_isr: topic.min_isr,
             allows_unclean_election: topic.allows_unclean_election,
+            ..PartitionHealth::default()
         };
         let brokers = Group::Brokers.ids(&scenario.manifest);
         let mut cluster = Cluster {

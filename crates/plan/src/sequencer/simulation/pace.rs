@@ -4,6 +4,7 @@ use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
@@ -171,4 +172,27 @@ fn feature_levels_have_their_own_confirmation() {
     assert!(driver.position().is_past_rollback && !driver.cluster.has_new_features);
     driver.options.is_confirmed = true;
     assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+}
+
+#[test]
+fn wait_names_the_reassignment_and_its_throttle() {
+    let offline = Driver::new(&Scenario::standard(Method::Offline), 1);
+    for mut driver in [offline, Driver::paused(&Scenario::standard(Method::Online))] {
+        driver
+            .cluster
+            .processes
+            .get_mut(&NodeId(1))
+            .unwrap()
+            .catches_up_at = i64::MAX;
+        let partition = &mut driver.cluster.partitions[0];
+        partition.isr.retain(|&id| id != NodeId(1));
+        (partition.is_reassigning, partition.throttle) = (true, Some(512));
+
+        let (problem, _) = driver.fail(Goal::Migrate);
+
+        assert!(
+            problem.contains("reassignment of 1 partition (topic0-0)") && problem.contains("512 bytes/s"),
+            "{problem}"
+        );
+    }
 }

@@ -24,6 +24,7 @@ fn cluster(mode: BrokerMode, replicas: &[i32], isr: &[i32]) -> ClusterHealth {
             leader: Some(NodeId(1)),
             min_isr: 2,
             allows_unclean_election: false,
+            ..PartitionHealth::default()
         }]),
     }
 }
