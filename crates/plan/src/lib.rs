@@ -11,6 +11,7 @@
 mod alerts;
 pub mod check;
 mod controller_keys;
+mod cost;
 mod directory;
 pub mod document;
 pub mod generate;
@@ -23,6 +24,7 @@ mod running;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
+pub use cost::Cost;
 pub use directory::{Plan, PlanError};
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage};
 pub use revert_target::RevertTargetError;

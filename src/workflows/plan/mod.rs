@@ -56,6 +56,7 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
     report.prepend("the brokers' files", generated.findings, None, accepted);
     Ok(Summary {
         changes,
+        cost: generated.cost,
         report,
         path: plan.path,
         manifest: plan.manifest,

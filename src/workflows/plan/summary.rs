@@ -4,8 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 
 use itertools::Itertools;
-use kraft_bridge_plan::Manifest;
-use kraft_bridge_protocol::text::{counted, shell_quoted};
+use kraft_bridge_plan::{Cost, Manifest, Method};
+use kraft_bridge_protocol::text::{counted, shell_quoted, short_list};
 use serde::Serialize;
 
 use super::changes::Change;
@@ -19,6 +19,7 @@ pub(crate) struct Summary {
     /// Absolute path of the plan directory.
     pub(super) path: PathBuf,
     pub(super) manifest: Manifest,
+    pub(super) cost: Cost,
     pub(super) changes: Vec<Change>,
     #[serde(flatten)]
     pub(crate) report: PlanReport,
@@ -55,7 +56,42 @@ impl Summary {
                 "controllers:",
                 format!("{controllers} ({program}, {quorum} quorum)"),
             ),
+            ("restarts:", self.restarts()),
         ]
+    }
+
+    fn restarts(&self) -> String {
+        let brokers = counted(self.cost.broker_restarts, "broker restart", "broker restarts");
+        let controllers = counted(
+            self.cost.controller_restarts,
+            "controller restart",
+            "controller restarts",
+        );
+        match self.manifest.method {
+            Method::Offline => format!("{brokers}, in one outage of all topics"),
+            Method::Online => format!("{brokers} and {controllers}, rolling"),
+        }
+    }
+
+    fn unavailable_topics(&self) -> Option<Diagnostic> {
+        let topics = &self.cost.unavailable_topics;
+        (!topics.is_empty()).then(|| {
+            let count = counted(topics.len(), "topic", "topics");
+            Diagnostic::warning(format!(
+                "{count} will be unavailable during restarts: {}",
+                short_list(topics)
+            ))
+            .line(
+                "impact",
+                "while its broker restarts, a partition with one replica is offline, and one with no more \
+                     replicas than min.insync.replicas rejects writes with acks=all",
+            )
+            .line(
+                "fix",
+                "add replicas with `kafka-reassign-partitions.sh`, or lower min.insync.replicas below their \
+                     number with `kafka-configs.sh`",
+            )
+        })
     }
 
     fn conclusion(&self) -> Diagnostic {
@@ -82,6 +118,9 @@ impl fmt::Display for Summary {
         writeln!(f, "{}", Terminal::stdout().fields(self.fields()))?;
         for change in &self.changes {
             writeln!(f, "{change}")?;
+        }
+        if let Some(warning) = self.unavailable_topics() {
+            writeln!(f, "{warning}")?;
         }
         write!(f, "{}{}", self.report, self.conclusion())
     }

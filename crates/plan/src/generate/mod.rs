@@ -26,6 +26,7 @@ use std::path::PathBuf;
 
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
+use kraft_bridge_health::{ClusterHealth, StaticConfig};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
@@ -40,7 +41,7 @@ pub use self::releases::ReportedVersions;
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
-use crate::{Manifest, Method, Node, RunningConfig, Stage, lists};
+use crate::{Cost, Manifest, Method, Node, RunningConfig, Stage, lists};
 
 /// The choices of the operator. Each field is an option of `kraft-bridge plan`.
 #[derive(Clone, Debug)]
@@ -76,6 +77,8 @@ pub struct Generated {
     pub broker_client: Document,
     /// Client properties for the controller listener.
     pub controller_client: Document,
+    /// The restarts, and the topics that they affect.
+    pub cost: Cost,
     /// Problems that do not prevent generating the files.
     pub findings: Vec<Finding>,
 }
@@ -209,9 +212,21 @@ impl<'a> Generator<'a> {
                 .iter()
                 .map(|broker| (broker.id, broker.file.given.clone()))
                 .collect(),
+            cost: Cost::new(&context.manifest, || self.health(&context.manifest)),
             manifest: context.manifest,
             configs,
         })
+    }
+
+    fn health(&self, manifest: &Manifest) -> ClusterHealth {
+        let files: Vec<_> = self
+            .brokers
+            .iter()
+            .map(|broker| broker.resolved.clone())
+            .collect();
+        // The checks of the plan report a value that is invalid or unresolved.
+        let config = StaticConfig::decode(&files, &manifest.source_release).unwrap_or_default();
+        self.cluster.health(config)
     }
 
     fn broker(&self, id: NodeId) -> Option<&Broker> {
