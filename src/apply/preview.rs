@@ -28,7 +28,7 @@ pub(crate) struct Preview {
 }
 
 impl Preview {
-    /// Performs the dry run from the plan's journal to `goal`. `options` is called only if there are steps.
+    /// Performs the dry run from the plan's journal to `goal`. `options` is called only if a run is needed.
     /// `arguments` are the options as they were written on the command line.
     ///
     /// # Errors
@@ -45,7 +45,8 @@ impl Preview {
             Ok(sequencer) => sequencer.remaining(),
             Err(rejection) => return Ok(Preview::blocked(rejection.to_string())),
         };
-        if steps.is_empty() {
+        // The journal alone does not show that there is nothing to roll back.
+        if steps.is_empty() && goal != Goal::RollBack {
             return Ok(Preview::default());
         }
         let path = quoted(&plan.path);

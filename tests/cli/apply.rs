@@ -98,7 +98,12 @@ fn plan_that_was_not_applied_cannot_be_finalized_or_verified() {
             "has not reached the last point of rollback",
         ),
         ("verify", &[], 2, "nothing to compare"),
-        ("rollback", &[], 0, "nothing to do"),
+        (
+            "rollback",
+            &["--hook", "/bin/true", "--timeout", "1s"],
+            1,
+            "the live brokers are unknown",
+        ),
     ] {
         let (code, text) = run(command, &plan, options);
         assert!(

@@ -1,14 +1,17 @@
 //! Detects a cluster that no longer matches the plan or the journal. Every observation is checked.
 
 use itertools::Itertools;
-use kraft_bridge_health::Phase;
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
 use super::Goal;
-use super::gates::named;
+use super::gates::{named, none_are};
 use super::situation::Situation;
 use super::step::Group;
 use crate::Method;
+
+const LOST_JOURNAL: &str =
+    "if the plan's directory `state` was lost, restore it, or follow docs/manual-migration.md";
 
 /// A contradiction between the cluster and the plan or the journal.
 pub(super) enum Mismatch {
@@ -61,6 +64,28 @@ impl Situation<'_> {
         by_method
             .or_else(|| self.other_migration())
             .or_else(|| self.unknown_brokers())
+            .or_else(|| self.unrecorded_changes())
+    }
+
+    /// A journal without changes may have been lost, so only the cluster shows that no rollback is needed.
+    fn unrecorded_changes(&self) -> Option<Mismatch> {
+        let health = self
+            .observation
+            .health
+            .as_ref()
+            .filter(|_| self.has_nothing_to_roll_back())?;
+        let mut changed = Group::Brokers.ids(self.manifest);
+        changed.retain(|id| {
+            health
+                .brokers
+                .get(id)
+                .is_none_or(|broker| broker.mode != BrokerMode::Zookeeper)
+        });
+        let wait = none_are("broker", changed, "not live in ZooKeeper mode").err()?;
+        Some(Mismatch::Other(format!(
+            "{}, but the journal records no change; {LOST_JOURNAL}",
+            wait.reason
+        )))
     }
 
     pub(super) fn registered_brokers(&self) -> impl Iterator<Item = NodeId> {
@@ -95,7 +120,7 @@ impl Situation<'_> {
         (!has_started && !matches!(phase, Phase::Zookeeper | Phase::RolledBack)).then(|| {
             Mismatch::Other(format!(
                 "the phase is {phase}, but this plan has started no controller; complete or roll back the other \
-                 migration with the commands that started it"
+                 migration with the commands that started it; {LOST_JOURNAL}"
             ))
         })
     }

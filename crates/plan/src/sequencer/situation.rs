@@ -79,6 +79,9 @@ impl Situation<'_> {
         if attempt.has_requested_finalize && !self.history.has_begun_to_roll_back() {
             self.controllers()?;
         }
+        if self.has_nothing_to_roll_back() {
+            self.health()?;
+        }
         self.phase().map(drop)
     }
 
@@ -168,6 +171,11 @@ impl Situation<'_> {
 
     pub(super) fn is_rollback(&self) -> bool {
         self.history.goal() == Goal::RollBack
+    }
+
+    /// Returns true in a rollback whose journal records no change.
+    pub(super) fn has_nothing_to_roll_back(&self) -> bool {
+        self.is_rollback() && self.history.procedure().steps.is_empty()
     }
 
     /// Returns true if a node that is not up has had enough time since an earlier run started it.

@@ -149,3 +149,17 @@ fn broker_with_a_lost_replica_is_not_started_automatically() {
     let rejection = Driver::new(&scenario, 1).run(Goal::Migrate);
     assert!(matches!(rejection, Err(Rejection::Unsupported(_))));
 }
+
+#[test]
+fn rollback_without_a_journal_succeeds_only_on_an_unchanged_cluster() {
+    for scenario in [Method::Offline, Method::Online].map(Scenario::standard) {
+        assert_eq!(
+            Driver::new(&scenario, 1).finish(Goal::RollBack),
+            Ending::RolledBack
+        );
+        let mut driver = Driver::paused(&scenario);
+        driver.journal.clear();
+        assert_rejected(&mut driver.dry(), Goal::RollBack, "`state` was lost");
+        assert_rejected(&mut driver, Goal::RollBack, "`state` was lost");
+    }
+}
