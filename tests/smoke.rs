@@ -1,10 +1,13 @@
 //! Migrates a real, secured cluster online. It is the only test of plain `./test` that needs a JVM.
 
+use std::io::{self, Write};
+use std::net::TcpStream;
 use std::path::Path;
+use std::process::Stdio;
 
 use assert_cmd::assert::OutputAssertExt;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedCluster, HookedOptions};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, free_port};
 
 const CONTROLLER: i32 = 3000;
 
@@ -19,7 +22,23 @@ fn plan_apply_and_verify_migrate_a_cluster_online() -> anyhow::Result<()> {
     let cluster = HookedCluster::start(&dir, program, HookedOptions::new(KAFKA_3_9, 1))?;
 
     let plan = cluster.plan_arguments("online", &[CONTROLLER])?;
-    for arguments in [&plan, "apply plan --hook ./hook --yes", "verify plan"] {
+    let page = format!("127.0.0.1:{}", free_port()?);
+    cluster
+        .command(&format!("{plan} --metrics {page}"))
+        .assert()
+        .success();
+    // Without a confirmation, the cluster stays in dual write.
+    cluster
+        .command("apply plan --hook ./hook")
+        .stdin(Stdio::null())
+        .assert()
+        .code(1);
+    let mut stream = TcpStream::connect(&page)?;
+    stream.write_all(b"GET /status HTTP/1.0\r\n\r\n")?;
+    let status = io::read_to_string(stream)?;
+    assert!(status.contains(r#""phase":"dual-write""#), "{status}");
+
+    for arguments in ["apply plan --hook ./hook --yes", "verify plan"] {
         cluster.command(arguments).assert().success();
     }
 

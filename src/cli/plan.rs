@@ -1,6 +1,7 @@
 //! `kraft-bridge plan`
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::{self, PathBuf};
 
 use anyhow::{anyhow, ensure};
@@ -10,7 +11,7 @@ use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::generate::Options;
+use kraft_bridge_plan::generate::{DEFAULT_METRICS, Options};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
@@ -60,6 +61,10 @@ pub(crate) struct Plan {
     /// End on kraft-bridge controllers instead of Apache Kafka's.
     #[arg(long)]
     keep_controllers: bool,
+    /// Address of each kraft-bridge controller's status page and metrics, which have no authentication. If another
+    /// node has the port, the controller gets the next one.
+    #[arg(long, value_name = "ADDRESS:PORT", default_value_t = DEFAULT_METRICS)]
+    metrics: SocketAddr,
     /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode; can be
     /// repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
@@ -86,6 +91,7 @@ impl Plan {
                 release: self.release_version,
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
+                metrics: self.metrics,
                 has_command_config: self.command_config.is_some(),
                 accepted: self.accept,
             },

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use kraft_bridge_harness::{IdentityProvider, free_port, pause, wait_for};
+use kraft_bridge_harness::{IdentityProvider, Process, free_port, pause, wait_for};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
 use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
@@ -192,6 +192,30 @@ fn metrics_bind_error_names_the_address() {
     // The log lines before the error are JSON objects.
     let first: serde_json::Value = serde_json::from_str(stderr.lines().next().unwrap()).unwrap();
     assert_eq!(first["level"], "INFO", "{stderr}");
+}
+
+#[test]
+fn busy_metrics_address_in_the_file_is_not_fatal() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = formatted(dir.path(), free_port().unwrap());
+    let occupied = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let line = format!(
+        "\nkraft.bridge.metrics.address={}\n",
+        occupied.local_addr().unwrap()
+    );
+    fs::write(&config, fs::read_to_string(&config).unwrap() + &line).unwrap();
+    let mut command = Command::new(PROGRAM);
+    command
+        .args(["serve", "--config"])
+        .arg(&config)
+        .env("RUST_LOG", "info");
+    let log = dir.path().join("serve.out");
+
+    let mut node = Process::start("serve", command, &log).unwrap();
+
+    node.wait_until_logged("Running without the status page").unwrap();
+    node.wait_until_logged("Became active controller").unwrap();
+    assert!(node.is_running().unwrap());
 }
 
 #[test]

@@ -24,6 +24,7 @@ keys! {
     HOST_NAME = "host.name";
     INTER_BROKER_LISTENER_NAME = "inter.broker.listener.name";
     INTER_BROKER_PROTOCOL_VERSION = "inter.broker.protocol.version";
+    KRAFT_BRIDGE_METRICS_ADDRESS = "kraft.bridge.metrics.address";
     LISTENER_SECURITY_PROTOCOL_MAP = "listener.security.protocol.map";
     LISTENERS = "listeners";
     LOG_DIR = "log.dir";

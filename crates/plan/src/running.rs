@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use kraft_bridge_config::keys::{INTER_BROKER_PROTOCOL_VERSION, LOG_DIR, LOG_DIRS};
+use kraft_bridge_config::keys::{
+    INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIR, LOG_DIRS,
+};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_diagnostics::{Code, Finding};
@@ -42,6 +44,11 @@ pub struct RunningConfig {
 /// Returns true if a value is hidden or refers to a config provider.
 pub(crate) fn is_opaque(value: &str) -> bool {
     value.contains("${")
+}
+
+/// Returns false for the address of the status page, which any restart may change.
+fn affects_cluster(key: &str) -> bool {
+    key != KRAFT_BRIDGE_METRICS_ADDRESS
 }
 
 fn shown(value: Option<&String>) -> String {
@@ -192,7 +199,9 @@ impl RunningConfig {
     /// Returns the keys that are set to an unknown value.
     pub(crate) fn hidden_keys(&self) -> impl Iterator<Item = &str> {
         let hidden = self.statics.iter().filter(|(_, value)| *value == HIDDEN);
-        hidden.map(|(key, _)| key.as_str())
+        hidden
+            .map(|(key, _)| key.as_str())
+            .filter(|key| affects_cluster(key))
     }
 
     /// Returns true if the node lists `key` whenever it is set.
@@ -221,7 +230,7 @@ impl RunningConfig {
             }
         };
         keys.into_iter()
-            .filter(|key| !IDS.contains(key))
+            .filter(|key| !IDS.contains(key) && affects_cluster(key))
             .filter(differs)
             .collect()
     }

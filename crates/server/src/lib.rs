@@ -56,7 +56,7 @@ use tokio::signal::unix::{SignalKind, signal};
 ///
 /// If `keeps_leadership` is false, the node resigns whenever it is elected. `migration` enables an online
 /// migration. `web` is the address for the metrics and status pages; it overrides
-/// `kraft.bridge.metrics.address`.
+/// `kraft.bridge.metrics.address`. A failure to bind is fatal only for `web`.
 ///
 /// # Errors
 ///
@@ -67,16 +67,25 @@ pub fn serve(
     migration: Option<OnlineMigrationConfig>,
     web: Option<SocketAddr>,
 ) -> Result<(), ServeError> {
-    let web = web.or(startup::settings::metrics_address(&config.properties)?);
+    let configured = startup::settings::metrics_address(&config.properties)?;
     let runtime = Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
         .build()?;
     runtime.block_on(async {
         let mut node = ControllerServer::start(config, keeps_leadership, migration).await?;
-        let _web = match web {
-            Some(address) => Some(node.serve_http(address).await?),
-            None => None,
+        let _web = match (web, configured) {
+            (Some(address), _) => Some(node.serve_http(address).await?),
+            // `plan` sets the key by default, so a busy port must not stop a migration. A retry could take the port
+            // from a broker's exporter while that broker restarts.
+            (None, Some(address)) => node
+                .serve_http(address)
+                .await
+                .inspect_err(
+                    |error| tracing::warn!(%error, "Running without the status page and the metrics"),
+                )
+                .ok(),
+            (None, None) => None,
         };
         tokio::select! {
             result = node.wait() => return result,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS,
-    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
+    KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -124,6 +124,8 @@ impl Sandbox {
             }
         }
         settings.remove(CLEANER_BUFFER.0);
+        // Apache Kafka ignores this address, so its removal omits nothing.
+        settings.remove(KRAFT_BRIDGE_METRICS_ADDRESS);
         settings.retain(|key, value| {
             if is_relocated(key) || is_store(key) {
                 return true;

@@ -101,6 +101,14 @@ fn ip_addresses_become_loopback_without_host_name_verification() {
 }
 
 #[test]
+fn metrics_address_is_removed_silently() {
+    assert_eq!(
+        rewrite_broker("kraft.bridge.metrics.address=0.0.0.0:9404"),
+        rewrite_broker("")
+    );
+}
+
+#[test]
 fn voter_at_a_wrong_address_stays_unreachable() {
     let (broker, _) = rewrite_broker("controller.quorum.voters=100@c1:9094");
     assert_eq!(broker[CONTROLLER_QUORUM_VOTERS], "100@no-controller.invalid:1");

@@ -4,6 +4,7 @@ use std::fmt;
 
 use anstyle::{AnsiColor, Style};
 use itertools::Itertools;
+use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
 use kraft_bridge_plan::document::{Document, Line};
 use kraft_bridge_plan::generate::Generated;
 use kraft_bridge_plan::{Node, Stage};
@@ -16,7 +17,7 @@ use crate::output::Terminal;
 
 /// The keys whose values are expected to differ between brokers, and between controllers.
 const BROKER_IDENTITY: &[&str] = &["broker.id", "node.id"];
-const CONTROLLER_IDENTITY: &[&str] = &["listeners", "log.dirs", "node.id"];
+const CONTROLLER_IDENTITY: &[&str] = &[KRAFT_BRIDGE_METRICS_ADDRESS, "listeners", "log.dirs", "node.id"];
 
 /// The changes in one stage of one or more nodes.
 #[derive(Debug, Serialize)]

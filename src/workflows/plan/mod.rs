@@ -53,10 +53,12 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
         )
     })?;
     let (changes, accepted) = (changes::distinct(&generated), &plan.manifest.accepted);
+    let status_pages = summary::status_pages(&generated);
     report.prepend("the brokers' files", generated.findings, None, accepted);
     Ok(Summary {
         changes,
         cost: generated.cost,
+        status_pages,
         report,
         path: plan.path,
         manifest: plan.manifest,

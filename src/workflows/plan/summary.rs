@@ -1,10 +1,14 @@
 //! The output of `plan`.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
 use itertools::Itertools;
+use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
+use kraft_bridge_plan::generate::Generated;
 use kraft_bridge_plan::{Cost, Manifest, Method};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, shell_quoted, short_list};
 use serde::Serialize;
 
@@ -20,9 +24,19 @@ pub(crate) struct Summary {
     pub(super) path: PathBuf,
     pub(super) manifest: Manifest,
     pub(super) cost: Cost,
+    pub(super) status_pages: BTreeMap<NodeId, String>,
     pub(super) changes: Vec<Change>,
     #[serde(flatten)]
     pub(crate) report: PlanReport,
+}
+
+/// Returns the URL of each kraft-bridge controller's status page, as seen from its host.
+pub(super) fn status_pages(generated: &Generated) -> BTreeMap<NodeId, String> {
+    let pages = generated.configs.iter().filter_map(|((id, _), document)| {
+        let address = document.values().get(KRAFT_BRIDGE_METRICS_ADDRESS)?;
+        Some((*id, format!("http://{address}/")))
+    });
+    pages.collect()
 }
 
 impl Summary {
@@ -45,7 +59,7 @@ impl Summary {
             "static"
         };
         let controllers = manifest.controllers().map(|node| node.id).join(", ");
-        vec![
+        let mut fields = vec![
             ("cluster:", manifest.cluster_id.clone()),
             (
                 "migration:",
@@ -57,7 +71,12 @@ impl Summary {
                 format!("{controllers} ({program}, {quorum} quorum)"),
             ),
             ("restarts:", self.restarts()),
-        ]
+        ];
+        fields.extend(manifest.controllers().filter_map(|node| {
+            let url = self.status_pages.get(&node.id)?;
+            Some(("status page:", format!("{url} on {}", node.host)))
+        }));
+        fields
     }
 
     fn restarts(&self) -> String {

@@ -56,7 +56,7 @@ pub(super) fn write(
     }
     write_new(
         &plan.path.join("alerts.yml"),
-        alert_rules(&plan.manifest).as_bytes(),
+        alert_rules(&plan.manifest, &generated.metrics_ports).as_bytes(),
     )?;
     let mut warnings = generated.findings.clone();
     warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use itertools::Itertools;
 use kraft_bridge_plan::alert_rules;
+use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
 /// Series of one hour, as a name with its extra labels and the values in `promtool`'s notation.
@@ -61,7 +62,8 @@ fn rules(method: &str, keeps_controllers: bool) -> String {
             {"id": 3000, "host": "::1", "form": "properties", "controller": "[::1]:9093"},
         ],
     });
-    alert_rules(&serde_json::from_value(manifest).unwrap())
+    let ports = [1, 3000].map(|id| (NodeId(id), 9404));
+    alert_rules(&serde_json::from_value(manifest).unwrap(), &ports.into())
 }
 
 /// Writes `text` to a file in `dir`, and asserts that a `promtool` command accepts it.

@@ -2,21 +2,21 @@
 //!
 //! Each `.yml` file is one rule group. A plan gets only the groups whose metrics its nodes export.
 
+use std::collections::BTreeMap;
+
 use itertools::Itertools;
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use crate::{Manifest, Method, Node};
-
-/// The port that the Prometheus JMX exporter is usually given.
-const METRICS_PORT: u16 = 9404;
 
 /// Excludes the phases in which the metadata log does not describe the cluster.
 const UNLESS_ZOOKEEPER: &str = r#"
           unless on (job, instance) kraft_bridge_migration_phase{phase=~"shadow|rolled-back"} == 1"#;
 
 const KRAFT_BRIDGE_NOTE: &str = "\
-# kraft-bridge controllers export metrics only if kraft.bridge.metrics.address is set in their files, or with
-# `serve --metrics`.
+# kraft-bridge controllers export metrics at kraft.bridge.metrics.address in their files. By default, that is on
+# 127.0.0.1: scrape it with an agent on each host, or pass `--metrics 0.0.0.0:9404` to `plan`.
 ";
 const JMX_NOTE: &str = "\
 # Apache Kafka exports metrics only with the Prometheus JMX exporter. The rules use its usual names, as with
@@ -24,8 +24,8 @@ const JMX_NOTE: &str = "\
 ";
 
 /// Returns a Prometheus rule file for the cluster. A comment at the top contains the scrape configuration
-/// that the rules require.
-pub fn alert_rules(manifest: &Manifest) -> String {
+/// that the rules require, with the nodes' metrics `ports`.
+pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String {
     let is_online = manifest.method == Method::Online;
     let runs_kraft_bridge = is_online || manifest.keeps_controllers;
     let ends_on_kafka = !manifest.keeps_controllers;
@@ -37,8 +37,8 @@ pub fn alert_rules(manifest: &Manifest) -> String {
         "# Prometheus alert rules for the Kafka cluster {cluster}. Add this file to `rule_files` when the\n\
          # controllers have started; until then, KafkaNoActiveController would fire.\n#\n"
     );
-    let controllers = scrape_job("CONTROLLER_JOB", manifest, manifest.controllers());
-    let brokers = scrape_job("BROKER_JOB", manifest, manifest.brokers());
+    let controllers = scrape_job("CONTROLLER_JOB", ports, manifest.controllers());
+    let brokers = scrape_job("BROKER_JOB", ports, manifest.brokers());
     let parts = [
         (true, header.as_str()),
         (runs_kraft_bridge, KRAFT_BRIDGE_NOTE),
@@ -69,31 +69,23 @@ pub fn alert_rules(manifest: &Manifest) -> String {
         .replace("BROKER_JOB", &format!("kafka-brokers-{cluster}"))
 }
 
-/// Returns an entry of `scrape_configs` as a comment. Nodes that share a host get consecutive ports,
-/// controllers first.
-fn scrape_job<'a>(name: &str, manifest: &Manifest, nodes: impl Iterator<Item = &'a Node>) -> String {
+/// Returns an entry of `scrape_configs` as a comment.
+fn scrape_job<'a>(
+    name: &str,
+    ports: &BTreeMap<NodeId, u16>,
+    nodes: impl Iterator<Item = &'a Node>,
+) -> String {
     let target = |node: &Node| {
-        let all = manifest
-            .controllers()
-            .chain(manifest.brokers())
-            .unique_by(|other| other.id);
-        let mut ports = all
-            .filter(|other| other.host == node.host)
-            .zip(METRICS_PORT..=u16::MAX);
-        let port = ports
-            .find(|(other, _)| other.id == node.id)
-            .map_or(METRICS_PORT, |(_, port)| port);
-        let host = node.host.clone();
-        format!("{:?}", Endpoint { host, port }.to_string())
+        let (host, port) = (node.host.clone(), *ports.get(&node.id)?);
+        Some(format!("{:?}", Endpoint { host, port }.to_string()))
     };
-    let targets = nodes.map(target).join(", ");
+    let targets = nodes.filter_map(target).join(", ");
     format!("#   - job_name: {name}\n#     static_configs:\n#       - targets: [{targets}]\n")
 }
 
 #[cfg(test)]
 mod tests {
     use kraft_bridge_metadata::release::Release;
-    use kraft_bridge_protocol::NodeId;
 
     use super::*;
     use crate::Form;
@@ -113,7 +105,7 @@ mod tests {
                 original: None,
             }
         };
-        alert_rules(&Manifest {
+        let manifest = Manifest {
             format: Manifest::FORMAT,
             cluster_id: "a-\"b".to_owned(),
             method,
@@ -126,7 +118,9 @@ mod tests {
             node_principals: Vec::new(),
             accepted: Vec::new(),
             nodes: vec![node(1, "a"), node(3000, "a"), node(3001, "b")],
-        })
+        };
+        let ports = [(NodeId(1), 9405), (NodeId(3000), 9404), (NodeId(3001), 9404)];
+        alert_rules(&manifest, &ports.into())
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
-use kraft_bridge_config::keys::{SASL_JAAS_CONFIG, SUPER_USERS};
+use kraft_bridge_config::keys::{KRAFT_BRIDGE_METRICS_ADDRESS, SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_controller::{BrokerConfig, broker_config_history};
 use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
@@ -17,9 +17,10 @@ pub(crate) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReport
 /// The last release with ZooKeeper mode.
 pub(super) const LAST_SOURCE: ReleaseLine = (3, 9);
 
-/// Keys, and prefixes of keys, that Kafka reads without declaring them in every release.
-const UNDECLARED: [&str; 11] = [
+/// Keys, and prefixes of keys, that Kafka reads without declaring them in every release, and kraft-bridge's own key.
+const UNDECLARED: [&str; 12] = [
     ALLOW_EVERYONE,
+    KRAFT_BRIDGE_METRICS_ADDRESS,
     SUPER_USERS,
     "authorizer.zookeeper.",
     "config.providers",
@@ -102,7 +103,7 @@ pub(super) fn names(line: ReleaseLine) -> impl Iterator<Item = &'static str> {
         .chain([ALLOW_EVERYONE, SUPER_USERS])
 }
 
-/// Returns whether Kafka reads a key that it does not declare.
+/// Returns whether a node reads a key that Kafka does not declare.
 pub(crate) fn is_undeclared(name: &str) -> bool {
     is_listed(&UNDECLARED, name)
 }

@@ -1,12 +1,13 @@
 //! Keys that Kafka would ignore, and values that it would reject.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::path::Path;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    CONTROLLER_LISTENER_NAMES, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, SASL_ENABLED_MECHANISMS,
-    SASL_JAAS_CONFIG, SECURITY_INTER_BROKER_PROTOCOL, SUPER_USERS,
+    CONTROLLER_LISTENER_NAMES, KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
+    SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SECURITY_INTER_BROKER_PROTOCOL, SUPER_USERS,
 };
 use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
@@ -153,6 +154,9 @@ fn invalid_value(file: &File<'_>, key: &str, value: &str) -> Option<Finding> {
     let Key { listener, name, .. } = Key::parse(key);
     let problem = if name == SASL_JAAS_CONFIG && !value.is_empty() {
         format!("{key} is invalid: {}", login_module_class(value).err()?)
+    } else if key == KRAFT_BRIDGE_METRICS_ADDRESS && !value.is_empty() {
+        value.parse::<SocketAddr>().err()?;
+        format!("{key} is not an IP address and a port, such as 127.0.0.1:9404")
     } else {
         let expected = match name {
             ALLOW_EVERYONE => value
@@ -271,6 +275,16 @@ mod tests {
                 "{unknown}"
             );
         }
+    }
+
+    #[test]
+    fn metrics_address_is_known_and_validated() {
+        assert_eq!(broker_findings("", "kraft.bridge.metrics.address=[::]:9404"), []);
+        let found = broker_findings("", "kraft.bridge.metrics.address=c1:9404");
+        assert_eq!(
+            found.iter().map(|finding| finding.code).collect_vec(),
+            [Code::InvalidValue]
+        );
     }
 
     #[test]

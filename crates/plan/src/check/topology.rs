@@ -7,8 +7,9 @@ use itertools::Itertools;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, BROKER_ID, BROKER_SESSION_TIMEOUT_MS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
-    CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, LISTENERS, LOG_DIRS, METADATA_LOG_DIR, NODE_ID,
-    PROCESS_ROLES, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LISTENERS,
+    LOG_DIRS, METADATA_LOG_DIR, NODE_ID, PROCESS_ROLES, ZOOKEEPER_CONNECT,
+    ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
@@ -24,9 +25,9 @@ use crate::{Form, Manifest, Node, Stage};
 
 /// Beginnings of the keys that may differ between controllers.
 #[rustfmt::skip]
-const PER_CONTROLLER: [&str; 11] = [
+const PER_CONTROLLER: [&str; 12] = [
     "node.id", "broker.id", LISTENERS, ADVERTISED_LISTENERS, "log.dir", "metadata.log.dir", "config.providers",
-    "sasl.jaas.config", "ssl.key", "ssl.truststore.", "zookeeper.ssl.",
+    "sasl.jaas.config", "ssl.key", "ssl.truststore.", "zookeeper.ssl.", KRAFT_BRIDGE_METRICS_ADDRESS,
 ];
 
 /// A key, and what is wrong with it.

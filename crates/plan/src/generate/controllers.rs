@@ -2,9 +2,9 @@
 
 use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::keys::{
-    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
-    LOG_DIRS, NODE_ID, PROCESS_ROLES, SASL_MECHANISM_INTER_BROKER_PROTOCOL,
-    ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, KRAFT_BRIDGE_METRICS_ADDRESS,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, NODE_ID, PROCESS_ROLES,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 
@@ -65,6 +65,11 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     quorum.disable_unused_acls(&mut document);
     if runs_kafka {
         add_plugin_settings(&mut document, &file);
+    } else {
+        let mut address = context.options.metrics;
+        address.set_port(context.metrics_ports[&node.id]);
+        document.heading("The status page and the metrics, without authentication");
+        document.set(KRAFT_BRIDGE_METRICS_ADDRESS, &address.to_string());
     }
     if stage == Stage::Migration {
         document.heading(

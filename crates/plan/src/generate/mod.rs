@@ -12,6 +12,7 @@ mod clients;
 mod controllers;
 mod findings;
 mod images;
+mod metrics;
 mod quorum;
 mod releases;
 mod revert;
@@ -22,6 +23,7 @@ mod tests;
 mod translate;
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use kraft_bridge_config::{ConfigError, Properties};
@@ -35,6 +37,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::broker::Broker;
 pub use self::broker::BrokerFile;
+pub use self::metrics::DEFAULT_METRICS;
 use self::quorum::Quorum;
 use self::releases::Releases;
 pub use self::releases::ReportedVersions;
@@ -58,6 +61,8 @@ pub struct Options {
     pub has_dynamic_quorum: bool,
     /// True if the cluster ends on kraft-bridge controllers.
     pub keeps_controllers: bool,
+    /// The address of a kraft-bridge controller's status page and metrics, unless another node has its port.
+    pub metrics: SocketAddr,
     /// True if the operator supplied client properties for the brokers.
     pub has_command_config: bool,
     /// Blockers that the operator accepted.
@@ -77,6 +82,8 @@ pub struct Generated {
     pub broker_client: Document,
     /// Client properties for the controller listener.
     pub controller_client: Document,
+    /// The port on which each node is expected to export its metrics.
+    pub metrics_ports: BTreeMap<NodeId, u16>,
     /// The restarts, and the topics that they affect.
     pub cost: Cost,
     /// Problems that do not prevent generating the files.
@@ -114,6 +121,7 @@ pub struct Generator<'a> {
 struct Context<'a> {
     options: &'a Options,
     manifest: Manifest,
+    metrics_ports: BTreeMap<NodeId, u16>,
     quorum: Quorum,
     releases: Releases,
     shared: SharedSettings,
@@ -179,9 +187,11 @@ impl<'a> Generator<'a> {
         self.brokers.iter().try_for_each(Broker::require_log_dirs)?;
         let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
         let quorum = Quorum::new(self, options, random);
+        let manifest = self.manifest(options, &releases, &quorum)?;
         let context = Context {
             options,
-            manifest: self.manifest(options, &releases, &quorum)?,
+            metrics_ports: metrics::ports(&manifest, &self.brokers, options.metrics)?,
+            manifest,
             quorum,
             shared: SharedSettings::new(&self.brokers, self.cluster, &releases),
             releases,
@@ -213,6 +223,7 @@ impl<'a> Generator<'a> {
                 .map(|broker| (broker.id, broker.file.given.clone()))
                 .collect(),
             cost: Cost::new(&context.manifest, || self.health(&context.manifest)),
+            metrics_ports: context.metrics_ports,
             manifest: context.manifest,
             configs,
         })

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use kraft_bridge_config::keys::{
     BROKER_ID, BROKER_SESSION_TIMEOUT_MS, DELEGATION_TOKEN_MASTER_KEY, DELEGATION_TOKEN_SECRET_KEY,
-    MIN_INSYNC_REPLICAS, NODE_ID, REMOTE_LOG_STORAGE_SYSTEM_ENABLE, UNCLEAN_LEADER_ELECTION_ENABLE,
+    KRAFT_BRIDGE_METRICS_ADDRESS, MIN_INSYNC_REPLICAS, NODE_ID, REMOTE_LOG_STORAGE_SYSTEM_ENABLE,
+    UNCLEAN_LEADER_ELECTION_ENABLE,
 };
 use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_controller::{ControllerSettings, TokenSecret, group_limit_keys, inherited_keys};
@@ -249,7 +250,7 @@ pub(crate) fn heartbeat_timeout(properties: &Properties) -> Result<Duration, Con
 /// [`ConfigError`] with the file, the key and the fix.
 pub(crate) fn metrics_address(properties: &Properties) -> Result<Option<SocketAddr>, ConfigError> {
     properties.parsed(
-        "kraft.bridge.metrics.address",
+        KRAFT_BRIDGE_METRICS_ADDRESS,
         "an IP address and a port, such as 127.0.0.1:9404",
     )
 }

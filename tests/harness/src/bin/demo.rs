@@ -24,11 +24,11 @@ fn main() -> anyhow::Result<()> {
     println!("Starting a producer with acks=all, and a consumer");
     let mut load = cluster.clients.start_load()?;
 
-    run(&cluster, &cluster.plan_arguments("online", &[CONTROLLER])?)?;
+    let address = format!("127.0.0.1:{}", free_port()?);
+    let plan = cluster.plan_arguments("online", &[CONTROLLER])?;
+    run(&cluster, &format!("{plan} --metrics {address}"))?;
     run(&cluster, &cluster.rehearse_arguments()?)?;
 
-    let address = format!("127.0.0.1:{}", free_port()?);
-    cluster.hook.serve_metrics(&address)?;
     println!("\nLive page: http://{address}/");
     println!("It is served from the start of the controller until Apache Kafka's controller replaces it.");
     if std::io::stdin().is_terminal() {

@@ -16,9 +16,6 @@ use crate::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
 const SCRIPT: &str = include_str!("../../hooked/hook");
 
-/// The file with additional arguments for `kraft-bridge serve`.
-const SERVE_ARGUMENTS: &str = "programs/kraft-bridge.arguments";
-
 /// Timeout for a node to start.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -59,9 +56,8 @@ impl Hook {
         let program = kraft_bridge.display();
         write_launcher(
             "kraft-bridge",
-            format!(r#"env RUST_LOG=info "{program}" serve --config "$1" {jaas} $(cat "$0.arguments")"#),
+            format!(r#"env RUST_LOG=info "{program}" serve --config "$1" {jaas}"#),
         )?;
-        fs::write(dir.join(SERVE_ARGUMENTS), "")?;
         let watchdog = Command::new("sh")
             .args(["-c", r#"cat; exec "$0" kill-all"#])
             .arg(dir.join("hook"))
@@ -79,18 +75,6 @@ impl Hook {
     /// Returns the path of the script, for `--hook`.
     pub fn path(&self) -> PathBuf {
         self.dir.join("hook")
-    }
-
-    /// Makes a kraft-bridge controller that starts later serve its page and metrics at `address`.
-    ///
-    /// # Errors
-    ///
-    /// Fails if a file cannot be written.
-    pub fn serve_metrics(&self, address: &str) -> anyhow::Result<()> {
-        Ok(fs::write(
-            self.dir.join(SERVE_ARGUMENTS),
-            format!("--metrics {address}"),
-        )?)
     }
 
     /// Starts a node without waiting for it. `program` is a value of `KRAFT_BRIDGE_PROGRAM`.

@@ -230,3 +230,27 @@ fn start_command_must_not_shorten_retention() {
         );
     }
 }
+
+#[test]
+fn metrics_address_is_never_compared() {
+    let lines = [
+        "",
+        "kraft.bridge.metrics.address=?",
+        "kraft.bridge.metrics.address=127.0.0.1:9404",
+    ];
+    for (running, next) in lines
+        .into_iter()
+        .cartesian_product(["", "kraft.bridge.metrics.address=0.0.0.0:1"])
+    {
+        assert_eq!(
+            problems(&format!("{KRAFT}{running}"), &format!("{KRAFT}{next}"), (4, 4)),
+            ""
+        );
+        let config = described(running);
+        assert!(config.is_complete());
+        assert_eq!(
+            node(&config).ineffective_edits(Path::new("f"), &file(next), None),
+            []
+        );
+    }
+}

@@ -2,9 +2,9 @@
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    AUTHORIZER_CLASS_NAME, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, PRINCIPAL_BUILDER_CLASS,
-    SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SASL_MECHANISM_CONTROLLER_PROTOCOL,
-    SASL_MECHANISM_INTER_BROKER_PROTOCOL, SSL_CLIENT_AUTH, SUPER_USERS,
+    AUTHORIZER_CLASS_NAME, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION,
+    KRAFT_BRIDGE_METRICS_ADDRESS, PRINCIPAL_BUILDER_CLASS, SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG,
+    SASL_MECHANISM_CONTROLLER_PROTOCOL, SASL_MECHANISM_INTER_BROKER_PROTOCOL, SSL_CLIENT_AUTH, SUPER_USERS,
 };
 use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::version::release_line;
@@ -20,14 +20,14 @@ use crate::controller_keys::{BOTH_ROLES, CONTROLLERS_ONLY, POLICIES};
 /// Keys that the migration must change, or that another check compares. A final dot makes
 /// an entry a prefix.
 #[rustfmt::skip]
-pub(super) const NOT_COMPARED: [&str; 25] = [
+pub(super) const NOT_COMPARED: [&str; 26] = [
     "broker.id", "broker.id.generation.enable", "node.id", "process.roles", "reserved.broker.max.id",
     "controller.quorum.auto.join.enable", "controller.quorum.bootstrap.servers", CONTROLLER_QUORUM_VOTERS,
     "config.providers", "config.providers.", "zookeeper.metadata.migration.enable",
     INTER_BROKER_PROTOCOL_VERSION, "log.message.format.version", "auto.include.jmx.reporter",
     "listeners", "advertised.listeners", "listener.security.protocol.map", "log.dir", "log.dirs",
     "control.plane.listener.name", "inter.broker.listener.name", "security.inter.broker.protocol",
-    AUTHORIZER_CLASS_NAME, ALLOW_EVERYONE, SUPER_USERS,
+    AUTHORIZER_CLASS_NAME, ALLOW_EVERYONE, SUPER_USERS, KRAFT_BRIDGE_METRICS_ADDRESS,
 ];
 /// The keys that set `listeners` and `advertised.listeners` before Kafka 3.0.
 const OLD_ADDRESSES: [&str; 4] = ["advertised.host.name", "advertised.port", "host.name", "port"];

@@ -2,6 +2,7 @@ mod brokers;
 mod controllers;
 mod images;
 mod inputs;
+mod metrics;
 
 use std::fs;
 use std::path::Path;
@@ -58,6 +59,7 @@ impl Setup {
                 release: Release::V4_4,
                 has_dynamic_quorum: false,
                 keeps_controllers: false,
+                metrics: DEFAULT_METRICS,
                 has_command_config: false,
                 accepted: Vec::new(),
             },

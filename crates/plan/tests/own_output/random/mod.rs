@@ -14,7 +14,7 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::{LegacyCluster, ScramCredential, ScramMechanism};
 use kraft_bridge_plan::generate::{
-    BrokerFile, GenerateError, Generated, Generator, Options, ReportedVersions,
+    BrokerFile, DEFAULT_METRICS, GenerateError, Generated, Generator, Options, ReportedVersions,
 };
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::{NodeId, Secret};
@@ -112,6 +112,7 @@ fn options(rng: &mut Rng, source: KafkaVersion, targets: &[Release], brokers: i3
         release,
         has_dynamic_quorum: release >= Release::V3_9 && rng.bool(),
         keeps_controllers,
+        metrics: DEFAULT_METRICS,
         has_command_config: false,
         accepted: Vec::new(),
     }
