@@ -113,7 +113,7 @@ fn shows_brokers(page: &Value, mode: &str, expected: &[i32]) -> bool {
     let brokers = page["health"]["brokers"].as_array().into_iter().flatten();
     let shown = brokers.filter(|broker| {
         let live = &broker["live"];
-        live["mode"] == mode && live["host"].is_string() && live["version"].is_string()
+        live["mode"] == mode && broker["location"]["host"].is_string() && live["version"].is_string()
     });
     json!(shown.map(|broker| &broker["id"]).collect::<Vec<_>>()) == json!(expected)
 }

@@ -72,7 +72,8 @@ fn in_dual_write(zookeeper_mode: &[i32]) -> Value {
         };
         json!({
             "id": id, "replicas": {"inSync": 1200, "assigned": 1200},
-            "live": {"host": format!("kafka-{id}.kafka-brokers.production.example.com"), "mode": mode, "version": "3.9"},
+            "location": {"host": format!("kafka-{id}.kafka-brokers.production.example.com"), "rack": "east"},
+            "live": {"mode": mode, "version": "3.9"},
         })
     };
     let restart = zookeeper_mode.first().map_or(
@@ -85,7 +86,7 @@ fn in_dual_write(zookeeper_mode: &[i32]) -> Value {
         "finalize": finalize, "rollback": status,
         "health": {
             "brokers": brokers, "underReplicated": 0, "underMinIsr": 0, "restart": restart, "ageSeconds": 1,
-            "defaultMinIsr": 2,
+            "defaultMinIsr": 2, "offline": 0,
         },
     })
 }
@@ -145,12 +146,13 @@ fn restart_advice_is_withdrawn_without_current_data() {
     assert!(browser.requested().iter().all(|url| url.starts_with(&node.page)));
 
     let mut down = in_dual_write(&[2, 3]);
-    down["health"]["brokers"][0] =
-        json!({"id": 1, "live": null, "replicas": {"inSync": 0, "assigned": 1200}});
+    down["health"]["brokers"][0] = json!({"id": 1, "live": null, "location": {"host": "b1"}, "replicas": {"inSync": 0, "assigned": 1200}});
+    down["health"]["offline"] = json!(2);
     down["health"]["restart"] = json!({"advice": "wait", "reason": "broker 1 is down"});
     mock_status(&mut browser, &down);
     wait_for(&mut browser, "#next", "Restart no broker now: broker 1 is down.");
-    wait_for(&mut browser, "#brokers tbody tr", "1––down0 of 1,200");
+    wait_for(&mut browser, "#brokers tbody tr", "1b1––down0 of 1,200");
+    wait_for(&mut browser, "body.danger #hint", "2 partitions are offline.");
     browser.resize(1280, 1400);
     browser.set_color_scheme("dark");
     check_layout(&mut browser, 1280, "migration-broker-down.png");
@@ -179,7 +181,7 @@ fn status_page_follows_the_migration() {
     mock_status(&mut browser, &in_dual_write(&[2, 3]));
     wait_for(&mut browser, "#headline", "Phase: dual-write");
     wait_for(&mut browser, "#steps .current", "dual-write");
-    let row = "2kafka-2.kafka-brokers.production.example.com3.9migration1,200 of 1,200";
+    let row = "2kafka-2.kafka-brokers.production.example.comeast3.9migration1,200 of 1,200";
     wait_for(&mut browser, "#brokers .next", row);
     wait_for(&mut browser, "#lag span", "Latest: 83; peak: 1,450");
     let lines = browser.evaluate("document.querySelector('#lag path').getAttribute('d').match(/M/g).length");

@@ -25,7 +25,7 @@
   };
   const sequences = [["zookeeper", "shadow", "dual-write", "finalized"], ["rolling-back", "rolled-back"]];
 
-  function showPhase({ phase, finalize, rollback }) {
+  function showPhase({ phase, finalize, rollback, health }) {
     const [description, className] = phases[phase] ?? ["", ""];
     const isBehind = phase === "dual-write" && finalize.zookeeperOffset === undefined;
     setText("headline", phase ? `Phase: ${phase}` : "This cluster is not being migrated");
@@ -33,6 +33,10 @@
     // Brokers in KRaft mode block a rollback, but they are a normal step.
     const hasProblem = isBehind || finalize.parityProblem || rollback.blockers.some(({ code }) => code !== "kraft-mode-brokers");
     document.body.className = phase === "dual-write" && hasProblem ? "warning" : className;
+    if (health?.offline > 0) {
+      document.body.className = "danger";
+      setText("hint", `${count(health.offline)} ${health.offline === 1 ? "partition is" : "partitions are"} offline.`);
+    }
     const sequence = sequences.find((names) => names.includes(phase)) ?? [];
     const step = sequence.indexOf(phase);
     byId("steps").replaceChildren(
@@ -56,10 +60,11 @@
     for (const row of byId("brokers").tBodies[0].rows) row.classList.toggle("next", row.dataset.id === `${restart.broker}`);
   }
 
-  function brokerRow({ id, live, replicas: { inSync, assigned } }) {
+  function brokerRow({ id, live, location, replicas: { inSync, assigned } }) {
     const cells = [
       ["", `${id}`],
-      ["", live?.host ?? "–"],
+      ["", location?.host ?? "–"],
+      ["", location?.rack ?? "–"],
       ["", live ? live.version ?? "unknown" : "–"],
       live ? ["", live.mode] : ["danger", "down"],
       [inSync < assigned ? "warning" : "", `${count(inSync)} of ${count(assigned)}`],
@@ -83,7 +88,7 @@
       : "this controller has no current data about the replicas";
     showRestart(health?.restart ?? { reason });
     setText("partitions", !health ? "" :
-      `Partitions as of ${count(health.ageSeconds)} s ago: ${count(health.underReplicated)} under-replicated, ` +
+      `Partitions as of ${count(health.ageSeconds)} s ago: ${count(health.offline)} offline, ${count(health.underReplicated)} under-replicated, ` +
       `${count(health.underMinIsr)} below min.insync.replicas (default in this controller's file: ${health.defaultMinIsr}).`);
   }
 

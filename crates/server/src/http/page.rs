@@ -61,7 +61,7 @@ fn brokers() -> Markup {
             p id="next" role="status" {}
             table id="brokers" {
                 thead { tr {
-                    @for heading in ["Broker", "Host", "Version", "Mode", "In-sync replicas"] {
+                    @for heading in ["Broker", "Host", "Rack", "Version", "Mode", "In-sync replicas"] {
                         th scope="col" { (heading) }
                     }
                 } }

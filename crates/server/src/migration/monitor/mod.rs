@@ -28,7 +28,7 @@ use kraft_bridge_protocol::rpc::{ErrorCode, MigrationPhase, OnlineMigrationRespo
 use kraft_bridge_protocol::{Epoch, NodeId};
 use parking_lot::Mutex;
 use serde::Serialize;
-use summary::{HealthSummary, RestartAdvice};
+use summary::{HealthSummary, Location, RestartAdvice};
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -186,7 +186,9 @@ impl HealthMonitor {
                         .map_or(broker.mode, |registered| registered.mode);
                 }
                 let controller = cluster.controller.map(|controller| controller.node);
-                HealthSummary::new(&health, Phase::Shadow, controller)
+                let locate =
+                    |id| Location::from_zookeeper(cluster, id).or_else(|| Location::from_image(image, id));
+                Some(HealthSummary::new(&health, Phase::Shadow, controller)?.with_locations(locate))
             },
         );
     }
@@ -214,7 +216,11 @@ impl HealthMonitor {
                     phase,
                     read_at,
                 },
-                || HealthSummary::new(&ClusterHealth::from_image(&image, self.config), name, None),
+                || {
+                    let summary =
+                        HealthSummary::new(&ClusterHealth::from_image(&image, self.config), name, None)?;
+                    Some(summary.with_locations(|id| Location::from_image(&image, id)))
+                },
             );
         }
     }
@@ -224,11 +230,16 @@ impl HealthMonitor {
         if self.state.lock().due.is_none_or(|due| started < due) {
             return;
         }
-        let sample = summarize().map(|summary| Sample { origin, summary });
+        let summary = summarize();
         let now = self.clock.elapsed();
         let mut state = self.state.lock();
         state.due = Some(now + PAUSE_MIN.max(PAUSE_FACTOR * (now - started)));
-        state.sample = sample;
+        // ZooKeeper has no registration of a broker that is down.
+        let previous = state.sample.take();
+        state.sample = summary.map(|summary| Sample {
+            origin,
+            summary: summary.with_locations(|id| previous.as_ref()?.summary.location(id)),
+        });
     }
 
     fn extend_history(&self, api: &MigrationApi) {

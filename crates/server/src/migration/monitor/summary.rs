@@ -2,6 +2,8 @@
 //! partitions.
 
 use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase, ReplicaCounts};
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
@@ -16,6 +18,8 @@ pub(super) struct HealthSummary {
     pub(super) brokers: Vec<BrokerRow>,
     #[serde(flatten)]
     pub(super) partitions: PartitionCounts,
+    /// Number of partitions without a live leader.
+    pub(super) offline: usize,
     pub(super) restart: RestartAdvice,
 }
 
@@ -24,7 +28,36 @@ pub(super) struct BrokerRow {
     pub(super) id: NodeId,
     /// `None` if the broker is down.
     pub(super) live: Option<LiveBroker>,
+    /// `None` if this controller has seen no registration of the broker.
+    pub(super) location: Option<Location>,
     replicas: ReplicaCounts,
+}
+
+/// The host and the rack in a broker's last registration.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(super) struct Location {
+    pub(super) host: String,
+    pub(super) rack: Option<String>,
+}
+
+impl Location {
+    /// Reads a registration in the metadata log, which remains while the broker is down.
+    pub(super) fn from_image(image: &MetadataImage, id: NodeId) -> Option<Location> {
+        let broker = image.brokers.get(&id)?;
+        Some(Location {
+            host: broker.end_points.first()?.host.clone(),
+            rack: broker.rack.clone(),
+        })
+    }
+
+    /// Reads a registration in ZooKeeper, which ends with the broker's session.
+    pub(super) fn from_zookeeper(cluster: &LegacyCluster, id: NodeId) -> Option<Location> {
+        let broker = cluster.brokers.get(&id)?;
+        Some(Location {
+            host: broker.endpoints.values().next()?.host.clone(),
+            rack: broker.rack.clone(),
+        })
+    }
 }
 
 /// Whether a broker should be restarted now.
@@ -51,11 +84,17 @@ impl HealthSummary {
         let row = |(id, replicas)| BrokerRow {
             id,
             live: health.brokers.get(&id).cloned(),
+            location: None,
             replicas,
         };
         let is_under_min_isr = |partition: &&PartitionHealth| {
             let required = partition.min_isr.min(partition.replicas.len());
             partition.leader.is_none() || health.live_isr(partition) < required
+        };
+        let is_offline = |partition: &&PartitionHealth| {
+            partition
+                .leader
+                .is_none_or(|id| !health.brokers.contains_key(&id))
         };
         Some(HealthSummary {
             brokers: health.replica_counts()?.into_iter().map(row).collect(),
@@ -68,6 +107,7 @@ impl HealthSummary {
                     .filter(is_under_min_isr)
                     .count(),
             },
+            offline: health.partitions.as_ref()?.iter().filter(is_offline).count(),
             restart: match health.next_to_restart(phase, zookeeper_controller) {
                 Ok(broker) => advice(health, phase, broker)?,
                 Err(reason) => RestartAdvice::Wait {
@@ -75,6 +115,19 @@ impl HealthSummary {
                 },
             },
         })
+    }
+
+    /// Adds the locations that are still unknown.
+    pub(super) fn with_locations(mut self, locate: impl Fn(NodeId) -> Option<Location>) -> HealthSummary {
+        for row in self.brokers.iter_mut().filter(|row| row.location.is_none()) {
+            row.location = locate(row.id);
+        }
+        self
+    }
+
+    /// Returns the location of a broker, if it is known.
+    pub(super) fn location(&self, id: NodeId) -> Option<Location> {
+        self.brokers.iter().find(|row| row.id == id)?.location.clone()
     }
 }
 

@@ -171,3 +171,30 @@ fn no_sample_is_taken_before_it_is_due() {
         monitor.sample_if_due(origin(MigrationPhase::Migration), || panic!("sampled at {due:?}"));
     }
 }
+
+#[test]
+fn stopped_leader_keeps_its_location_and_its_partition_is_offline() {
+    let monitor = HealthMonitor::new(Clock::start(), StaticConfig::default());
+    let sample = |health: &ClusterHealth, location: Option<&Location>| {
+        monitor.state.lock().due = Some(Duration::ZERO);
+        monitor.sample_if_due(origin(MigrationPhase::PreMigration), || {
+            Some(HealthSummary::new(health, Phase::Shadow, None)?.with_locations(|_| location.cloned()))
+        });
+        monitor
+            .view(EPOCH, &status(MigrationPhase::PreMigration))
+            .unwrap()
+            .summary
+    };
+    let location = Location {
+        host: "b1".to_owned(),
+        rack: Some("east".to_owned()),
+    };
+    let mut health = cluster(BrokerMode::Zookeeper, &[1], &[1]);
+    assert_eq!(sample(&health, Some(&location)).offline, 0);
+
+    health.brokers.remove(&NodeId(1));
+    let summary = sample(&health, None);
+
+    assert_eq!(summary.offline, 1);
+    assert_eq!(summary.location(NodeId(1)), Some(location));
+}
