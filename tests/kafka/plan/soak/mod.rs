@@ -8,5 +8,6 @@ mod interference;
 mod mistakes;
 mod offline;
 mod online;
+mod pace;
 mod settings;
 mod transactions;

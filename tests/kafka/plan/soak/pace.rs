@@ -1,0 +1,97 @@
+//! An online migration under load that the operator limits and interrupts.
+
+use std::fs;
+use std::process::Stdio;
+use std::time::Duration;
+
+use kraft_bridge_harness::tools::{Call, Tool, Tools, WITNESS};
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedOptions, Process, wait_for};
+
+use crate::plan::migration::{APPLY, Migration, assert_no_loss};
+
+/// Starts `apply`, and presses Ctrl-C after each of `texts`. Returns its output once it has exited.
+fn interrupt_after(migration: &Migration, name: &str, texts: &[&str]) -> String {
+    let mut command = migration.cluster.command(APPLY);
+    command.stdin(Stdio::piped());
+    let mut apply = Process::start("apply", command, &migration.cluster.dir.join(name)).unwrap();
+    for text in texts {
+        apply.wait_until_logged(text).unwrap();
+        apply.signal("INT").unwrap();
+    }
+    let has_exited = || {
+        (!apply.is_running().unwrap())
+            .then_some(())
+            .ok_or("apply is running".to_owned())
+    };
+    wait_for(Duration::from_mins(5), has_exited).unwrap();
+    let output = apply.output().unwrap();
+    println!("{output}");
+    output
+}
+
+/// Returns the call that adds a replica of `moving-0` on broker 2, or changes the throttle of that reassignment.
+fn reassign(migration: &Migration, throttle: u32) -> Call {
+    let file = migration.cluster.dir.join("reassignment.json");
+    let assignment = r#"{"version":1,"partitions":[{"topic":"moving","partition":0,"replicas":[1,2]}]}"#;
+    fs::write(&file, assignment).unwrap();
+    let arguments = format!(
+        "--execute --additional --throttle {throttle} --reassignment-json-file {}",
+        file.display()
+    );
+    migration.cluster.clients.admin(Tool::Reassign, &arguments)
+}
+
+#[test]
+#[ignore = "soak test"]
+fn migration_follows_the_pace_of_the_operator() {
+    let options = HookedOptions {
+        min_isr: 1,
+        ..HookedOptions::new(KAFKA_3_9, 2)
+    };
+    let migration = Migration::start("plan-pace", options, &[3000]);
+    let (clients, tools) = (&migration.cluster.clients, Tools::new(WITNESS).unwrap());
+    let restarts = || migration.starts_of(1).len() + migration.starts_of(2).len() - 2;
+    migration.plan("online", "");
+    let load = clients.start_load().unwrap();
+
+    let canary = migration.run(&format!("{APPLY} --limit 1"), 1);
+    assert!(canary.contains("5 restarts remain") && restarts() == 1);
+
+    let paused = interrupt_after(&migration, "once.out", &["restarting broker"]);
+    assert!(paused.contains("paused at step 8") && !paused.contains("not ready:") && restarts() == 2);
+    migration.assert_running(&[1, 2], Some("kafka-old"));
+    migration.run(&format!("{APPLY} --until 12"), 1);
+    assert_eq!(restarts(), 2);
+
+    let calls = [
+        clients.admin(Tool::Topics, "--create --topic moving --replica-assignment 1"),
+        clients.witness("admin", "produce moving 4000 10000 4000"),
+        reassign(&migration, 900),
+    ];
+    tools.run(&calls).unwrap();
+    let exited = interrupt_after(&migration, "throttled.out", &["bytes/s"]);
+    let exited = itertools::join(exited.split_whitespace(), " ");
+    for expected in ["reassignment of 1 partition (moving-0)", "throttled to 900"] {
+        assert!(exited.contains(expected), "expected {expected:?}");
+    }
+    let calls = [
+        reassign(&migration, 1_000_000_000),
+        clients.await_isr(),
+        clients.admin(Tool::Topics, "--delete --topic moving"),
+    ];
+    tools.run(&calls).unwrap();
+
+    let exited = interrupt_after(&migration, "twice.out", &["is not accepting", "Ctrl-C again"]);
+    assert!(exited.contains("not ready: node"));
+
+    let at_question = interrupt_after(&migration, "question.out", &["Finalize the migration?"]);
+    assert!(at_question.contains("paused at the last point of rollback"));
+    migration.run(&format!("{APPLY} --yes --interval 3s --until levels"), 1);
+    assert!(migration.run(APPLY, 1).contains("Enable the features"));
+    assert!(clients.check_upgraded().is_err());
+
+    migration.apply();
+    assert_no_loss(load);
+    migration.assert_complete();
+}
