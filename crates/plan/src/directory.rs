@@ -124,6 +124,11 @@ impl Plan {
         self.path.join("warnings.json")
     }
 
+    /// Returns the path of the reassignment that moves the replicas of the removed brokers to the others.
+    pub fn reassignment(&self) -> PathBuf {
+        self.path.join("reassignment.json")
+    }
+
     /// Returns the path of the directory that `apply` writes.
     pub fn state(&self) -> PathBuf {
         self.path.join("state")

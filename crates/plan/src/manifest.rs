@@ -40,6 +40,9 @@ pub struct Manifest {
     pub accepted: Vec<Acceptance>,
     /// All brokers and controllers, ordered by id.
     pub nodes: Vec<Node>,
+    /// The brokers that `plan --refresh` has removed. A run unregisters them from the controllers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removed_brokers: Vec<NodeId>,
 }
 
 /// A migration method.

@@ -188,6 +188,7 @@ pub(super) mod tests {
             keeps_controllers: false,
             has_dynamic_quorum: false,
             node_principals: Vec::new(),
+            removed_brokers: Vec::new(),
             accepted: Vec::new(),
             nodes: [1, 2, 3, 3000].map(node).into(),
         }

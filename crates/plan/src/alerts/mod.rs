@@ -116,6 +116,7 @@ mod tests {
             keeps_controllers,
             has_dynamic_quorum: false,
             node_principals: Vec::new(),
+            removed_brokers: Vec::new(),
             accepted: Vec::new(),
             nodes: vec![node(1, "a"), node(3000, "a"), node(3001, "b")],
         };

@@ -313,6 +313,7 @@ impl<'a> Generator<'a> {
             node_principals: quorum.added_principals(&self.brokers),
             accepted: options.accepted.clone(),
             nodes,
+            removed_brokers: Vec::new(),
         })
     }
 }

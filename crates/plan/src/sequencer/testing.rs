@@ -38,6 +38,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         has_dynamic_quorum: false,
         node_principals: Vec::new(),
         accepted: Vec::new(),
+        removed_brokers: Vec::new(),
         nodes: ids.into_iter().map(node).collect(),
     }
 }
