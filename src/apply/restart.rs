@@ -208,3 +208,20 @@ impl Driver<'_> {
 fn not_checked(error: &anyhow::Error) -> Finding {
     Code::TransactionsNotChecked.at(TRANSACTIONS_TOPIC, plain_text(error))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unreadable_transactions_block_until_accepted() {
+        let error = anyhow::anyhow!("connection refused").context("cannot read the partitions");
+        let mut findings = vec![not_checked(&error)];
+        assert_eq!(findings[0].severity, Severity::Blocker);
+        assert!(findings[0].problem.contains("connection refused"));
+
+        accept(&mut findings, &["transactions-not-checked".parse().unwrap()]);
+
+        assert_eq!(findings[0].severity, Severity::Warning);
+    }
+}
