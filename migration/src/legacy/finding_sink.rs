@@ -49,10 +49,12 @@ impl<'a> FindingSink<'a> {
         let before = self.findings.pop_if(|_| self.omitted > 1);
         let worst = before.filter(|before| before.severity >= finding.severity);
         let more = counted(self.omitted, "more finding is", "more findings are");
+        let worst = worst.unwrap_or(finding);
         self.findings.push(Finding {
-            code: Code::MoreFindings,
-            problem: format!("{more} not listed for this znode"),
-            ..worst.unwrap_or(finding)
+            severity: worst.severity,
+            impact: worst.impact,
+            fix: worst.fix,
+            ..Code::MoreFindings.at(self.path, format!("{more} not listed for this znode"))
         });
     }
 }
