@@ -117,7 +117,7 @@ fn check_target(target: &Path) -> Result<(), FileError> {
             io::ErrorKind::InvalidFilename,
             "the path contains a comma, which Kafka treats as a separator in log.dirs",
         );
-        return Err(FileError::at(target, "write output to")(comma));
+        return Err(FileError::at(target, "write the output")(comma));
     }
     let entries = if_exists(fs::read_dir(target)).map_err(FileError::at(target, "list"))?;
     if entries.is_some_and(|mut entries| entries.next().is_some()) {
@@ -125,7 +125,7 @@ fn check_target(target: &Path) -> Result<(), FileError> {
             io::ErrorKind::DirectoryNotEmpty,
             "the directory is not empty; choose another",
         );
-        return Err(FileError::at(target, "write output to")(not_empty));
+        return Err(FileError::at(target, "write the output")(not_empty));
     }
     Ok(())
 }
