@@ -10,7 +10,7 @@ use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists, list_names};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::file_names::{
-    LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA,
+    LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA, parse_snapshot,
 };
 use rayon::prelude::*;
 use serde::Deserialize;
@@ -329,6 +329,12 @@ impl LogDir {
 }
 
 impl MetadataPartition {
+    /// Returns true if the log has records, or a snapshot other than the one that `kafka-storage format` writes.
+    pub fn has_metadata(&self) -> bool {
+        let mut snapshots = self.files.iter().filter_map(|name| parse_snapshot(name));
+        self.has_records || snapshots.any(|end| end.offset > Offset(0))
+    }
+
     fn scan(path: &Path) -> Result<MetadataPartition, ScanError> {
         let mut partition = MetadataPartition::default();
         for (name, is_directory) in entries(path)? {

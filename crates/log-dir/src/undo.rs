@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::BrokerNode;
 use super::apply::{FileOps, bytes};
 use super::journal::FILE_NAME as JOURNAL;
-use super::plan::ran_in_kraft_mode;
+use super::plan::{ran_in_kraft_mode, unused_metadata_log};
 use super::scan::{JournalState, LogDir};
 use super::step::{FileChange, FileContent};
 
@@ -40,6 +40,11 @@ pub enum UndoStep {
         /// Name of the directory.
         directory: String,
     },
+    /// Removes the emptied metadata log of a start that reached no controller.
+    RemoveDirectory {
+        /// Name of the directory.
+        directory: String,
+    },
     /// Moves a file back to its original name.
     Rename {
         /// Current path, relative to the log directory.
@@ -54,7 +59,7 @@ pub enum UndoStep {
         /// The original content.
         content: FileContent,
     },
-    /// Removes a file that `--apply` created.
+    /// Removes a file that `--apply` created, or a start that reached no controller.
     Remove {
         /// Path of the file, relative to the log directory.
         file: String,
@@ -111,7 +116,7 @@ impl UndoPlan {
             if node.is_controller && directory.is_metadata && directory.metadata_partition.is_some() {
                 undo.kept.push(directory.path.join(METADATA_PARTITION));
             }
-            let steps = steps(directory)?;
+            let steps = steps(node, directory)?;
             if !steps.is_empty() {
                 undo.directories.push(UndoDirectory {
                     path: directory.path.clone(),
@@ -158,6 +163,7 @@ fn execute(log_dir: &Path, steps: &[UndoStep], files: &mut dyn FileOps) -> Resul
     };
     match first {
         UndoStep::CreateDirectory { directory } => files.create_directory(&log_dir.join(directory)),
+        UndoStep::RemoveDirectory { directory } => files.remove_directory(&log_dir.join(directory)),
         UndoStep::Rename { from, file } => files.rename(&log_dir.join(from), &log_dir.join(file)),
         UndoStep::Write { file, content } => files.replace(&[(log_dir.join(file), bytes(content))]),
         UndoStep::Remove { .. } => {
@@ -168,14 +174,26 @@ fn execute(log_dir: &Path, steps: &[UndoStep], files: &mut dyn FileOps) -> Resul
     }
 }
 
-fn steps(directory: &LogDir) -> Result<Vec<UndoStep>, UndoError> {
+fn steps(node: BrokerNode, directory: &LogDir) -> Result<Vec<UndoStep>, UndoError> {
     let mut steps = Vec::new();
-    if let Some(state) = &directory.journal {
+    if let Some(mut state) = directory.journal.clone() {
+        if let Some(log) = unused_metadata_log(directory, node) {
+            for name in &log.files {
+                let file = format!("{METADATA_PARTITION}/{name}");
+                state.in_place.remove(&file);
+                steps.push(UndoStep::Remove { file });
+            }
+            // Otherwise the files of an earlier log return to the directory.
+            if !state.journal.changes.contains_key(METADATA_PARTITION) {
+                let directory = METADATA_PARTITION.to_owned();
+                steps.push(UndoStep::RemoveDirectory { directory });
+            }
+        }
         let temporaries = state.temporaries.iter().cloned();
         steps.extend(temporaries.map(|file| UndoStep::Remove { file }));
         // The journal is sorted, so a directory comes before its files.
         for (file, change) in &state.journal.changes {
-            steps.extend(restore(directory, state, file, change)?);
+            steps.extend(restore(directory, &state, file, change)?);
         }
     }
     for file in [format!("{JOURNAL}{TEMPORARY_SUFFIX}"), JOURNAL.to_owned()] {

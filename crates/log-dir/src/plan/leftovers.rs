@@ -5,7 +5,7 @@ use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PART
 
 use super::Findings;
 use crate::BrokerNode;
-use crate::journal::aside_name;
+use crate::journal::{Journal, aside_name};
 use crate::replica_name::ReplicaKind;
 use crate::scan::{CLEAN_SHUTDOWN, LogDir, MetadataPartition, ReplicaDir};
 use crate::step::{FileChange, FileStep};
@@ -83,7 +83,7 @@ fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Findings) -
             &path,
             "this controller has already run: its log contains more than `migrate` writes",
         ),
-        Some(_) if may_have_been_migrated => {}
+        Some(_) if may_have_been_migrated || unused_metadata_log(directory, node).is_some() => {}
         Some(partition) if partition.has_subdirectory => findings.add(
             Code::MalformedMetadataLog,
             &path,
@@ -126,23 +126,47 @@ pub(super) fn aside(directory: &LogDir, file: String) -> FileStep {
     }
 }
 
-/// Returns true if a KRaft node has run here since an `--apply`: Kafka has recreated the metadata log, or
+/// Returns true if a KRaft node has run here since an `--apply`: Kafka has fetched a new metadata log, or
 /// appended to the one that `migrate` wrote.
 pub fn ran_in_kraft_mode(directory: &LogDir, node: BrokerNode) -> bool {
     let Some(state) = &directory.journal else {
         return false;
     };
-    let changes = &state.journal.changes;
-    let is_pending_move = |name: &String| match changes.get(&format!("{METADATA_PARTITION}/{name}")) {
-        Some(FileChange::SetAside { to }) => !directory.files.contains(to),
-        _ => false,
-    };
     let ran = match &directory.metadata_partition {
         None => false,
-        Some(partition) if node.is_controller && directory.is_metadata => partition.has_records,
-        Some(partition) => !partition.files.iter().all(is_pending_move),
+        Some(log) if node.is_controller && directory.is_metadata => log.has_records,
+        Some(_) if unused_metadata_log(directory, node).is_some() => false,
+        Some(log) => !log
+            .files
+            .iter()
+            .all(|name| is_pending_move(directory, &state.journal, name)),
     };
     ran || state.journal.ran_in_kraft_mode
+}
+
+/// Returns the metadata log of a prepared broker that exited before it fetched anything from a controller. Kafka
+/// opens the replicas only after that, so the broker is still prepared.
+pub(crate) fn unused_metadata_log(directory: &LogDir, node: BrokerNode) -> Option<&MetadataPartition> {
+    let (journal, log) = (
+        &directory.journal.as_ref()?.journal,
+        directory.metadata_partition.as_ref()?,
+    );
+    let is_from_before_apply = log
+        .files
+        .iter()
+        .any(|name| is_pending_move(directory, journal, name))
+        || (log.files.is_empty() && journal.changes.contains_key(METADATA_PARTITION));
+    let is_migrated = node.is_controller && directory.is_metadata;
+    let is_used = log.has_metadata() || log.has_subdirectory || journal.ran_in_kraft_mode;
+    (!is_from_before_apply && !is_migrated && !is_used).then_some(log)
+}
+
+/// Returns true if an interrupted `--apply` has yet to set this file of the metadata log aside.
+fn is_pending_move(directory: &LogDir, journal: &Journal, name: &str) -> bool {
+    match journal.changes.get(&format!("{METADATA_PARTITION}/{name}")) {
+        Some(FileChange::SetAside { to }) => !directory.files.contains(to),
+        _ => false,
+    }
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 pub(super) use identity::check_owner;
 use kraft_bridge_diagnostics::{Accept, Class, Code, Finding, Severity, count_blockers};
 pub use leftovers::ran_in_kraft_mode;
+pub(super) use leftovers::unused_metadata_log;
 pub(super) use replicas::topic_id;
 use serde::Serialize;
 use strays::Restorations;

@@ -19,6 +19,8 @@ use super::testing::{AUDIT_ID, BROKER, batch, codes, expected, replica};
 use super::undo::UndoError;
 use super::{BrokerNode, Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, apply};
 
+const SEGMENT: &str = "a/__cluster_metadata-0/00000000000000000000.log";
+
 /// A broker with two log directories. The first is the metadata log directory.
 struct Broker {
     root: TempDir,
@@ -243,14 +245,14 @@ fn plan_warns_after_a_kraft_start() {
     let has_warning = || codes(&broker.plan(), Severity::Warning).contains(&"ran-in-kraft-mode");
     assert!(!has_warning());
 
-    broker.write("a/__cluster_metadata-0/quorum-state", "{}");
+    broker.write(SEGMENT, "records");
     assert!(has_warning());
 }
 
 #[test]
 fn undo_fails_after_a_kraft_start() {
     let broker = prepared();
-    broker.write("a/__cluster_metadata-0/quorum-state", "{}");
+    broker.write(SEGMENT, "records");
 
     assert!(matches!(
         UndoPlan::new(BROKER, &broker.scan()),
@@ -259,14 +261,52 @@ fn undo_fails_after_a_kraft_start() {
 }
 
 #[test]
+fn fetched_snapshot_counts_as_a_kraft_start() {
+    let broker = prepared();
+    broker.write(
+        "a/__cluster_metadata-0/00000000000000000042-0000000007.checkpoint",
+        "records",
+    );
+
+    assert!(broker.plan().ran_in_kraft_mode);
+}
+
+#[test]
+fn start_that_reached_no_controller_can_be_repeated_or_undone() {
+    for has_earlier_log in [true, false] {
+        for operations in 0.. {
+            let broker = Broker::unprepared();
+            if !has_earlier_log {
+                fs::remove_dir_all(broker.root.path().join("a/__cluster_metadata-0")).unwrap();
+            }
+            let original = broker.tree();
+            broker.apply(&mut Disk).unwrap();
+            broker.write(SEGMENT, "");
+            broker.write("a/__cluster_metadata-0/partition.metadata", "id");
+            assert!(broker.plan().is_empty() && !broker.plan().ran_in_kraft_mode);
+
+            let killed = broker.undo(&mut CrashingDisk(operations)).is_err();
+            if killed {
+                broker.undo(&mut Disk).unwrap();
+            }
+
+            assert_eq!(broker.tree(), original, "after {operations} operations");
+            if !killed {
+                break;
+            }
+        }
+    }
+}
+
+#[test]
 fn undo_still_fails_after_a_kraft_start_and_second_apply() {
     let broker = prepared();
-    broker.write("a/__cluster_metadata-0/quorum-state", "{}");
+    broker.write(SEGMENT, "records");
     broker.apply(&mut Disk).unwrap();
 
     let tree = broker.tree();
     assert!(tree.contains_key(Path::new(
-        "a/.kraft-bridge-aside.__cluster_metadata-0.quorum-state.2"
+        "a/.kraft-bridge-aside.__cluster_metadata-0.00000000000000000000.log.2"
     )));
     assert!(matches!(
         UndoPlan::new(BROKER, &broker.scan()),
