@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_admin::upgrade_features;
+use kraft_bridge_admin::{unregister_brokers, upgrade_features};
 use kraft_bridge_diagnostics::{Blocker, Finding};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_migration::capture::file::SecretsMode;
@@ -51,6 +51,10 @@ pub(super) fn run(
         Operation::Finalize => finalize(plan)?,
         Operation::Rollback => roll_back(plan)?,
         Operation::UpgradeFeatures => upgrade(plan)?,
+        Operation::Unregister => {
+            let quorum = Quorum::for_plan(plan)?;
+            unregister_brokers(&quorum.uri, &quorum.config()?, &plan.manifest.removed_brokers)?;
+        }
         Operation::CheckTransactions(_) => bail!("internal error: {operation:?} requires an executor"),
         Operation::Revert(_) => bail!("internal error: {operation:?} requires the release of a revert"),
     }

@@ -6,9 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use kraft_bridge_admin::unregister_brokers;
+use kraft_bridge_config::ClientConfig;
 use kraft_bridge_harness::{IdentityProvider, Process, free_port, pause, wait_for};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_raft::storage::batch_reader::{Entry, ReadError};
 use kraft_bridge_raft::storage::log_dir::LogDir;
 
@@ -91,6 +94,18 @@ fn metrics_and_status_report_the_leader() {
         return;
     }
     panic!("the controller did not become leader within {ELECTION_TIMEOUT:?}");
+}
+
+#[test]
+fn unregistering_an_unknown_broker_succeeds() {
+    let (dir, port) = (tempfile::tempdir().unwrap(), free_port().unwrap());
+    let _node = serve(&formatted(dir.path(), port), &[]);
+    let uri = format!("kafka://localhost:{port}").parse().unwrap();
+    let config = ClientConfig::load_or_default(None).unwrap();
+
+    let unregister = || unregister_brokers(&uri, &config, &[NodeId(7)]).map_err(|error| error.to_string());
+
+    wait_for(ELECTION_TIMEOUT, unregister).unwrap();
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod log_reader;
 mod migration;
 mod quorum_status;
 mod running_config;
+mod unregister;
 mod uri;
 
 pub use client::{BrokerClient, Connection, runtime};
@@ -20,4 +21,5 @@ pub use log_reader::{LiveQuorum, ReadOutcome};
 pub use migration::{MigrationRequestError, send_migration_request, send_to_leader};
 pub use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
 pub use running_config::{RunningConfigs, running_configs};
+pub use unregister::{UnregisterError, unregister_brokers};
 pub use uri::{QuorumUri, QuorumUriError, SCHEME, reported_endpoint};

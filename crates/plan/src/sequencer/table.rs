@@ -150,6 +150,8 @@ steps! {
     UpgradeFeatures = "upgrade-features" => change("Enable the features of Kafka RELEASE")
         .details("Older brokers cannot join afterwards.")
         .retried(),
+    /// Unregister the brokers that were removed from the plan. Succeeds if that is already done.
+    Unregister = "unregister" => change("Unregister the removed brokers").retried(),
     /// An operation of a revert.
     Revert(operation: RevertOperation) = "revert" => operation.row(),
 }
