@@ -30,6 +30,7 @@ mod preflight;
 mod prepare_broker;
 mod private_files;
 mod record_offsets;
+mod recovery_tasks;
 mod revert_broker;
 mod revert_plan;
 mod serve;

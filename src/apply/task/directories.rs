@@ -33,6 +33,13 @@ pub(super) fn require_unused(config: &KafkaConfig) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns true if a controller's metadata log directory is formatted for it. Fails if a directory belongs to
+/// another node or cluster.
+pub(super) fn is_formatted(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<bool> {
+    let mut identities = identities(config, cluster_id)?.into_iter();
+    Ok(identities.any(|(path, identity)| path == config.metadata_log_dir && identity.version == 1))
+}
+
 /// Checks that this process can write or create the node's directories. Returns true if one of them belongs to
 /// root, or would inherit that owner.
 pub(super) fn check_access(config: &KafkaConfig) -> anyhow::Result<bool> {

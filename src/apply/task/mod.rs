@@ -7,6 +7,7 @@
 //!
 //! A request contains every file that its task needs, so the node needs nothing but the binary.
 
+mod controller;
 mod directories;
 mod inputs;
 mod process;
@@ -50,6 +51,9 @@ pub(crate) struct Request {
     pub(crate) revert: Option<RevertInput>,
     /// [`Task::ReadSettings`]: the command line that a stopped node last had.
     pub(crate) last_command_line: Option<CommandLine>,
+    /// [`Task::Join`]: true if the quorum is known to have a leader.
+    #[serde(default)]
+    pub(crate) has_leader: bool,
     node: NodeId,
     /// The plan's directory on the host that runs `apply`, for messages.
     plan: PathBuf,
@@ -70,6 +74,9 @@ pub(crate) struct Response {
     pub(crate) log: String,
     /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
     pub(crate) is_owned_by_root: Option<bool>,
+    /// [`Task::Join`]: true if a controller's directory is formatted for it.
+    #[serde(default)]
+    pub(crate) is_formatted: bool,
     /// [`Task::FindProcess`]: whether the node's process runs.
     pub(crate) is_running: Option<bool>,
     /// [`Task::ReadSettings`]: the configuration of the node's process, or why it is unknown.
@@ -121,6 +128,7 @@ impl Request {
             task,
             revert: None,
             last_command_line: None,
+            has_leader: false,
             node: node.id,
             plan: plan.path.clone(),
             manifest: plan.manifest.clone(),
@@ -176,8 +184,12 @@ impl Request {
             manifest: self.manifest,
         };
         let mut response = Response::default();
-        let result =
-            Runner::new(&plan, node, &mut response).run(self.task, self.revert, self.last_command_line);
+        let result = Runner::new(&plan, node, &mut response).run(
+            self.task,
+            self.revert,
+            self.last_command_line,
+            self.has_leader,
+        );
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
         for finding in &mut response.findings {

@@ -6,7 +6,6 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_files::DirLock;
@@ -16,15 +15,14 @@ use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 
-use super::inputs::{migration_broker_config, voter_configs};
+use super::inputs::voter_configs;
 use super::revert::RevertInput;
 use super::{CommandLine, Response, directories, process};
 use crate::output::{FindingsText, error_message, needs_review};
-use crate::workflows::format::{FormatOptions, format_node};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::prepare_broker::{PrepareMode, prepare_broker, undo_prepare};
 use crate::workflows::record_offsets::record_offsets;
-use crate::{MigrateOptions, Release, Source};
+use crate::{MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
 pub(super) struct Runner<'a> {
@@ -44,6 +42,7 @@ impl<'a> Runner<'a> {
         task: Task,
         revert: Option<RevertInput>,
         last: Option<CommandLine>,
+        has_leader: bool,
     ) -> anyhow::Result<()> {
         match task {
             Task::Check => self.check().map(|()| self.defer_voter_check()),
@@ -57,6 +56,7 @@ impl<'a> Runner<'a> {
                 Ok(())
             }
             Task::Format => self.format(),
+            Task::Join => self.join(has_leader),
             Task::CheckKraft => self.prepare_broker(Stage::Kraft, PrepareMode::Online),
             Task::Undo => self.undo(),
             Task::ReadSettings => {
@@ -153,24 +153,6 @@ impl<'a> Runner<'a> {
         });
         self.require_no_blockers(output.findings)?;
         self.response.digest = output.records.map(|records| records.digest);
-        Ok(())
-    }
-
-    fn format(&mut self) -> anyhow::Result<()> {
-        self.clear_controller(&self.load(Stage::Migration)?)?;
-        let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
-        let release = Properties::load(&broker)?
-            .non_empty(INTER_BROKER_PROTOCOL_VERSION)
-            .map(str::parse::<Release>)
-            .transpose();
-        self.log(&format_node(&FormatOptions {
-            config: self.config(Stage::Migration),
-            cluster_id: Some(self.plan.manifest.cluster_id.clone()),
-            release_version: release
-                .with_context(|| format!("{}: inter.broker.protocol.version", broker.display()))?,
-            zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
-            ..FormatOptions::default()
-        })?);
         Ok(())
     }
 

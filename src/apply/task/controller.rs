@@ -1,0 +1,52 @@
+//! Formats a controller of an online migration, or one that replaces a lost voter.
+
+use anyhow::Context;
+use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
+use kraft_bridge_plan::Stage;
+
+use super::directories;
+use super::inputs::migration_broker_config;
+use super::runner::Runner;
+use crate::Release;
+use crate::workflows::format::{FormatOptions, format_node};
+
+impl Runner<'_> {
+    pub(super) fn format(&mut self) -> anyhow::Result<()> {
+        self.clear_controller(&self.load(Stage::Migration)?)?;
+        let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
+        let release = Properties::load(&broker)?
+            .non_empty(INTER_BROKER_PROTOCOL_VERSION)
+            .map(str::parse::<Release>)
+            .transpose();
+        self.log(&format_node(&FormatOptions {
+            config: self.config(Stage::Migration),
+            cluster_id: Some(self.plan.manifest.cluster_id.clone()),
+            release_version: release
+                .with_context(|| format!("{}: inter.broker.protocol.version", broker.display()))?,
+            zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
+            ..FormatOptions::default()
+        })?);
+        Ok(())
+    }
+
+    /// Reports whether the directory is formatted, after formatting an empty one if the quorum has a leader.
+    pub(super) fn join(&mut self, has_leader: bool) -> anyhow::Result<()> {
+        let (config, manifest) = (self.load(Stage::Final)?, &self.plan.manifest);
+        let is_formatted = directories::is_formatted(&config, &manifest.cluster_id)?;
+        if !is_formatted && has_leader {
+            directories::check_access(&config)?;
+            // A follower ignores its bootstrap records, so the final file, which needs no ZooKeeper, fits every phase.
+            self.log(&format_node(&FormatOptions {
+                config: self.config(Stage::Final),
+                cluster_id: Some(manifest.cluster_id.clone()),
+                release_version: Some(manifest.release),
+                zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
+                no_initial_controllers: config.quorum.is_dynamic(),
+                ..FormatOptions::default()
+            })?);
+        }
+        self.response.is_formatted = is_formatted || has_leader;
+        Ok(())
+    }
+}

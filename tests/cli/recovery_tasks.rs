@@ -1,0 +1,91 @@
+//! The node tasks that follow a lost host, a failed start, or the loss of `PLAN/state`.
+
+use std::fs;
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::apply::{offline_plan, request, run_task};
+use crate::support::tree;
+
+/// A node of an offline plan, with one log directory.
+struct Host {
+    _dir: TempDir,
+    plan: PathBuf,
+    node: i32,
+    log_dir: PathBuf,
+}
+
+impl Host {
+    fn new(node: i32) -> Host {
+        let dir = tempfile::tempdir().unwrap();
+        let (plan, log_dir) = (offline_plan(dir.path()), dir.path().join("data"));
+        let file = plan.join(format!("nodes/{node}/server.properties"));
+        let text = fs::read_to_string(&file).unwrap();
+        let mut lines: Vec<&str> = text.lines().filter(|line| !line.contains("log.dir")).collect();
+        let own = format!("log.dirs={}\n", log_dir.display());
+        lines.push(&own);
+        fs::write(file, lines.join("\n")).unwrap();
+        Host {
+            _dir: dir,
+            plan,
+            node,
+            log_dir,
+        }
+    }
+
+    fn request(&self, task: &str) -> Value {
+        let mut request = request(&self.plan, task);
+        request["node"] = json!(self.node);
+        request
+    }
+
+    fn join(&self) -> Value {
+        let mut request = self.request("join");
+        request["hasLeader"] = json!(true);
+        request
+    }
+
+    fn write(&self, name: &str, content: &str) {
+        let path = self.log_dir.join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+}
+
+fn assert_passes(request: &Value) -> Value {
+    let response = run_task(request);
+    assert_eq!(response["problem"], Value::Null);
+    response
+}
+
+fn assert_fails(request: &Value, expected: &str) {
+    let problem = run_task(request)["problem"].to_string();
+    assert!(problem.contains(expected), "{problem}");
+}
+
+#[test]
+fn join_formats_once_and_only_if_the_quorum_has_a_leader() {
+    let host = Host::new(3000);
+    assert_eq!(assert_passes(&host.request("join"))["isFormatted"], false);
+    assert!(!host.log_dir.exists());
+
+    assert_passes(&host.join());
+    let formatted = tree(&host.log_dir);
+
+    for request in [host.request("join"), host.join()] {
+        assert_eq!(assert_passes(&request)["isFormatted"], true);
+        assert_eq!(tree(&host.log_dir), formatted);
+    }
+}
+
+#[test]
+fn join_rejects_a_directory_with_other_content() {
+    let host = Host::new(3000);
+    host.write("precious", "");
+    assert_fails(&host.join(), "is not empty");
+
+    host.write("meta.properties", "version=1\nnode.id=3000\ncluster.id=other\n");
+    assert_fails(&host.join(), "does not belong to node 3000");
+}
