@@ -15,6 +15,7 @@ use kraft_bridge_protocol::NodeId;
 use super::console::Console;
 use super::executor::{Exchange, Executor};
 use super::{Driver, files, in_revert, operations};
+use crate::Source;
 use crate::apply::task::{Request, Response};
 use crate::workflows::quorum::Quorum;
 
@@ -34,7 +35,7 @@ impl Driver<'_> {
         }
         let responses = self.send_task(task, &nodes)?;
         match task {
-            Task::Check => check_owners(&responses),
+            Task::Check => check_owners(&responses).and_then(|()| check_earlier_logs(plan, &responses)),
             Task::Join => self.format_replacements(&responses),
             Task::Prepare => {
                 check_digests(&responses).and_then(|()| store_offsets(&files::offsets(plan), &responses))
@@ -214,6 +215,32 @@ fn check_owners(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
         ),
         _ => Ok(()),
     }
+}
+
+/// Fails if a controller has a metadata log that the cluster may depend on. The migration sets any other aside.
+fn check_earlier_logs(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    let Some((node, _)) = responses.iter().find(|(_, response)| response.is_formatted) else {
+        return Ok(());
+    };
+    let cluster = Source::for_plan(plan).read()?.cluster;
+    let running = cluster.running_brokers();
+    let has_own_controller = cluster
+        .controller
+        .is_some_and(|znode| znode.kraft_epoch.is_none());
+    let is_copied = cluster
+        .migration
+        .is_some_and(|znode| znode.log_end().is_some() && !znode.is_rolled_back());
+    ensure!(
+        has_own_controller
+            && !is_copied
+            && plan.manifest.brokers().all(|broker| running.contains(&broker.id)),
+        "controller {} on {} already has a metadata log, and not all brokers run under a ZooKeeper-mode \
+         controller, so that log may be the cluster's metadata; start the nodes that are down as they last ran, \
+         and run the command again",
+        node.id,
+        node.host
+    );
+    Ok(())
 }
 
 /// Fails unless all controllers wrote the same records.

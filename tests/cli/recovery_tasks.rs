@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
+use kraft_bridge_files::DirLock;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -88,4 +89,14 @@ fn join_rejects_a_directory_with_other_content() {
 
     host.write("meta.properties", "version=1\nnode.id=3000\ncluster.id=other\n");
     assert_fails(&host.join(), "does not belong to node 3000");
+}
+
+#[test]
+fn check_accepts_the_log_of_a_stopped_controller() {
+    let host = Host::new(3000);
+    assert_passes(&host.request("prepare"));
+    assert_eq!(assert_passes(&host.request("check"))["isFormatted"], true);
+
+    let _lock = DirLock::try_acquire(&host.log_dir).unwrap();
+    assert_fails(&host.request("check"), "stop it");
 }

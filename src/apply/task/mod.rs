@@ -74,7 +74,7 @@ pub(crate) struct Response {
     pub(crate) log: String,
     /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
     pub(crate) is_owned_by_root: Option<bool>,
-    /// [`Task::Join`]: true if a controller's directory is formatted for it.
+    /// [`Task::Check`] and [`Task::Join`]: true if a controller's directory is formatted for it.
     #[serde(default)]
     pub(crate) is_formatted: bool,
     /// [`Task::FindProcess`]: whether the node's process runs.

@@ -5,13 +5,18 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_config::{KafkaConfig, Properties, log_dirs};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_log_dir::log_dir_paths;
+use kraft_bridge_network::clock::{Clock, pause};
 use rustix::fs::{major, minor};
+
+use crate::output::error_message;
 
 /// The process of a broker or controller.
 #[derive(Debug)]
@@ -24,6 +29,41 @@ pub(super) struct NodeProcess {
     pub(super) readable_path: Option<PathBuf>,
     /// The keys and values of `--override`, in order. The last value of a key applies.
     pub(super) overrides: Vec<(String, String)>,
+}
+
+/// Returns whether the node runs, with a sentence for its log.
+///
+/// # Errors
+///
+/// Fails if a lock file cannot be read.
+pub(super) fn status(config: &KafkaConfig) -> anyhow::Result<(bool, String)> {
+    let paths = log_dir_paths(config);
+    Ok(match search(&paths) {
+        Ok(Some(process)) => (true, format!("the node runs as process {}", process.pid)),
+        Ok(None) => (false, "the node has no process".to_owned()),
+        // A node locks its directories before it recovers or serves them.
+        Err(error) => {
+            let locks: Result<Vec<bool>, _> = paths.iter().map(|path| DirLock::is_held(path)).collect();
+            (locks?.contains(&true), error_message(&error))
+        }
+    })
+}
+
+/// Waits until the node has no process.
+///
+/// # Errors
+///
+/// Fails if it still has one after `timeout`.
+pub(super) fn require_stopped(config: &KafkaConfig, timeout: Duration) -> anyhow::Result<()> {
+    let clock = Clock::start();
+    while let (true, text) = status(config)? {
+        ensure!(
+            clock.elapsed() < timeout,
+            "{text}; stop it, disable its automatic restart, and run the command again"
+        );
+        pause(Duration::from_millis(100));
+    }
+    Ok(())
 }
 
 /// Looks for the process that uses the log `directories`, in either mode. Returns `None` if none is locked, and

@@ -4,16 +4,17 @@ use std::fmt::Display;
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
-use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
+use kraft_bridge_raft::format::FormatError;
 
 use super::inputs::voter_configs;
 use super::revert::RevertInput;
@@ -79,12 +80,21 @@ impl<'a> Runner<'a> {
         self.check_controller_port()?;
         if self.node.broker.is_some() {
             self.prepare_broker(Stage::Final, PrepareMode::Preview)?;
+        } else if directories::is_formatted(&config, &self.plan.manifest.cluster_id)? {
+            process::require_stopped(&config, Duration::ZERO)?;
+            self.response.is_formatted = true;
         } else {
             directories::require_unused(&config)?;
         }
         self.response.is_owned_by_root = Some(directories::check_access(&config)?);
         if self.node.controller.is_some() && self.plan.manifest.method == Method::Offline {
-            self.migrate(true)?;
+            let is_occupied =
+                |error: &anyhow::Error| matches!(error.downcast_ref(), Some(FormatError::Occupied { .. }));
+            match self.migrate(true) {
+                // This follows the checks of the metadata, and `Prepare` sets the earlier log aside.
+                Err(error) if self.response.is_formatted && is_occupied(&error) => {}
+                result => result?,
+            }
         }
         Ok(())
     }
@@ -178,16 +188,7 @@ impl<'a> Runner<'a> {
     }
 
     fn find_process(&mut self) -> anyhow::Result<()> {
-        let paths = log_dir_paths(&self.load(Stage::Final)?);
-        let (is_running, text) = match process::search(&paths) {
-            Ok(Some(process)) => (true, format!("the node runs as process {}", process.pid)),
-            Ok(None) => (false, "the node has no process".to_owned()),
-            // A node locks its directories before it recovers or serves them.
-            Err(error) => {
-                let locks: Result<Vec<bool>, _> = paths.iter().map(|path| DirLock::is_held(path)).collect();
-                (locks?.contains(&true), error_message(&error))
-            }
-        };
+        let (is_running, text) = process::status(&self.load(Stage::Final)?)?;
         self.response.is_running = Some(is_running);
         self.response.log += &format!("{text}\n");
         Ok(())
