@@ -10,6 +10,8 @@ use tempfile::TempDir;
 use crate::apply::{offline_plan, request, run_task};
 use crate::support::tree;
 
+const SEGMENT: &str = "__cluster_metadata-0/00000000000000000000.log";
+
 /// A node of an offline plan, with one log directory.
 struct Host {
     _dir: TempDir,
@@ -46,6 +48,21 @@ impl Host {
         let mut request = self.request("join");
         request["hasLeader"] = json!(true);
         request
+    }
+
+    fn write_identity(&self, version: u8) {
+        let cluster = self.request("")["manifest"]["clusterId"].take();
+        let (cluster, key) = (
+            cluster.as_str().unwrap(),
+            if version == 0 { "broker" } else { "node" },
+        );
+        self.write(
+            "meta.properties",
+            &format!(
+                "version={version}\n{key}.id={}\ncluster.id={cluster}\n",
+                self.node
+            ),
+        );
     }
 
     fn write(&self, name: &str, content: &str) {
@@ -99,4 +116,38 @@ fn check_accepts_the_log_of_a_stopped_controller() {
 
     let _lock = DirLock::try_acquire(&host.log_dir).unwrap();
     assert_fails(&host.request("check"), "stop it");
+}
+
+#[test]
+fn broker_is_unstarted_until_it_has_fetched_metadata() {
+    for is_prepared in [true, false] {
+        let host = Host::new(1);
+        host.write_identity(1);
+        if is_prepared {
+            host.write(
+                ".kraft-bridge-undo",
+                r#"{"version":1,"ranInKraftMode":false,"changes":{}}"#,
+            );
+        }
+        let request = host.request("check-unstarted");
+        host.write(SEGMENT, "");
+        assert_passes(&request);
+
+        let _lock = DirLock::try_acquire(&host.log_dir).unwrap();
+        assert_fails(&request, "stop it");
+
+        host.write(SEGMENT, "records");
+        assert_fails(&request, "has run in KRaft mode");
+        assert_passes(&host.request("check-restart"));
+    }
+}
+
+#[test]
+fn log_of_a_rolled_back_online_migration_is_no_kraft_start() {
+    let host = Host::new(1);
+    host.write_identity(0);
+    host.write(SEGMENT, "records");
+    host.write(".kafka_cleanshutdown", r#"{"version":0,"brokerEpoch":-1}"#);
+
+    assert_passes(&host.request("check-unstarted"));
 }

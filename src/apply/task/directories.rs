@@ -8,15 +8,13 @@ use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
 use kraft_bridge_files::{DirLock, private};
-use kraft_bridge_log_dir::{LogDir, aside_name, log_dir_paths, log_dirs, ran_in_kraft_mode};
+use kraft_bridge_log_dir::{LogDir, aside_name, log_dir_paths};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{
     ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
 };
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use rustix::fs::Access;
-
-use crate::workflows::broker::broker_node;
 
 /// Fails unless a controller's directories are absent or empty.
 pub(super) fn require_unused(config: &KafkaConfig) -> anyhow::Result<()> {
@@ -79,15 +77,6 @@ pub(super) fn set_aside_controller(config: &KafkaConfig, cluster_id: &str) -> an
         moved.push(aside);
     }
     Ok(moved)
-}
-
-/// Returns true if a prepared broker has been started in KRaft mode.
-pub(super) fn has_run_in_kraft_mode(config: &KafkaConfig) -> anyhow::Result<bool> {
-    let mut directories = log_dirs(config)?;
-    directories.iter_mut().try_for_each(LogDir::scan)?;
-    Ok(directories
-        .iter()
-        .any(|directory| ran_in_kraft_mode(directory, broker_node(config))))
 }
 
 /// Removes the metadata log that `migrate` wrote for a combined node. Fails if the node has run with it.

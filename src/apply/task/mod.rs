@@ -14,6 +14,7 @@ mod process;
 pub(crate) mod revert;
 mod runner;
 mod settings;
+mod start;
 mod workspace;
 
 use std::collections::BTreeMap;

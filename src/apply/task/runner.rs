@@ -18,7 +18,7 @@ use kraft_bridge_raft::format::FormatError;
 
 use super::inputs::voter_configs;
 use super::revert::RevertInput;
-use super::{CommandLine, Response, directories, process};
+use super::{CommandLine, Response, directories, process, start};
 use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::prepare_broker::{PrepareMode, prepare_broker, undo_prepare};
@@ -49,8 +49,9 @@ impl<'a> Runner<'a> {
             Task::Check => self.check().map(|()| self.defer_voter_check()),
             Task::Recheck => self.recheck(),
             Task::Prepare => self.prepare().map(|()| self.defer_voter_check()),
-            Task::CheckRestart if directories::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
+            Task::CheckRestart if start::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
             Task::CheckPrepared | Task::CheckRestart => self.prepare_broker(Stage::Final, PrepareMode::Check),
+            Task::CheckUnstarted => self.check_unstarted(),
             Task::ReadCoordinators | Task::ReadProducers => {
                 let config = self.load(Stage::Final)?;
                 self.response.logs = Some(read_logs(&config.log_dirs, task == Task::ReadProducers)?);

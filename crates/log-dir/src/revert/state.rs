@@ -157,6 +157,18 @@ impl FileState {
     }
 }
 
+/// Returns true if a revert has changed the scanned directories, and the broker has not run in ZooKeeper mode since.
+///
+/// # Errors
+///
+/// Fails if the journal of the revert cannot be read.
+pub fn is_unfinished(directories: &[LogDir]) -> Result<bool, BrokerDirError> {
+    let states = DirectoryState::read_all(directories)?;
+    let has = |stage| states.iter().any(|state| state.stage == stage);
+    let is_used = states.iter().any(|state| state.check_not_used().is_some());
+    Ok(has(Stage::InProgress) || (has(Stage::Reverted) && !is_used))
+}
+
 /// Returns a blocker for each directory of a started revert that is absent or has no journal of it.
 pub(super) fn check_complete(states: &[DirectoryState<'_>]) -> Vec<Finding> {
     let Some(RevertJournal { run, .. }) = states.iter().find_map(DirectoryState::started) else {

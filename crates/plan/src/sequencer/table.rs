@@ -50,6 +50,8 @@ steps! {
         .reads(Capture::Stored),
     /// Offline, a stopped broker that an earlier run tried to start: like `CheckPrepared`, unless it did start.
     CheckRestart = "check-restart" => Task::CheckPrepared.row(),
+    /// Offline, a broker that may have been started: fail if it runs, has run in KRaft mode, or is being reverted.
+    CheckUnstarted = "check-unstarted" => check("Check that no broker has run in KRaft mode"),
     /// A broker, which may be running: list its replicas, and read its transaction coordinator.
     ReadCoordinators = "read-coordinators" => check("Read the transactions"),
     /// A stopped broker: like `ReadCoordinators`, and read the open transactions of every replica.
