@@ -45,8 +45,9 @@ pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyh
         let reverted = load(&file(directory, node, REVERTED))?;
         ensure!(
             reverted.is_none_or(|stamp| stamp == response.broker_stamp),
-            "broker {} on {} has run in ZooKeeper mode without this plan, so neither writing the metadata again \
-             nor an undo is safe; keep the controllers stopped, and start all brokers in ZooKeeper mode by hand",
+            "broker {} on {} has run in ZooKeeper mode, so neither an undo nor writing the metadata again is safe; \
+             keep the controllers stopped, and continue with `kraft-bridge revert PLAN --apply`. If the broker was \
+             started without this plan, start the others in ZooKeeper mode by hand instead",
             node.id,
             node.host
         );

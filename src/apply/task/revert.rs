@@ -9,19 +9,17 @@ use std::time::Duration;
 use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
-use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::{Deserialize, Serialize};
 
-use super::directories;
 use super::runner::{Runner, read};
+use super::{directories, process};
 use crate::clock::report_time;
 use crate::workflows::revert::MetadataExport;
 use crate::workflows::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
@@ -142,17 +140,8 @@ impl Runner<'_> {
 
     /// Waits until the node has exited, and adds the stamps that show a later run to the response.
     fn stamp(&mut self, config: &KafkaConfig, timeout: Duration) -> anyhow::Result<()> {
-        let (paths, clock) = (log_dir_paths(config), Clock::start());
-        for path in &paths {
-            while DirLock::is_held(path)? {
-                ensure!(
-                    clock.elapsed() < timeout,
-                    "{} is locked by a running process; stop the node, and disable its automatic restart",
-                    path.display()
-                );
-                pause(Duration::from_millis(100));
-            }
-        }
+        process::require_stopped(config, timeout)?;
+        let paths = log_dir_paths(config);
         let log = config.metadata_log_dir.join(METADATA_PARTITION);
         let names = if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?;
         self.response.metadata_stamp = stamp(names.iter().flatten().map(|name| log.join(name)).collect())?;
