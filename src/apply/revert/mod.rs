@@ -8,6 +8,7 @@
 //! A stamp describes the files that a node changes when it runs. It reveals a run that no `revert` observed.
 
 mod configs;
+mod removed;
 mod stamps;
 
 use std::collections::BTreeMap;
@@ -29,7 +30,7 @@ use super::executor::Executor;
 use super::{files, operations, tasks};
 use crate::apply::task::revert::{DirectoryChanges, RevertInput, exports};
 use crate::apply::task::{Request, Response};
-use crate::data_check::check_reverted;
+use crate::data_check::{check_reverted, reverted_topics};
 use crate::output::Terminal;
 use crate::workflows::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
 use crate::workflows::revert::{export_file, receipt_file, revert_metadata};
@@ -133,6 +134,9 @@ impl<'a> Revert<'a> {
                 let metadata = CommittedMetadata::load(&directory)?;
                 let options = operations::data_check(self.plan, directory);
                 let mut findings = check_reverted(&metadata.cluster_id, metadata.image(), &options)?;
+                if !self.plan.manifest.removed_brokers.is_empty() {
+                    removed::allow_missing_offsets(&mut findings);
+                }
                 accept(&mut findings, &self.plan.manifest.accepted);
                 findings
             }
@@ -142,12 +146,18 @@ impl<'a> Revert<'a> {
     }
 
     fn revert_metadata(&self, mode: Mode, is_final: bool) -> anyhow::Result<MetadataOutput> {
+        let (manifest, exports) = (&self.plan.manifest, exports(self.plan, is_final));
+        let mut accepted = manifest.accepted_for_revert();
+        if !manifest.removed_brokers.is_empty() {
+            let cluster = reverted_topics(CommittedMetadata::load(&exports)?.image());
+            accepted.extend(removed::acceptances(&manifest.removed_brokers, &cluster)?);
+        }
         revert_metadata(&MetadataRevert {
-            exports: exports(self.plan, is_final),
+            exports,
             old_configs: self.configs(self.plan),
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
             release: self.release,
-            accepted: self.plan.manifest.accepted_for_revert(),
+            accepted,
             backup: backup(self.plan),
             mode,
         })

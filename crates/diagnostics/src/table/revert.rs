@@ -29,8 +29,9 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     RevertBrokerUnknown = "revert-broker-unknown", Blocker(ByCode),
         summary: "a broker that hosts replicas has no old configuration file",
         impact: "its replicas stay offline, and so do partitions that are in sync only on this broker",
-        fix: "write a ZooKeeper-mode server.properties with its broker.id and pass it to --old-config. A plan \
-            cannot revert a broker that was added later: reassign its replicas, or revert without the plan";
+        fix: "write a ZooKeeper-mode server.properties with its broker.id and pass it to --old-config, or add \
+            the broker with `kraft-bridge plan --refresh PLAN`. If it is permanently gone, reassign its replicas, or \
+            accept this blocker";
     RevertOldConfig = "revert-old-config", Blocker(Never("the file must be fixed first")),
         summary: "an old configuration file does not fit the cluster as it is now",
         impact: "the brokers would not use the reverted metadata, or could not read their logs",
