@@ -26,6 +26,7 @@ mod settings;
 mod summary;
 pub(crate) mod task;
 mod tasks;
+pub(crate) mod verification;
 
 use std::collections::BTreeSet;
 use std::fs;

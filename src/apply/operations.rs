@@ -8,18 +8,18 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{unregister_brokers, upgrade_features};
 use kraft_bridge_diagnostics::{Blocker, Finding};
-use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names};
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
-use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
+use kraft_bridge_migration::parity::Verdict;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_plan::sequencer::Operation;
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
+use super::verification::verify;
 use super::{Findings, files};
-use crate::report::{ReportDocument, write_page};
 use crate::workflows::plan_check::check_plan;
 use crate::workflows::quorum::Quorum;
 use crate::{DataCheckOptions, MigrationMethod, Source, VerifyOptions, workflows};
@@ -35,8 +35,8 @@ pub(super) fn run(
     findings: &mut Findings,
 ) -> anyhow::Result<Option<String>> {
     match operation {
-        Operation::VerifyMetadata => return verify(plan, false),
-        Operation::VerifyData => return verify(plan, true),
+        Operation::VerifyMetadata => return verify(plan, false, findings),
+        Operation::VerifyData => return verify(plan, true, findings),
         Operation::Preflight => preflight(plan, findings)?,
         Operation::Capture => {
             files::recreate(&files::offsets(plan))?;
@@ -91,7 +91,11 @@ pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the capture of an offline migration. If it was lost, returns ZooKeeper, which no node has written since.
 pub(super) fn captured(plan: &Plan) -> Source {
+    if !plan.capture().exists() {
+        return Source::for_plan(plan);
+    }
     Source {
         old_config: Some(plan.old_config()),
         ..Source::new(plan.capture().to_string_lossy())
@@ -104,6 +108,16 @@ pub(super) fn captured(plan: &Plan) -> Source {
 ///
 /// Fails if it has not, or if either cannot be read.
 pub(super) fn check_capture(plan: &Plan) -> anyhow::Result<()> {
+    if !plan.capture().exists() {
+        let problem = "the capture is missing, and the controllers are not known to have the metadata in ZooKeeper; \
+                       roll back, then apply the plan again";
+        let (source, options) = verify_inputs(plan, false);
+        ensure!(
+            crate::verify(&source, &options).context(problem)?.verdict == Verdict::Equal,
+            problem
+        );
+        return Ok(());
+    }
     ensure!(
         Source::for_plan(plan).read()?.cluster == captured(plan).read()?.cluster,
         "ZooKeeper has changed since the capture, because a broker or a tool has written to it, and the \
@@ -131,15 +145,17 @@ fn check_shadow(plan: &Plan) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the inputs of `verify` for a plan. `with_data` adds the data check of an offline migration.
+/// Returns the inputs of `verify` for a plan. `with_data` adds the data check of an offline migration, unless its
+/// offsets were lost.
 pub(super) fn verify_inputs(plan: &Plan, with_data: bool) -> (Source, VerifyOptions) {
     let source = match plan.manifest.method {
         Method::Online => Source::for_plan(plan),
         Method::Offline => captured(plan),
     };
+    let has_offsets = list_names(&files::offsets(plan)).is_ok_and(|names| !names.is_empty());
     let options = VerifyOptions {
         command_config: Some(plan.controller_client()),
-        data_check: with_data.then(|| data_check(plan, files::offsets(plan))),
+        data_check: (with_data && has_offsets).then(|| data_check(plan, files::offsets(plan))),
         ..VerifyOptions::new(plan.quorum())
     };
     (source, options)
@@ -153,33 +169,6 @@ pub(super) fn data_check(plan: &Plan, offsets: PathBuf) -> DataCheckOptions {
         bootstrap_servers: nodes.filter_map(|node| node.broker.clone()).collect(),
         command_config: Some(plan.broker_client()),
     }
-}
-
-fn verify(plan: &Plan, with_data: bool) -> anyhow::Result<Option<String>> {
-    let (source, options) = verify_inputs(plan, with_data);
-    let report = crate::verify(&source, &options)?;
-    let (document, page) = (ReportDocument::new(&report, None)?, files::report(plan));
-    write_page(&page, &document)?;
-    match report.verdict {
-        Verdict::Equal => Ok(None),
-        _ if plan.manifest.method == Method::Offline && has_only_additions(&report) => Ok(Some(format!(
-            "nothing is missing, but metadata was created after the brokers started; {} lists it",
-            page.display()
-        ))),
-        verdict => bail!(
-            "the verdict is {verdict}; the full report is {}\n{document}",
-            page.display()
-        ),
-    }
-}
-
-/// Returns true if running brokers explain all differences: clients reconnect at once, and may create topics.
-fn has_only_additions(report: &ParityReport) -> bool {
-    let mut totals = report.totals.values();
-    report.kraft.progress == KraftProgress::BrokersStarted
-        && totals.all(|totals| totals.unexplained() == totals.only_in_kraft)
-        && report.not_compared.is_empty()
-        && report.data.as_ref().is_none_or(|data| data.problems.is_empty())
 }
 
 /// Returns the token with which the migration can be finalized; `None` if it is finalized already.

@@ -14,6 +14,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::console::Console;
 use super::executor::{Exchange, Executor};
+use super::verification::require_cluster;
 use super::{Driver, files, in_revert, operations};
 use crate::Source;
 use crate::apply::task::{Request, Response};
@@ -137,12 +138,21 @@ pub(super) fn exchange<'a>(
 
 /// Returns the capture that a task reads, after taking it if it must be current.
 fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
+    let live = files::tasks(plan).join("live.capture");
     Ok(match (task.row().capture, plan.manifest.method) {
         (None, _) | (Some(Capture::LiveIfOnline), Method::Offline) => None,
+        // Without either, the node reports what it has not checked.
+        (Some(Capture::Stored), _) if task != Task::Prepare && !plan.capture().exists() => {
+            let taken = operations::capture(plan, &live);
+            let source = Source::new(live.to_string_lossy());
+            taken
+                .and_then(|()| require_cluster(plan, &source))
+                .is_ok()
+                .then_some(live)
+        }
         (Some(Capture::Stored), _) => Some(plan.capture()),
         // One read of ZooKeeper serves all nodes.
         (Some(Capture::Live | Capture::LiveIfOnline), _) => {
-            let live = files::tasks(plan).join("live.capture");
             operations::capture(plan, &live)?;
             Some(live)
         }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
@@ -14,6 +14,7 @@ use kraft_bridge_protocol::text::counted;
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::apply::readiness::inputs_of_verify;
+use crate::apply::verification::{OUTDATED, has_lost_capture, is_outdated};
 use crate::output::Output;
 use crate::report::ReportWriter;
 use crate::workflows::Watch;
@@ -98,7 +99,8 @@ struct DataCheckArgs {
 impl Verify {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let writer = ReportWriter::new(self.report.html.clone(), self.report.sign.as_deref(), out)?;
-        let (source, inputs) = self.inputs()?;
+        let plan = self.plan.as_deref().map(Plan::load).transpose()?;
+        let (source, inputs) = self.inputs(plan.as_ref())?;
         let options = VerifyOptions {
             only: self.only,
             ignore: self.ignore,
@@ -113,19 +115,23 @@ impl Verify {
             let last = watch.run(&source, &options, &writer, out)?;
             return outcome(last.verdict, &last.not_compared);
         }
-        let report = crate::verify(&source, &options)?;
+        let mut report = crate::verify(&source, &options);
+        if plan.as_ref().is_some_and(has_lost_capture) {
+            report = report.context(
+                "nothing was checked: the capture is missing, and the comparison with ZooKeeper failed",
+            );
+        }
+        let report = report?;
         writer.write(&report, out)?;
+        ensure!(plan.is_none_or(|plan| !is_outdated(&plan, &report)), OUTDATED);
         outcome(report.verdict, &report.not_compared)
     }
 
     /// Returns what to compare, from the plan or from the options.
-    fn inputs(&self) -> anyhow::Result<(Source, VerifyOptions)> {
+    fn inputs(&self, plan: Option<&Plan>) -> anyhow::Result<(Source, VerifyOptions)> {
         let (Some(source), Some(target)) = (&self.source, &self.target) else {
-            let plan = self
-                .plan
-                .as_ref()
-                .context("pass a plan, or --from and --target")?;
-            return inputs_of_verify(&Plan::load(plan)?, self.watch);
+            let plan = plan.context("pass a plan, or --from and --target")?;
+            return inputs_of_verify(plan, self.watch);
         };
         let data_check = (!self.data.offsets.is_empty()).then(|| DataCheckOptions {
             offsets: self.data.offsets.clone(),

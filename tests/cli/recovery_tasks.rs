@@ -151,3 +151,18 @@ fn log_of_a_rolled_back_online_migration_is_no_kraft_start() {
 
     assert_passes(&host.request("check-unstarted"));
 }
+
+#[test]
+fn replicas_are_reported_as_not_checked_without_a_capture() {
+    let host = Host::new(1);
+    let mut request = host.request("check-restart");
+    request["files"]
+        .as_object_mut()
+        .unwrap()
+        .remove("state/cluster.capture");
+    host.write_identity(0);
+    assert_fails(&request, "is not prepared");
+
+    host.write_identity(1);
+    assert_eq!(assert_passes(&request)["findings"][0]["code"], "state-missing");
+}

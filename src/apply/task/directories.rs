@@ -136,7 +136,10 @@ fn set_aside_metadata_log(log_dir: &Path) -> Result<(), FileError> {
 
 /// Returns the directories that have a `meta.properties`, with its content. Fails if any of them belongs to
 /// another node or cluster.
-fn identities(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<Vec<(PathBuf, MetaProperties)>> {
+pub(super) fn identities(
+    config: &KafkaConfig,
+    cluster_id: &str,
+) -> anyhow::Result<Vec<(PathBuf, MetaProperties)>> {
     let mut identities = Vec::new();
     for path in log_dir_paths(config) {
         let file = path.join(META_PROPERTIES);

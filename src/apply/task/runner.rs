@@ -50,7 +50,7 @@ impl<'a> Runner<'a> {
             Task::Recheck => self.recheck(),
             Task::Prepare => self.prepare().map(|()| self.defer_voter_check()),
             Task::CheckRestart if start::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
-            Task::CheckPrepared | Task::CheckRestart => self.prepare_broker(Stage::Final, PrepareMode::Check),
+            Task::CheckPrepared | Task::CheckRestart => self.check_prepared(),
             Task::CheckUnstarted => self.check_unstarted(),
             Task::ReadCoordinators | Task::ReadProducers => {
                 let config = self.load(Stage::Final)?;
@@ -206,13 +206,19 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    fn prepare_broker(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
+    pub(super) fn prepare_broker(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
         let release = (stage == Stage::Final).then_some(self.plan.manifest.release);
         let accepted = &self.plan.manifest.accepted;
         let output = prepare_broker(&self.config(stage), &self.source(), release, accepted, mode)?;
         self.report(output.plan.findings)?;
+        // A broker that was added since has nothing to prepare. Missing replicas are findings.
+        let is_new = output
+            .plan
+            .directories
+            .iter()
+            .all(|directory| directory.replicas == 0);
         ensure!(
-            !output.failed_check,
+            !output.failed_check || is_new,
             "the broker is not prepared, because its directories have changed; do not start it in KRaft mode. \
              Restore them, or roll back"
         );

@@ -4,16 +4,40 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_log_dir::revert::is_unfinished;
-use kraft_bridge_log_dir::{LogDir, log_dirs, ran_in_kraft_mode};
+use kraft_bridge_log_dir::{LogDir, log_dir_paths, log_dirs, ran_in_kraft_mode};
 use kraft_bridge_plan::Stage;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
-use super::process;
 use super::runner::Runner;
+use super::{directories, process};
 use crate::workflows::broker::broker_node;
+use crate::workflows::prepare_broker::PrepareMode;
 
 impl Runner<'_> {
+    /// Fails unless the broker is prepared. Without a capture, it checks `meta.properties`, which is written last.
+    pub(super) fn check_prepared(&mut self) -> anyhow::Result<()> {
+        if self.plan.capture().exists() {
+            return self.prepare_broker(Stage::Final, PrepareMode::Check);
+        }
+        let config = self.load(Stage::Final)?;
+        let identities = directories::identities(&config, &self.plan.manifest.cluster_id)?;
+        for path in log_dir_paths(&config) {
+            ensure!(
+                identities
+                    .iter()
+                    .any(|(found, identity)| *found == path && identity.version == 1),
+                "{} is not prepared for KRaft mode, and neither the capture nor ZooKeeper is available; mount its \
+                 disk, or restore PLAN/state or ZooKeeper. Format a new broker with kafka-storage.sh",
+                path.display()
+            );
+        }
+        let problem =
+            "the replicas were not checked: the capture is missing, and ZooKeeper cannot replace it";
+        self.require_no_blockers(vec![Code::StateMissing.at_file(&self.plan.capture(), problem)])
+    }
+
     /// Fails unless the broker can still be rolled back.
     pub(super) fn check_unstarted(&self) -> anyhow::Result<()> {
         let config = self.load(Stage::Final)?;

@@ -46,6 +46,12 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         note: "to check messages, pass the files from `record-offsets` with `--offsets`, and \
             `--bootstrap-server`",
         is_inconclusive: true;
+    StateMissing = "state-missing", Warning,
+        summary: "the capture or the offsets of an offline migration are missing from the plan",
+        impact: "not checked; the run continues",
+        fix: "restore the plan's directory `state` if you have a copy. Otherwise compare the topics, the end \
+            offsets and the groups' offsets with your monitoring",
+        is_inconclusive: true;
 
     "Data check", DEFAULT:
 
