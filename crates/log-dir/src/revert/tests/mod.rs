@@ -427,3 +427,14 @@ fn second_revert_keeps_the_backups_of_the_first() {
     assert_eq!(broker.undo(&mut Disk).unwrap().len(), 3);
     assert_eq!(broker.read(METADATA_SEGMENT), metadata_batch(1));
 }
+
+#[test]
+fn revert_is_unfinished_until_the_broker_has_run() {
+    let is_unfinished = |broker: &Broker| super::is_unfinished(&broker.scan()).unwrap();
+    assert!(!is_unfinished(&Broker::new()));
+    let broker = reverted("3.9");
+    assert!(is_unfinished(&broker));
+
+    broker.write("a/replication-offset-checkpoint", "rewritten");
+    assert!(!is_unfinished(&broker));
+}
