@@ -20,7 +20,7 @@ pub use tokens::token;
 pub use topics::{state, topic};
 
 use crate::legacy::acls::Acls;
-use crate::legacy::{ConfigMap, QuotaEntity, QuotaName};
+use crate::legacy::{Broker, ConfigMap, Endpoint, LegacyCluster, QuotaEntity, QuotaName};
 
 /// A view of an image, organized as in ZooKeeper mode.
 #[derive(Clone, Debug)]
@@ -93,6 +93,49 @@ impl<'a> Projection<'a> {
             .collect()
     }
 
+    /// Returns the unfenced brokers.
+    pub fn brokers(&self) -> BTreeMap<NodeId, Broker> {
+        let live = self.image.brokers.iter().filter(|(_, broker)| !broker.fenced);
+        live.map(|(id, registration)| (*id, broker(registration)))
+            .collect()
+    }
+
+    /// Returns the part of the legacy model that configuration files depend on.
+    pub fn cluster(&self, cluster_id: &str) -> LegacyCluster {
+        let image = self.image;
+        let topic_configs = image.configs.by_type(ConfigResource::Topic);
+        LegacyCluster {
+            cluster_id: Some(cluster_id.to_owned()),
+            brokers: self.brokers(),
+            topics: image
+                .topics
+                .iter()
+                .map(|(name, it)| (name.to_owned(), topic(it)))
+                .collect(),
+            topic_configs: topic_configs
+                .map(|(name, it)| (name.to_owned(), it.clone()))
+                .collect(),
+            broker_configs: self
+                .broker_configs()
+                .into_iter()
+                .map(|(id, it)| (id, it.clone()))
+                .collect(),
+            quotas: self
+                .quotas()
+                .into_iter()
+                .map(|(entity, it)| (entity, it.clone()))
+                .collect(),
+            scram: image
+                .scram
+                .0
+                .iter()
+                .map(|(user, it)| (user.clone(), credential(it)))
+                .collect(),
+            acls: self.acls().clone(),
+            ..LegacyCluster::default()
+        }
+    }
+
     /// Returns whether Kafka 4.0 or later uses the log, judging by the metadata version or node support.
     pub fn is_at_least_4(&self) -> bool {
         let last_3x_version = Release::V3_9.metadata_version();
@@ -108,6 +151,24 @@ impl<'a> Projection<'a> {
             .filter(|feature| feature.name == METADATA_VERSION);
         level.is_some_and(|level| level > last_3x_version)
             || supported.any(|feature| feature.max_supported_version > last_3x_version.0)
+    }
+}
+
+fn broker(registration: &image::BrokerRegistration) -> Broker {
+    let endpoints = registration.end_points.iter().map(|listener| {
+        let endpoint = Endpoint {
+            host: listener.host.clone(),
+            port: listener.port,
+            security_protocol: listener.security_protocol,
+        };
+        (listener.name.clone(), endpoint)
+    });
+    Broker {
+        // The format of Kafka 2.7 and later.
+        payload_version: 5,
+        endpoints: endpoints.collect(),
+        rack: registration.rack.clone(),
+        epoch: registration.broker_epoch,
     }
 }
 
