@@ -8,7 +8,6 @@ use anyhow::Context;
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
-use kraft_bridge_protocol::NodeId;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
@@ -41,11 +40,6 @@ pub(super) fn findings(plan: &Plan, goal: Goal) -> PathBuf {
         Goal::RollBack => "rollback-findings.json",
         Goal::Revert(_) | Goal::UndoRevert => "revert-findings.json",
     })
-}
-
-/// Returns the file with the settings that a node last ran with.
-pub(super) fn settings(plan: &Plan, node: NodeId) -> PathBuf {
-    plan.state().join(format!("node-{node}.settings.json"))
 }
 
 /// Reads a JSON file of the plan; `None` if it does not exist.

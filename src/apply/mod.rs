@@ -50,6 +50,7 @@ pub(crate) use self::executor::{ExecutorOptions, quoted};
 use self::findings::Findings;
 pub(crate) use self::preview::Preview;
 use self::revert::{Revert, RevertChanges};
+pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
 use crate::journal::{Journal, open_for_append};
 use crate::observe::Observer;

@@ -2,22 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::{self, PathBuf};
+use std::path::{self, Path, PathBuf};
 
-use anyhow::{anyhow, ensure};
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_plan::Method;
-use kraft_bridge_plan::generate::{DEFAULT_METRICS, Options};
+use kraft_bridge_plan::generate::{DEFAULT_CONTROLLER_LOG_DIR, DEFAULT_METRICS, Options};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::Outcome;
+use crate::apply::{ExecutorOptions, process_settings};
 use crate::output::Output;
-use crate::workflows::plan::{PlanRequest, create_plan};
+use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
 
 /// Generate the configuration and the steps to migrate a cluster.
 ///
@@ -25,29 +26,44 @@ use crate::workflows::plan::{PlanRequest, create_plan};
 /// so only its owner can read it. It is also written if there are blockers: edit its files, then run
 /// `preflight` on it.
 ///
+/// If the files are in migration mode or KRaft mode, the plan adopts the running controllers, and --controller and
+/// --method are optional. Pass the controllers' files too, for the passwords that they do not reveal.
+///
 /// Exit status: 0 if there are no blockers, 1 if there are.
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// A broker's current server.properties, or its container's environment file; one for each broker.
-    #[arg(long, value_name = "FILE", required = true, num_args = 1..)]
+    /// A broker's current server.properties, or its container's environment file; one for each broker. With
+    /// --refresh, only for new, replaced or changed brokers.
+    #[arg(long, value_name = "FILE", required_unless_present = "refresh", num_args = 1..)]
     broker_config: Vec<PathBuf>,
     /// A controller's id and listener; one for each controller. With a broker's id, that broker also becomes a
-    /// controller (offline only).
-    #[arg(long, value_name = "ID@HOST:PORT", required = true, num_args = 1.., value_delimiter = ',', value_parser = controller)]
+    /// controller (offline only). With --refresh, the new address of a controller whose host is lost.
+    #[arg(long, value_name = "ID@HOST:PORT", num_args = 1.., value_delimiter = ',', value_parser = controller)]
     controller: Vec<(NodeId, Endpoint)>,
     /// Directory of a controller's metadata log, in which {id} stands for its id. Controllers that share a host
-    /// get DIR/ID. A combined node uses its first log directory instead.
-    #[arg(long, value_name = "DIR", default_value = "/var/lib/kafka-controller")]
-    controller_log_dir: PathBuf,
+    /// get DIR/ID. A combined node uses its first log directory instead. The default is /var/lib/kafka-controller.
+    #[arg(long, value_name = "DIR")]
+    controller_log_dir: Option<PathBuf>,
     /// One full shutdown, or rolling restarts.
     #[arg(long, value_parser = method())]
-    method: Method,
+    method: Option<Method>,
     /// Kafka release that the cluster runs at the end.
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
     /// Directory to write the plan to; must be new or empty.
-    #[arg(long, value_name = "PLAN")]
-    output: PathBuf,
+    #[arg(long, value_name = "PLAN", required_unless_present = "refresh")]
+    output: Option<PathBuf>,
+    /// Update this plan for the brokers and settings that the cluster has now, in any phase. Keeps its credentials,
+    /// manual edits and progress.
+    #[arg(long, value_name = "PLAN", conflicts_with_all = [
+        "method", "release_version", "output", "zookeeper_jaas", "command_config", "dynamic_quorum",
+        "keep_controllers", "metrics", "source_release",
+    ])]
+    refresh: Option<PathBuf>,
+    /// With --refresh: a broker that is permanently gone.
+    #[arg(long, value_name = "ID", num_args = 1.., value_delimiter = ',')]
+    #[arg(requires = "refresh", conflicts_with = "output")]
+    remove_broker: Vec<NodeId>,
     /// The brokers' JAAS file, for its Client section (ZooKeeper) and its KafkaServer section (other brokers).
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
@@ -70,7 +86,7 @@ pub(crate) struct Plan {
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
     /// Read a capture, a ZooKeeper data directory or a zk:// address instead of the brokers' ensemble, and do
-    /// not connect to the brokers.
+    /// not connect to the brokers. To adopt a finalized migration, the zk:// address for a revert.
     #[arg(long, value_name = "SOURCE")]
     from: Option<String>,
     /// Kafka release that the brokers run, such as 3.6.2, if they cannot report it.
@@ -80,14 +96,23 @@ pub(crate) struct Plan {
 
 impl Plan {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let log_dir = path::absolute(&self.controller_log_dir)?
-            .into_os_string()
-            .into_string();
+        let log_dir = self.controller_log_dir.as_deref().map(absolute).transpose()?;
+        if let Some(directory) = &self.refresh {
+            let request = RefreshRequest {
+                broker_configs: self.broker_config,
+                removed: self.remove_broker,
+                controllers: distinct(self.controller)?,
+                controller_log_dir: log_dir,
+                accepted: self.accept,
+                from: self.from,
+            };
+            return refresh(&request, directory, out);
+        }
         let request = PlanRequest {
             options: Options {
                 controllers: distinct(self.controller)?,
-                controller_log_dir: log_dir.map_err(|_| anyhow!("--controller-log-dir is not UTF-8"))?,
-                method: self.method,
+                controller_log_dir: log_dir.unwrap_or(DEFAULT_CONTROLLER_LOG_DIR.to_owned()),
+                method: self.method.unwrap_or(Method::Offline),
                 release: self.release_version,
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
@@ -97,14 +122,29 @@ impl Plan {
             },
             broker_configs: self.broker_config,
             from: self.from,
+            has_method: self.method.is_some(),
             zookeeper_jaas: self.zookeeper_jaas,
             command_config: self.command_config,
             source_release: self.source_release,
         };
-        let summary = create_plan(request, &self.output)?;
+        let summary = create_plan(request, &self.output.context("pass --output")?)?;
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.report.is_clear()))
     }
+}
+
+fn refresh(request: &RefreshRequest, directory: &Path, out: &mut Output) -> anyhow::Result<Outcome> {
+    let executor = ExecutorOptions::last_used(&kraft_bridge_plan::Plan::load_for_refresh(directory)?)?;
+    let result = refresh_plan(request, directory, &mut |plan, nodes| {
+        process_settings(plan, nodes, &executor, out)
+    })?;
+    out.print(&result)?;
+    Ok(Outcome::from_success(result.report.is_clear()))
+}
+
+fn absolute(log_dir: &Path) -> anyhow::Result<String> {
+    let text = path::absolute(log_dir)?.into_os_string().into_string();
+    text.map_err(|_| anyhow!("--controller-log-dir is not UTF-8"))
 }
 
 fn controller(text: &str) -> Result<(NodeId, Endpoint), &'static str> {

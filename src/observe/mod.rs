@@ -13,6 +13,7 @@ mod brokers;
 mod interpret;
 mod log;
 pub(crate) mod metadata;
+pub(crate) mod once;
 mod port;
 mod quorum;
 mod zookeeper;

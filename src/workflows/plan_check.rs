@@ -10,21 +10,26 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
 };
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_plan::{Method, Plan, check};
+use kraft_bridge_plan::sequencer::position;
+use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use super::preflight::{certificates, report};
 use super::source::{CapturedCluster, Source, SourceLocation};
+use crate::journal;
+use crate::observe::once::{QuorumState, has_exited, is_open};
 use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
 const METADATA: &str = "cluster metadata";
 const CONNECTIONS: &str = "connections to the brokers";
+const NO_QUORUM: &str = "the controllers do not respond";
 /// The reasons to skip a check that leave nothing unchecked in `apply`.
 const NO_BROKERS: &str = "no broker runs in ZooKeeper mode";
+const MIGRATED: &str = "it has been migrated";
 const ON_OTHER_HOSTS: &str = "`apply` checks the other hosts' files";
 /// The checks of the files and their names, in the order of the report.
 const FILE_CHECKS: [(FileCheck, &str); 6] = [
@@ -87,27 +92,44 @@ pub(crate) fn check_plan_with(
     }
     source.zookeeper_jaas = source.zookeeper_jaas.or(plan.existing_zookeeper_jaas());
     let is_live = matches!(source.locate()?.0, SourceLocation::Live { .. });
-    let captured = source.read()?;
+    let Basis {
+        cluster,
+        metadata,
+        is_started,
+        is_outdated,
+    } = Basis::read(plan, &source, is_live)?;
 
-    let mut groups = vec![(METADATA, metadata_findings(plan, &captured, is_live), None)];
-    let mut rest = check::plan(plan, &captured.cluster, &local_hosts(plan));
+    let mut rest = check::plan(plan, &cluster, &local_hosts(plan), is_started);
+    let mut groups = vec![match metadata {
+        Some(findings) => (METADATA, findings, None),
+        None => {
+            rest.retain(|finding| !is_about_obsolete_file(plan, finding));
+            (METADATA, Vec::new(), Some(MIGRATED))
+        }
+    }];
     let has_invalid_file = rest.iter().any(|finding| finding.code == Code::ConfigFileInvalid);
     for (check, name) in FILE_CHECKS {
         // The last check takes the rest, so that no finding is dropped.
         let own = rest.extract_if(.., |finding| {
             finding.code.info().file_check == check || check == FileCheck::Credentials
         });
+        let own: Vec<Finding> = own.collect();
+        if is_outdated && [FileCheck::Cluster, FileCheck::Settings, FileCheck::Credentials].contains(&check) {
+            groups.push((name, Vec::new(), Some(NO_QUORUM)));
+            continue;
+        }
         groups.push((
             name,
-            own.collect(),
+            own,
             (has_invalid_file && check != FileCheck::Cluster).then_some("a file is invalid"),
         ));
     }
-    let running = captured.cluster.running_brokers();
+    let running = cluster.running_brokers();
     let is_old = plan.manifest.source_release.starts_with("0.");
     let (connections, skipped) = match (is_live, running.is_empty()) {
+        _ if is_outdated => (Vec::new(), Some(NO_QUORUM)),
         (true, false) if is_old => (Vec::new(), Some("the brokers may be older than Kafka 1.0")),
-        (true, false) => (connection_findings(plan, &running), None),
+        (true, false) => (connection_findings(plan, &running, is_started), None),
         (true, true) => (Vec::new(), Some(NO_BROKERS)),
         (false, _) => (Vec::new(), Some("the source is not a live cluster")),
     };
@@ -119,14 +141,79 @@ pub(crate) fn check_plan_with(
     Ok(report)
 }
 
+/// The cluster that a plan is checked against.
+struct Basis {
+    cluster: LegacyCluster,
+    /// The findings about ZooKeeper's metadata; `None` once the migration is finalized.
+    metadata: Option<Vec<Finding>>,
+    /// True once the migration has changed the cluster, whether or not this plan did that.
+    is_started: bool,
+    /// True if only the controllers have the metadata, and they do not respond. `cluster` is then empty.
+    is_outdated: bool,
+}
+
+impl Basis {
+    fn read(plan: &Plan, source: &Source, is_live: bool) -> anyhow::Result<Basis> {
+        let (manifest, id) = (&plan.manifest, plan.manifest.cluster_id.as_str());
+        // The checks of the files report invalid client properties.
+        let client = ClientConfig::load(&plan.controller_client())
+            .ok()
+            .filter(|_| is_live);
+        let quorum =
+            client.and_then(|it| QuorumState::read(manifest.voters().into_values(), &it, Some(id)).ok());
+        let is_started = plan.started().exists() || quorum.is_some();
+        let is_outdated =
+            is_live && quorum.is_none() && position(manifest, &journal::read(plan)?)?.is_past_rollback;
+        let mut metadata = None;
+        let mut zookeeper = || {
+            let captured = source.read()?;
+            metadata = Some(metadata_findings(plan, &captured, is_live, is_started));
+            Ok(captured.cluster)
+        };
+        let mut cluster = match quorum {
+            Some(quorum) => quorum.cluster(id, zookeeper)?,
+            None if is_outdated => LegacyCluster::default(),
+            None => zookeeper()?,
+        };
+        if is_live {
+            // The registration of a removed or replaced broker lasts until its session expires.
+            let may_be_stale = |id: &NodeId| is_started || manifest.removed_brokers.contains(id);
+            cluster
+                .brokers
+                .retain(|id, broker| !(may_be_stale(id) && has_exited(broker)));
+        }
+        Ok(Basis {
+            cluster,
+            metadata,
+            is_started,
+            is_outdated,
+        })
+    }
+}
+
+/// Returns true if no broker starts with the finding's file once the migration is finalized.
+fn is_about_obsolete_file(plan: &Plan, finding: &Finding) -> bool {
+    let stages = [Stage::Upgrade, Stage::Migration, Stage::Rollback];
+    let mut files = plan
+        .manifest
+        .brokers()
+        .flat_map(|node| stages.map(|stage| plan.config(node, stage)));
+    files.any(|file| finding.path.starts_with(&*file.to_string_lossy()))
+}
+
 /// Runs the checks of `preflight --from` for the plan's method and target release.
-fn metadata_findings(plan: &Plan, captured: &CapturedCluster, is_live: bool) -> Vec<Finding> {
+fn metadata_findings(
+    plan: &Plan,
+    captured: &CapturedCluster,
+    is_live: bool,
+    is_started: bool,
+) -> Vec<Finding> {
     let broker = captured.legacy_broker.as_ref();
     let target = Target {
         release: plan.manifest.release,
         min_insync_replicas: broker.map(|broker| broker.min_insync_replicas),
     };
-    let (report, is_started) = (report(captured, &target), plan.started().exists());
+    let report = report(captured, &target);
     let mut findings = match plan.manifest.method {
         Method::Offline => report.findings,
         Method::Online => report.for_online_migration().findings,
@@ -165,7 +252,7 @@ pub(crate) fn local_hosts(plan: &Plan) -> BTreeSet<String> {
 }
 
 /// Connects and authenticates to each running broker with `broker-client.properties`.
-fn connection_findings(plan: &Plan, running: &[NodeId]) -> Vec<Finding> {
+fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec<Finding> {
     let path = plan.broker_client();
     let connect = || anyhow::Ok(BrokerClient::new(&ClientConfig::load(&path)?)?);
     let unreachable = |problem: String| Code::BrokerUnreachable.at(path.display().to_string(), problem);
@@ -179,17 +266,13 @@ fn connection_findings(plan: &Plan, running: &[NodeId]) -> Vec<Finding> {
         let error = client.connect(endpoint).err()?;
         let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
         // A broker that `apply` has just stopped stays registered until its session expires.
-        Some(if plan.started().exists() && is_closed(endpoint) {
+        Some(if is_started && !is_open(endpoint) {
             finding.with_severity(Severity::Warning)
         } else {
             finding
         })
     });
     failures.collect()
-}
-
-fn is_closed(endpoint: &Endpoint) -> bool {
-    std::net::TcpStream::connect((endpoint.host.as_str(), endpoint.port)).is_err()
 }
 
 impl PlanReport {
@@ -228,7 +311,7 @@ impl PlanReport {
         let skipped = self.checks.iter().filter_map(|check| {
             let reason = check
                 .not_checked
-                .filter(|reason| ![NO_BROKERS, ON_OTHER_HOSTS].contains(reason))?;
+                .filter(|reason| ![MIGRATED, NO_BROKERS, ON_OTHER_HOSTS].contains(reason))?;
             Some(Code::ConnectionNotChecked.at(check.name, reason))
         });
         let findings = self.findings.iter().cloned().chain(skipped);
@@ -301,15 +384,11 @@ mod tests {
             manifest: serde_json::from_value(manifest).unwrap(),
         };
         fs::write(plan.broker_client(), "").unwrap();
-        let check = || {
-            let findings = connection_findings(&plan, &[NodeId(1)]);
+        let check = |is_started| {
+            let findings = connection_findings(&plan, &[NodeId(1)], is_started);
             Vec::from_iter(findings.iter().map(|finding| (finding.code, finding.severity)))
         };
-        assert_eq!(check(), [(Code::BrokerUnreachable, Severity::Blocker)]);
-
-        fs::create_dir(plan.state()).unwrap();
-        fs::write(plan.started(), "").unwrap();
-
-        assert_eq!(check(), [(Code::BrokerUnreachable, Severity::Warning)]);
+        assert_eq!(check(false), [(Code::BrokerUnreachable, Severity::Blocker)]);
+        assert_eq!(check(true), [(Code::BrokerUnreachable, Severity::Warning)]);
     }
 }

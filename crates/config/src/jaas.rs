@@ -140,6 +140,15 @@ pub struct LoginModuleError(String);
 ///
 /// [`LoginModuleError`] unless the value is exactly one login module.
 pub fn login_module_class(text: &str) -> Result<String, LoginModuleError> {
+    Ok(only_login_module(text)?.class)
+}
+
+/// Returns an option in a value of `sasl.jaas.config`; `None` if it is absent or the value is malformed.
+pub fn login_module_option(text: &str, name: &str) -> Option<String> {
+    only_login_module(text).ok()?.options.remove(name)
+}
+
+fn only_login_module(text: &str) -> Result<LoginModule, LoginModuleError> {
     let tokens = tokenize(text).map_err(LoginModuleError)?;
     let module = match split_modules(&tokens).collect::<Vec<_>>()[..] {
         [module] if tokens.last() == Some(&Token::Punct(';')) => login_module(module, SASL_JAAS_CONFIG),
@@ -147,7 +156,7 @@ pub fn login_module_class(text: &str) -> Result<String, LoginModuleError> {
             "expected one login module that ends in a semicolon: class required key=\"value\" …;".to_owned(),
         ),
     };
-    Ok(module.map_err(LoginModuleError)?.class)
+    module.map_err(LoginModuleError)
 }
 
 /// Splits tokens into the login modules, which end in semicolons.

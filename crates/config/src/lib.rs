@@ -69,7 +69,7 @@ pub use controller_listener::{
 };
 pub use error::ConfigError;
 pub use inter_broker::{InterBrokerListener, inter_broker_name, legacy_control_listener};
-pub use jaas::{DigestCredentials, JaasError, LoginModuleError, login_module_class};
+pub use jaas::{DigestCredentials, JaasError, LoginModuleError, login_module_class, login_module_option};
 pub use jvm::system_property;
 pub use kafka::{KafkaConfig, log_dirs};
 pub use keys::listener_prefix;

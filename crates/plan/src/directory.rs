@@ -8,6 +8,8 @@
 //! zookeeper-jaas.conf            how it authenticates to ZooKeeper, if that is required
 //! runbook.md, alerts.yml         for the operator and for Prometheus
 //! warnings.json                  the warnings that only `plan` can find, for the confirmation
+//! reassignment.json              moves the replicas of removed brokers, if they have any
+//! previous/N/                    the files before the Nth `plan --refresh` that changed them
 //! state/                         written by `apply` and `revert`: the journal, the capture, offsets, reports and logs
 //! ```
 
@@ -15,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::shell_quoted;
 
 use crate::{Manifest, Node, Stage};
 
@@ -38,6 +41,9 @@ pub enum PlanError {
         /// The cause.
         source: io::Error,
     },
+    /// A refresh of the plan in this directory has replaced only some of its files.
+    #[error("a refresh of the plan has not completed; run `kraft-bridge plan --refresh {}`", quoted(.0))]
+    Interrupted(PathBuf),
     /// `plan.json` was edited, or another version of kraft-bridge wrote it.
     #[error("{} is invalid: {problem}; use the kraft-bridge build that wrote it, or run `kraft-bridge plan` again", path.display())]
     Invalid {
@@ -58,6 +64,19 @@ impl Plan {
     ///
     /// [`PlanError`].
     pub fn load(directory: &Path) -> Result<Plan, PlanError> {
+        let plan = Plan::load_for_refresh(directory)?;
+        if plan.pending().exists() {
+            return Err(PlanError::Interrupted(plan.path));
+        }
+        Ok(plan)
+    }
+
+    /// Reads the manifest even if a refresh was interrupted.
+    ///
+    /// # Errors
+    ///
+    /// [`PlanError`].
+    pub fn load_for_refresh(directory: &Path) -> Result<Plan, PlanError> {
         let file = directory.join(Plan::MANIFEST);
         let read = || Ok((fs::read(&file)?, directory.canonicalize()?));
         let (bytes, path) = read().map_err(|source| PlanError::Io {
@@ -91,6 +110,26 @@ impl Plan {
     /// Returns the path of the unchanged copy of the file that was passed as `--broker-config`.
     pub fn given(&self, node: NodeId) -> PathBuf {
         self.path.join(format!("nodes/{node}/.given"))
+    }
+
+    /// Returns the path of a node's [`Replaced`](crate::Replaced) values. A refresh writes it after the node's files.
+    pub fn replaced(&self, node: NodeId) -> PathBuf {
+        self.path.join(format!("nodes/{node}/.replaced"))
+    }
+
+    /// Returns the directory with the files that a refresh has committed, but not moved into place yet.
+    pub fn pending(&self) -> PathBuf {
+        self.path.join(".pending")
+    }
+
+    /// Returns the path of the copy of the file that `apply` last started a node with.
+    pub fn started_with(&self, node: NodeId) -> PathBuf {
+        self.state().join(format!("node-{node}.started-with"))
+    }
+
+    /// Returns the path of the settings that `apply` last read from a node.
+    pub fn last_settings(&self, node: NodeId) -> PathBuf {
+        self.state().join(format!("node-{node}.settings.json"))
     }
 
     /// Returns the original file of the first broker, which has the settings for ZooKeeper.
@@ -129,6 +168,18 @@ impl Plan {
         self.path.join("reassignment.json")
     }
 
+    /// Returns the command that starts that reassignment.
+    pub fn reassignment_command(&self) -> String {
+        let brokers = self.manifest.brokers().filter_map(|node| node.broker.as_ref());
+        format!(
+            "kafka-reassign-partitions.sh --bootstrap-server {} --command-config {} --additional \
+             --reassignment-json-file {} --execute",
+            shell_quoted(&itertools::join(brokers.take(3), ",")),
+            quoted(&self.broker_client()),
+            quoted(&self.reassignment())
+        )
+    }
+
     /// Returns the path of the directory that `apply` writes.
     pub fn state(&self) -> PathBuf {
         self.path.join("state")
@@ -158,4 +209,8 @@ impl Plan {
             .filter_map(|node| node.controller.as_ref());
         format!("kafka://{}", itertools::join(listeners, ","))
     }
+}
+
+fn quoted(path: &Path) -> String {
+    shell_quoted(&path.to_string_lossy())
 }

@@ -1,5 +1,6 @@
 //! `plan.json`: the cluster's nodes and the choices that were passed to `plan`. It contains no secrets.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -69,7 +70,7 @@ pub struct Node {
     pub broker: Option<Endpoint>,
     /// The controller listener; `None` unless the node is a controller.
     pub controller: Option<Endpoint>,
-    /// Absolute path of the file that was passed as `--broker-config`; `None` unless the node is a broker.
+    /// Absolute path of the file that was passed as `--broker-config`; `None` if there was none.
     pub original: Option<PathBuf>,
 }
 
@@ -156,6 +157,14 @@ impl Manifest {
     /// Returns the controllers, including combined nodes.
     pub fn controllers(&self) -> impl Iterator<Item = &Node> {
         self.nodes.iter().filter(|node| node.controller.is_some())
+    }
+
+    /// Returns the listener of each controller.
+    pub fn voters(&self) -> BTreeMap<NodeId, Endpoint> {
+        let nodes = self.nodes.iter();
+        nodes
+            .filter_map(|node| Some((node.id, node.controller.clone()?)))
+            .collect()
     }
 
     /// Returns the stages for which a node has a file.

@@ -14,7 +14,7 @@ use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV
 use serde::{Deserialize, Serialize};
 
 use crate::check::definitions::{Key, history, normalized};
-use crate::check::{entry, is_critical, is_retention, key_finding};
+use crate::check::{Mode, entry, is_critical, is_retention, key_finding};
 use crate::document::Document;
 
 /// Stands for a value that a node does not reveal. Like a config provider reference, it cannot be compared.
@@ -233,6 +233,41 @@ impl RunningConfig {
             .filter(|key| !IDS.contains(key) && affects_cluster(key))
             .filter(differs)
             .collect()
+    }
+
+    /// Returns true if the node runs in migration mode or in KRaft mode.
+    pub fn uses_controllers(&self) -> bool {
+        Mode::new(&self.properties()).uses_controllers
+    }
+
+    /// Returns true if no value is known to differ in `file`.
+    pub fn matches(&self, file: &Properties) -> bool {
+        self.differing_keys(file).is_empty()
+    }
+
+    /// Returns the label of the first file that differs least, among those for the node's mode.
+    pub fn closest<'a, T>(&self, files: impl Iterator<Item = (T, &'a Properties)>) -> Option<T> {
+        let mode = Mode::new(&self.properties());
+        let files = files.filter(|(_, file)| Mode::new(file) == mode);
+        files
+            .min_by_key(|(_, file)| self.differing_keys(file).len())
+            .map(|(label, _)| label)
+    }
+
+    /// Sets a static value, or removes it if `value` is `None`.
+    pub(crate) fn assign(&mut self, key: &str, value: Option<&str>) {
+        match value {
+            Some(value) => self.statics.insert(key.to_owned(), value.to_owned()),
+            None => self.statics.remove(key),
+        };
+    }
+
+    /// Returns `document` with all known static values.
+    pub(crate) fn written_to(&self, mut document: Document) -> Document {
+        for (key, value) in self.statics.iter().filter(|(_, value)| *value != HIDDEN) {
+            document.set(key, value);
+        }
+        document
     }
 
     /// Describes a key's running value and its value in `file`, without secrets.

@@ -1,25 +1,30 @@
 //! Compares the configuration that each node runs with the files that it will restart with.
 
+mod processes;
 mod read;
-
-use std::fs;
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
-use kraft_bridge_files::atomic_file::{self, FileError};
+use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
+use kraft_bridge_plan::{Replaced, RunningConfig};
 
+pub(crate) use self::processes::process_settings;
 use self::read::Reading;
 use super::Driver;
 
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.
     pub(super) fn compare_settings(&mut self, goal: Goal, restarts: &[Restart]) -> anyhow::Result<()> {
-        for (restart, reading) in restarts.iter().zip(self.read_settings(restarts)?) {
+        for (restart, mut reading) in restarts.iter().zip(self.read_settings(restarts)?) {
+            let launch = reading.launch;
+            reading.launch = self.closest(launch, &reading.config)?;
+            reading.config = Replaced::load(self.plan, launch.node)?
+                .applied_to(&reading.config, &self.file(reading.launch)?);
             let mut findings = self.differences(goal, restart, &reading)?;
             findings.extend(reading.doubt.clone());
             accept(&mut findings, &self.plan.manifest.accepted);
@@ -35,7 +40,7 @@ impl Driver<'_> {
                 self.console.findings.replace(&check, findings);
             }
             if matches!(goal, Goal::Revert(_)) && !restart.is_interrupted && self.dry_run.is_none() {
-                self.keep_for_undo(&reading)?;
+                self.keep_for_undo(&Reading { launch, ..reading })?;
             }
         }
         Ok(())
@@ -63,6 +68,22 @@ impl Driver<'_> {
         accept(&mut findings, &manifest.accepted);
         self.console.note(&findings);
         Ok(())
+    }
+
+    /// Returns the launch whose file fits a node's settings best. The journal's is wrong if it was derived from the
+    /// cluster, or if the node was restarted with another file.
+    fn closest(&self, launch: Launch, config: &RunningConfig) -> anyhow::Result<Launch> {
+        let manifest = &self.plan.manifest;
+        let stages = [launch.stage]
+            .into_iter()
+            .chain(manifest.stages(self.node(launch.node)?));
+        let launches = stages.map(|stage| launch.with_stage(stage, manifest));
+        let files = launches
+            .map(|it| Ok((it, self.file(it)?)))
+            .collect::<anyhow::Result<Vec<_>>>()?;
+        Ok(config
+            .closest(files.iter().map(|(it, file)| (*it, file)))
+            .unwrap_or(launch))
     }
 
     fn differences(&self, goal: Goal, restart: &Restart, reading: &Reading) -> anyhow::Result<Vec<Finding>> {
@@ -123,10 +144,7 @@ impl Driver<'_> {
 
     fn document(&self, launch: Launch) -> anyhow::Result<Document> {
         let path = self.plan.config(self.node(launch.node)?, launch.stage);
-        Ok(Document::parse(
-            &path,
-            &fs::read(&path).map_err(FileError::at(&path, "read"))?,
-        )?)
+        Ok(Document::load(&path)?)
     }
 }
 

@@ -6,6 +6,7 @@
 //! 4. The plan's file, which is reported as not checked.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::{ClientConfig, Properties};
@@ -111,9 +112,13 @@ impl Driver<'_> {
             let launch = restart.running;
             match described.remove(&launch.node) {
                 Some(described) => {
-                    let process = processes
+                    let mut process = processes
                         .remove(&launch.node)
                         .unwrap_or_else(|| Err("it was not read".to_owned()));
+                    if let Ok(process) = &mut process {
+                        process.is_modified =
+                            process.is_modified && !self.is_refreshed(launch, &process.settings)?;
+                    }
                     Ok(Reading::new(launch, &self.file(launch)?, described, process))
                 }
                 None => self.saved(launch),
@@ -122,11 +127,20 @@ impl Driver<'_> {
         let mut readings = restarts.iter().map(read).collect::<anyhow::Result<Vec<_>>>()?;
         self.add_edits(restarts, &mut readings)?;
         for reading in &readings {
-            let path = files::settings(self.plan, reading.launch.node);
+            let path = self.plan.last_settings(reading.launch.node);
             atomic_file::replace_with_mode(&path, &serde_json::to_vec(reading)?, FILE_MODE)?;
             self.read_nodes.insert(reading.launch.node);
         }
         Ok(readings)
+    }
+
+    /// Returns true if the file of a node's process has the `settings` that the last refresh has left in the plan.
+    /// Its modification is then no reason for doubt.
+    fn is_refreshed(&self, launch: Launch, settings: &RunningConfig) -> anyhow::Result<bool> {
+        let file = self.file(self.closest(launch, settings)?)?;
+        let modified = |path: &Path| path.metadata().and_then(|it| it.modified()).ok();
+        let times = modified(file.path()).zip(modified(&self.plan.replaced(launch.node)));
+        Ok(settings.matches(&file) && times.is_some_and(|(edit, refresh)| edit <= refresh))
     }
 
     fn read_running_processes(
@@ -222,7 +236,7 @@ impl Driver<'_> {
 
     /// Returns the last reading of a node, or its file if it has never been ready.
     fn saved(&self, launch: Launch) -> anyhow::Result<Reading> {
-        match files::read_json(&files::settings(self.plan, launch.node))? {
+        match files::read_json(&self.plan.last_settings(launch.node))? {
             Some(reading) => Ok(reading),
             None => Ok(Reading {
                 launch,

@@ -20,6 +20,10 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
           --method online --output plan"),
         ("Plan an offline migration of one container, which also becomes the controller",
          "--broker-config kafka.env --controller 1@kafka:9093 --method offline --output plan"),
+        ("Update a plan after brokers were added or their settings have changed", "--refresh plan"),
+        ("Remove a broker whose host is lost", "--refresh plan --remove-broker 3"),
+        ("Replace the lost plan of a migration in progress",
+         "--broker-config b1.properties b2.properties --output plan"),
     ]),
     ("preflight", &[
         ("Check a plan after editing its files", "plan"),

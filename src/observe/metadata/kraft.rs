@@ -48,6 +48,8 @@ pub(crate) struct ReplayedLog {
     pub(crate) end: OffsetAndEpoch,
     /// Scopes changed since the last `catch_up`.
     pub(super) scopes: BTreeSet<Scope>,
+    /// True from `kraft.version` 1 on.
+    has_dynamic_voters: bool,
 }
 
 impl ReplayedLog {
@@ -59,6 +61,7 @@ impl ReplayedLog {
             cluster_id: None,
             end: OffsetAndEpoch::default(),
             scopes: BTreeSet::from([Scope::All]),
+            has_dynamic_voters: false,
         }
     }
 
@@ -84,6 +87,7 @@ impl ReplayedLog {
         let bytes = match entry {
             Entry::Data(bytes) => bytes,
             Entry::Control(ControlRecord::KRaftVersion(record)) => {
+                self.has_dynamic_voters = record.kraft_version > 0;
                 return Ok(check_kraft_version(record.kraft_version)?);
             }
             Entry::Control(_) => return Ok(()),
@@ -125,6 +129,11 @@ impl KraftMetadata {
         let files = LogFiles::from_path(path)?;
         let log = ReplayedLog::new(files.name());
         KraftMetadata::open(LogSource::Files(files), log)
+    }
+
+    /// Returns true if the voters are in the log (KIP-853).
+    pub(crate) fn has_dynamic_voters(&self) -> bool {
+        self.log.has_dynamic_voters
     }
 
     fn open(source: LogSource, log: ReplayedLog) -> Result<KraftMetadata, KraftReadError> {

@@ -6,7 +6,7 @@ use anstyle::{AnsiColor, Style};
 use itertools::Itertools;
 use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
 use kraft_bridge_plan::document::{Document, Line};
-use kraft_bridge_plan::generate::Generated;
+use kraft_bridge_plan::generate::{Draft, Generated};
 use kraft_bridge_plan::{Node, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::Escaped;
@@ -25,11 +25,11 @@ const CONTROLLER_IDENTITY: &[&str] = &[KRAFT_BRIDGE_METRICS_ADDRESS, "listeners"
 pub(super) struct Change {
     /// `broker` or `controller`.
     role: &'static str,
-    /// The nodes whose changes differ only in their identity. The lines are those of the first.
+    /// The nodes whose changes differ only in their identity. The lines are those of the first. Empty for a client.
     nodes: Vec<NodeId>,
     /// Name of the generated file.
     file: String,
-    /// Name of the file that it is compared with; `None` if all lines are shown.
+    /// Name of the file that it is compared with; `None` for a new file, or for its previous version.
     compared_with: Option<String>,
     /// The removed and added lines, which start with `-` and `+`. Secrets are redacted.
     lines: Vec<String>,
@@ -40,19 +40,68 @@ pub(super) struct Change {
 
 /// Returns the distinct changes for the final files, and for those of migration mode.
 pub(super) fn distinct(generated: &Generated) -> Vec<Change> {
-    let mut changes = Vec::<Change>::new();
-    for (node, stage) in generated
+    let files = generated
         .manifest
         .nodes
         .iter()
-        .cartesian_product([Stage::Final, Stage::Migration])
-    {
-        let Some(change) = Change::new(generated, node, stage) else {
-            continue;
-        };
+        .cartesian_product([Stage::Final, Stage::Migration]);
+    grouped(files.filter_map(|(node, stage)| Change::new(generated, node, stage)))
+}
+
+/// Returns the distinct changes that a refresh has made to existing files.
+pub(super) fn between(old: &Draft, new: &Draft) -> Vec<Change> {
+    let change = |role, nodes, file, old: &Document, new: &Document| {
+        let lines = changed_lines(old.lines(), new.lines())
+            .iter()
+            .map(shown)
+            .collect_vec();
+        (!lines.is_empty()).then(|| Change {
+            role,
+            nodes,
+            file,
+            compared_with: None,
+            pattern: lines.clone(),
+            lines,
+        })
+    };
+    let before = old.configs();
+    let mut changes = grouped(new.configs().iter().filter_map(|(&(id, stage), file)| {
+        let node = new.manifest.node(id)?;
+        let role = node.broker.as_ref().map_or("controller", |_| "broker");
+        change(
+            role,
+            vec![id],
+            stage.file_name(node.form),
+            before.get(&(id, stage))?,
+            file,
+        )
+    }));
+    for (role, old, new) in [
+        ("broker", &old.broker_client, &new.broker_client),
+        ("controller", &old.controller_client, &new.controller_client),
+    ] {
+        changes.extend(change(
+            role,
+            Vec::new(),
+            format!("{role}-client.properties"),
+            old,
+            new,
+        ));
+    }
+    changes
+}
+
+fn shown((sign, line): &(char, Line)) -> String {
+    format!("{sign}{}", line.redacted())
+}
+
+/// Combines the changes that are the same for several nodes.
+fn grouped(all: impl Iterator<Item = Change>) -> Vec<Change> {
+    let mut changes = Vec::<Change>::new();
+    for change in all {
         let is_same = |other: &&mut Change| other.file == change.file && other.pattern == change.pattern;
         match changes.iter_mut().find(is_same) {
-            Some(same) => same.nodes.push(node.id),
+            Some(same) => same.nodes.extend(change.nodes),
             None => changes.push(change),
         }
     }
@@ -73,7 +122,6 @@ impl Change {
         let lines = |stage| generated.configs.get(&(node.id, stage)).map(Document::lines);
         let (old, new) = (base.and_then(lines).unwrap_or_default(), lines(stage)?);
         let changed = changed_lines(old, new);
-        let shown = |(sign, line): &(char, Line)| format!("{sign}{}", line.redacted());
         let pattern = changed.iter().map(|change| match change.1.key() {
             Some(key) if identity.contains(&key) => key.to_owned(),
             _ => shown(change),
@@ -106,7 +154,10 @@ fn changed_lines(old: &[Line], new: &[Line]) -> Vec<(char, Line)> {
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let terminal = Terminal::stdout();
-        let mut heading = format!("{} {}: {}", self.role, self.nodes[0], self.file);
+        let mut heading = match self.nodes.first() {
+            Some(id) => format!("{} {id}: {}", self.role, self.file),
+            None => self.file.clone(),
+        };
         if let Some(base) = &self.compared_with {
             heading += &format!(", compared with {base}");
         }

@@ -1,6 +1,8 @@
 //! Generates the configuration of every node, and writes a plan directory. Changes nothing in the cluster.
 
+mod adopt;
 mod changes;
+mod refresh;
 mod summary;
 mod versions;
 mod write;
@@ -8,19 +10,23 @@ mod write;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
-use kraft_bridge_admin::running_configs;
-use kraft_bridge_config::{ClientConfig, Properties, has_zookeeper_credentials};
+use anyhow::{Context, bail, ensure};
+use kraft_bridge_admin::{RunningConfigs, running_configs};
+use kraft_bridge_config::{ClientConfig, ConfigError, Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::generate::{BrokerFile, Generated, Generator, Options, ReportedVersions};
+use kraft_bridge_plan::document::Document;
+use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Generator, Options, ReportedVersions};
+use kraft_bridge_plan::{Plan, RunningConfig};
+use kraft_bridge_protocol::NodeId;
 
+pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
 pub(crate) use self::write::save_accepted;
 use super::Source;
 use super::plan_check::check_plan_with;
+use crate::observe::once::is_open;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]
@@ -31,6 +37,8 @@ pub(crate) struct PlanRequest {
     pub(crate) zookeeper_jaas: Option<PathBuf>,
     pub(crate) command_config: Option<PathBuf>,
     pub(crate) source_release: Option<KafkaVersion>,
+    /// False if `--method` was omitted, so that the one in `options` has no meaning.
+    pub(crate) has_method: bool,
     pub(crate) options: Options,
 }
 
@@ -43,7 +51,7 @@ pub(crate) struct PlanRequest {
 pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow::Result<Summary> {
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
-    let (mut plan, generated) = generate(&request, directory)?;
+    let (mut plan, generated, is_adopted) = create(&request, directory)?;
     plan.manifest.accepted = accepted;
     let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
     let mut report = check_plan_with(&plan, &source, &[]).with_context(|| {
@@ -56,6 +64,7 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
     let status_pages = summary::status_pages(&generated);
     report.prepend("the brokers' files", generated.findings, None, accepted);
     Ok(Summary {
+        is_adopted,
         changes,
         cost: generated.cost,
         status_pages,
@@ -65,18 +74,49 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
     })
 }
 
-fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated)> {
+/// Writes the plan. Also returns whether it adopts a migration that has begun.
+fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated, bool)> {
     write::check_unused(directory)?;
-    let mut files = Vec::new();
-    for path in &request.broker_configs {
-        ZkBrokerConfig::load(path)?;
-        files.push(BrokerFile::load(path, request.zookeeper_jaas.as_deref())?);
-    }
+    let jaas = request.zookeeper_jaas.as_deref();
+    let files = request
+        .broker_configs
+        .iter()
+        .map(|path| BrokerFile::load(path, jaas));
+    let files = files.collect::<Result<Vec<_>, _>>()?;
     // The file may only have the credentials between brokers.
-    let zookeeper_jaas = match request.zookeeper_jaas.as_deref() {
+    let zookeeper_jaas = match jaas {
         Some(file) if has_zookeeper_credentials(file)? => Some(file),
         _ => None,
     };
+    let node = adopt::detect(request, &files);
+    let is_adopted = node.is_some();
+    let (generated, mut draft) = match node {
+        Some(node) => adopt::adopt(request, &files, node, zookeeper_jaas)?,
+        None => {
+            let generated = generate(request, files, zookeeper_jaas)?;
+            let draft = Draft::new(&generated, jaas);
+            (generated, draft)
+        }
+    };
+    if let Some(file) = &request.command_config {
+        draft.broker_client = Document::load(file)?;
+    }
+    let plan = write::write(directory, &draft, &generated.findings, zookeeper_jaas)?;
+    Ok((plan, generated, is_adopted))
+}
+
+fn generate(
+    request: &PlanRequest,
+    files: Vec<BrokerFile>,
+    zookeeper_jaas: Option<&Path>,
+) -> anyhow::Result<Generated> {
+    ensure!(
+        request.has_method && !request.options.controllers.is_empty(),
+        "the files are in ZooKeeper mode, so a plan needs --controller and --method"
+    );
+    for path in &request.broker_configs {
+        ZkBrokerConfig::load(path)?;
+    }
     let cluster = source(request, zookeeper_jaas)?.read()?.cluster;
     let generator = Generator::new(files, &cluster)?;
     let client = match &request.command_config {
@@ -90,9 +130,10 @@ fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Ge
             "--from does not connect to the brokers",
         ),
         None => {
+            // A broker in KRaft mode is not registered in ZooKeeper.
             let registered = generator
                 .endpoints()
-                .filter(|(id, _)| cluster.brokers.contains_key(id));
+                .filter(|(id, endpoint)| cluster.brokers.contains_key(id) || is_open(endpoint));
             let running = running_configs(registered, ClientConfig::decode(&client));
             (
                 versions::query(&generator, &cluster, &client),
@@ -101,6 +142,15 @@ fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Ge
             )
         }
     };
+    if let Some((id, _)) = known(running.clone())
+        .iter()
+        .find(|(_, config)| config.uses_controllers())
+    {
+        bail!(
+            "broker {id} runs in migration mode or KRaft mode; to adopt that migration, pass the files that the brokers \
+             now run with, which have the controllers' credentials"
+        );
+    }
     let protocols: BTreeMap<_, KafkaVersion> = running
         .iter()
         .filter_map(|(id, config)| Some((*id, config.as_ref().ok()?.protocol.as_ref()?.parse().ok()?)))
@@ -120,14 +170,20 @@ fn generate(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Ge
     let reported = reported.collect();
     let mut random = [0; 32];
     getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
-    let generated = generator.generate(&request.options, &reported, random)?;
-    let plan = write::write(
-        directory,
-        &generated,
-        request.command_config.as_deref(),
-        zookeeper_jaas,
-    )?;
-    Ok((plan, generated))
+    Ok(generator.generate(&request.options, &reported, random)?)
+}
+
+/// Decodes client properties that have not been written yet.
+fn client(file: &Document) -> Result<ClientConfig, ConfigError> {
+    ClientConfig::decode(&file.values().clone().resolved())
+}
+
+/// Returns the settings of the nodes that could be read.
+fn known(configs: RunningConfigs) -> BTreeMap<NodeId, RunningConfig> {
+    configs
+        .into_iter()
+        .filter_map(|(id, config)| Some((id, config.ok()?)))
+        .collect()
 }
 
 fn source(request: &PlanRequest, zookeeper_jaas: Option<&Path>) -> anyhow::Result<Source> {

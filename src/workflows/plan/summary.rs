@@ -23,6 +23,8 @@ pub(crate) struct Summary {
     /// Absolute path of the plan directory.
     pub(super) path: PathBuf,
     pub(super) manifest: Manifest,
+    /// True if the migration had begun without this plan.
+    pub(super) is_adopted: bool,
     pub(super) cost: Cost,
     pub(super) status_pages: BTreeMap<NodeId, String>,
     pub(super) changes: Vec<Change>,
@@ -116,6 +118,10 @@ impl Summary {
     fn conclusion(&self) -> Diagnostic {
         let path = shell_quoted(&self.path.display().to_string());
         match self.report.blockers {
+            0 if self.is_adopted => Diagnostic::ok(format!(
+                "adopted the migration, and wrote the plan to {path}; it contains secrets"
+            ))
+            .line("next", format!("`kraft-bridge apply {path}`")),
             0 => Diagnostic::ok(format!("wrote the plan to {path}; it contains secrets"))
                 .line("next", format!("`kraft-bridge rehearse {path} --kafka-home DIR`"))
                 .line("next", format!("`kraft-bridge apply {path}`")),

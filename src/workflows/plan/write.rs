@@ -1,14 +1,18 @@
 //! Writes a plan directory under a temporary name, and renames it when it is complete.
 
 use std::fs;
-use std::path::{self, Path};
+use std::path::{self, Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_diagnostics::{Acceptance, Severity};
-use kraft_bridge_files::atomic_file::{if_exists, rename, replace, sync_directory, write_new};
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Acceptance, Finding, Severity};
+use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, sync_directory, write_new};
 use kraft_bridge_files::private::create_directory;
-use kraft_bridge_plan::generate::Generated;
+use kraft_bridge_plan::generate::Draft;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
+
+pub(super) const ALERTS: &str = "alerts.yml";
+pub(super) const RUNBOOK: &str = "runbook.md";
 
 /// Fails if `directory` exists and is not an empty directory.
 pub(super) fn check_unused(directory: &Path) -> anyhow::Result<()> {
@@ -23,11 +27,11 @@ pub(super) fn check_unused(directory: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes the plan, with copies of the client properties and the JAAS file if they are given.
+/// Writes the plan, with a copy of the JAAS file if it is given.
 pub(super) fn write(
     directory: &Path,
-    generated: &Generated,
-    command_config: Option<&Path>,
+    draft: &Draft,
+    findings: &[Finding],
     zookeeper_jaas: Option<&Path>,
 ) -> anyhow::Result<Plan> {
     let directory = path::absolute(directory)?;
@@ -43,31 +47,25 @@ pub(super) fn write(
         .with_context(|| format!("cannot create a directory in {}", parent.display()))?;
     let plan = Plan {
         path: temporary.path().join("plan"),
-        manifest: generated.manifest.clone(),
+        manifest: draft.manifest.clone(),
     };
-    create_directory(&plan.path)?;
-    write_nodes(&plan, generated)?;
+    write_tree(&plan.path, &draft.files(None)?)?;
     let read = |file: &Path| fs::read(file).with_context(|| format!("cannot read {}", file.display()));
-    let broker_client = command_config.map_or_else(|| Ok(generated.broker_client.to_bytes()), read)?;
-    write_new(&plan.broker_client(), &broker_client)?;
-    write_new(&plan.controller_client(), &generated.controller_client.to_bytes())?;
     if let Some(file) = zookeeper_jaas {
         write_new(&plan.zookeeper_jaas(), &read(file)?)?;
     }
     write_new(
-        &plan.path.join("alerts.yml"),
-        alert_rules(&plan.manifest, &generated.metrics_ports).as_bytes(),
+        &plan.path.join(ALERTS),
+        alert_rules(&plan.manifest, &draft.metrics_ports).as_bytes(),
     )?;
-    let mut warnings = generated.findings.clone();
+    let mut warnings = findings.to_vec();
     warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);
     write_new(&plan.warnings(), &serde_json::to_vec_pretty(&warnings)?)?;
     let renamed = Plan {
         path: directory.clone(),
         ..plan.clone()
     };
-    write_new(&plan.path.join("runbook.md"), runbook(&renamed).as_bytes())?;
-    let manifest = serde_json::to_string_pretty(&plan.manifest)? + "\n";
-    write_new(&plan.path.join(Plan::MANIFEST), manifest.as_bytes())?;
+    write_new(&plan.path.join(RUNBOOK), runbook(&renamed).as_bytes())?;
     sync_directory(&plan.path)?;
     rename(&plan.path, &directory)?;
     Ok(Plan::load(&directory)?)
@@ -85,22 +83,17 @@ pub(crate) fn save_accepted(plan: &Plan) -> anyhow::Result<()> {
     Ok(replace(&plan.path.join(Plan::MANIFEST), text.as_bytes())?)
 }
 
-fn write_nodes(plan: &Plan, generated: &Generated) -> anyhow::Result<()> {
-    let nodes = plan.path.join("nodes");
-    create_directory(&nodes)?;
-    for node in &plan.manifest.nodes {
-        let directory = nodes.join(node.id.to_string());
-        create_directory(&directory)?;
-        for stage in plan.manifest.stages(node) {
-            write_new(
-                &plan.config(node, stage),
-                &generated.configs[&(node.id, stage)].to_bytes(),
-            )?;
-        }
-        if let Some(given) = generated.given.get(&node.id) {
-            write_new(&plan.given(node.id), &given.to_bytes())?;
-        }
-        sync_directory(&directory)?;
-    }
-    Ok(sync_directory(&nodes)?)
+/// Creates a private directory with these files.
+pub(super) fn write_tree(root: &Path, files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
+    let directories = files.iter().flat_map(|(path, _)| path.ancestors().skip(1));
+    let directories = directories
+        .sorted()
+        .dedup()
+        .map(|path| root.join(path))
+        .collect_vec();
+    directories.iter().try_for_each(|path| create_directory(path))?;
+    files
+        .iter()
+        .try_for_each(|(path, content)| write_new(&root.join(path), content))?;
+    directories.iter().try_for_each(|path| sync_directory(path))
 }

@@ -1,6 +1,7 @@
 //! `preflight PLAN` on plans that `plan` generates for a captured cluster.
 
 mod catalogue;
+mod refresh;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -67,9 +67,9 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
     MigrationInProgress = "migration-in-progress", Blocker(ByCode),
         summary: "an online migration has already started",
         impact: "ZooKeeper may be out of date",
-        fix: "if the migration is finalized, nothing is left to migrate; otherwise finalize it or roll it \
-            back. To see its phase, run `kraft-bridge status`, or read the ZkMigrationState metric of \
-            Apache Kafka controllers",
+        fix: "start the controllers if they are down, and continue with the plan of that migration. If there is \
+            none, run `kraft-bridge plan` with the files that the brokers now run with, which adopts the \
+            migration. `kraft-bridge status` shows its phase",
         note: "during dual write, brokers prepare their own log directories, so `prepare-broker --apply` is \
             not needed and would prevent a rollback",
         in_plan: CausedByApply;

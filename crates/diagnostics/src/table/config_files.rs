@@ -6,13 +6,23 @@ macro_rules! config_files { ($($earlier:tt)*) => { codes! { $($earlier)*
     BrokerConfigMissing = "broker-config-missing", Blocker(ByCode),
         summary: "a broker of the cluster has no configuration file in the plan",
         impact: "the broker would not be migrated, and its replicas would be offline",
-        fix: "create a new plan with a --broker-config for every broker. If the broker is permanently gone, \
-            first move its replicas with `kafka-reassign-partitions.sh`",
+        fix: "run `kraft-bridge plan --refresh PLAN`. If the broker is down, add --broker-config with its file, or \
+            --remove-broker with its id if it is permanently gone",
         file_check: FileCheck::Cluster;
+    OnlyCopyRemoved = "only-copy-removed", Blocker(ByCode),
+        summary: "a broker to remove is the only in-sync replica of partitions",
+        impact: "the messages that no other replica has would be lost",
+        fix: "start the broker with its log directories, on any host. If they are lost, accept this blocker, start \
+            the reassignment, and run `kafka-leader-election.sh --election-type unclean` for these partitions",
+        is_for_one_run: true;
+    EditKept = "edit-kept", Warning,
+        summary: "a setting has changed in the cluster, but a file of the plan has its own value",
+        impact: "the file keeps its value",
+        fix: "if the change applies to this file too, make it there";
     BrokersDisagree = "brokers-disagree", Blocker(ByCode),
         summary: "the brokers have different values for a setting that the controllers apply in KRaft mode",
         impact: "one value will apply to the whole cluster",
-        fix: "restart the brokers with the same value, and create a new plan or set it in all files of this one. \
+        fix: "restart the brokers with the same value, and run `kraft-bridge plan --refresh PLAN`. \
             Or set the intended value in the controllers' files, and accept this blocker",
         file_check: FileCheck::Settings;
     BrokerCredentialsUnknown = "broker-credentials-unknown", Blocker(ByCode),

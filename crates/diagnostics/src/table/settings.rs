@@ -57,8 +57,8 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     RestartChangesSetting = "restart-changes-setting", Blocker(ByCode),
         summary: "a node runs with another value than the one that it would restart with",
         impact: "the restart would undo the running value",
-        fix: "set the running value in this file and in the node's other files. Accept this blocker if the \
-            change is intended",
+        fix: "to keep the running value, run `kraft-bridge plan --refresh PLAN`; if the plan has had that value \
+            before, add --broker-config with the broker's file. Accept this blocker if the change is intended",
         note: "the running values come from DescribeConfigs, and from the command line and the file of the \
             node's process. They are compared in every dry run and before every stop. \
             `--accept restart-changes-setting@KEY` accepts one key",
@@ -84,7 +84,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     RegistrationDiffers = "registration-differs", Blocker(ByCode),
         summary: "a broker has registered other listeners or another rack than its file has",
         impact: "the broker runs with settings from elsewhere, such as --override, and would restart without them",
-        fix: "add those settings to the file that is passed as --broker-config, and run `kraft-bridge plan` again",
+        fix: "run `kraft-bridge plan --refresh PLAN`, if necessary with a --broker-config that has those settings",
         file_check: FileCheck::Cluster;
     DefaultChanged = "default-changed", Warning,
         summary: "settings that no file sets have another default in the new release",
@@ -106,7 +106,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     TopologyMismatch = "topology-mismatch", Blocker(ByCode),
         summary: "a node's id, roles, quorum, address or migration mode differs from the plan",
         impact: "the node would not join the cluster at this step",
-        fix: "restore the value. To change the nodes, run `kraft-bridge plan` again",
+        fix: "restore the value. To change the nodes, run `kraft-bridge plan --refresh PLAN`",
         file_check: FileCheck::Topology;
     ControllersDiffer = "controllers-differ", Blocker(ByCode),
         summary: "the controllers' files disagree on a setting",
@@ -165,10 +165,12 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     PlanOutOfDate = "plan-out-of-date", Blocker(ByCode),
         summary: "the brokers or their files have changed since the plan was created",
         impact: "the migration would omit a broker, or revert the change",
-        fix: "start any stopped broker, or run `kraft-bridge plan` again",
+        fix: "start any stopped broker, and run `kraft-bridge plan --refresh PLAN`. For a broker that is \
+            permanently gone, add --remove-broker with its id",
         file_check: FileCheck::Cluster;
     BrokerUnreachable = "broker-unreachable", Blocker(ByCode),
         summary: "a running broker does not accept a connection with the plan's settings",
         impact: "the migration would stop at a step that connects to it",
-        fix: "correct the protocol, the credentials or the trust store in this file";
+        fix: "correct the protocol, the credentials or the trust store in this file. If they have changed on the \
+            brokers, run `kraft-bridge plan --refresh PLAN`";
 }}}

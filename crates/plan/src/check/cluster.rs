@@ -9,7 +9,8 @@ use kraft_bridge_migration::translate::ids;
 use super::controllers::known_brokers;
 use crate::{Manifest, Method, Node, Plan};
 
-pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
+/// If `is_started` is true, `apply` may have stopped brokers and replaced their files.
+pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster, is_started: bool) -> Vec<Finding> {
     let manifest = &plan.manifest;
     if let Some(id) = ids::cluster_id(cluster).filter(|id| *id != manifest.cluster_id) {
         let problem = format!(
@@ -19,8 +20,6 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
         return vec![Code::PlanForOtherCluster.at("/cluster/id", problem)];
     }
     let mut findings = missing_brokers(manifest, cluster);
-    // `apply` stops brokers and replaces their files.
-    let is_started = plan.started().exists();
     let known = known_brokers(cluster);
     for node in manifest.brokers() {
         let (id, path) = (node.id, format!("/brokers/ids/{}", node.id));
@@ -50,6 +49,7 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster) -> Vec<Finding> {
 fn missing_brokers(manifest: &Manifest, cluster: &LegacyCluster) -> Vec<Finding> {
     let topics = cluster.live_topics().map(|(_, topic)| topic);
     let mut ids = collect_brokers(topics, |partition| partition.replicas);
+    ids.retain(|id| !manifest.removed_brokers.contains(id));
     ids.extend(cluster.brokers.keys());
     ids.retain(|id| manifest.brokers().all(|node| node.id != *id));
     let finding = |id| {

@@ -35,16 +35,16 @@ pub(super) struct File<'a> {
 }
 
 /// The roles and the connections that a configuration gives a node.
-#[derive(Clone, Copy)]
-pub(super) struct Mode {
-    pub(super) is_broker: bool,
-    pub(super) is_controller: bool,
-    pub(super) uses_zookeeper: bool,
-    pub(super) uses_controllers: bool,
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Mode {
+    pub(crate) is_broker: bool,
+    pub(crate) is_controller: bool,
+    pub(crate) uses_zookeeper: bool,
+    pub(crate) uses_controllers: bool,
 }
 
 impl Mode {
-    pub(super) fn new(file: &Properties) -> Mode {
+    pub(crate) fn new(file: &Properties) -> Mode {
         let roles = file.non_empty(PROCESS_ROLES);
         let is_migrating = file.is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE);
         Mode {

@@ -51,7 +51,7 @@ pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;
 use self::file::{File, config_finding, error_finding};
-pub(crate) use self::file::{key_finding, warning_if};
+pub(crate) use self::file::{Mode, key_finding, warning_if};
 pub(crate) use self::keys::entry;
 pub use self::running::{RunningNode, reverted_broker};
 pub use self::security::access_control_evidence;
@@ -60,9 +60,15 @@ use crate::{Node, Plan, Stage};
 
 /// Checks every file of a plan, and that the plan matches the cluster. Of the stores that the brokers already
 /// use, only those of nodes on `local_hosts` are opened: on another host, the same path is another file.
-pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>) -> Vec<Finding> {
+/// `is_started` is true once the migration has changed the cluster.
+pub fn plan(
+    plan: &Plan,
+    cluster: &LegacyCluster,
+    local_hosts: &BTreeSet<String>,
+    is_started: bool,
+) -> Vec<Finding> {
     let manifest = &plan.manifest;
-    let mut findings = cluster::findings(plan, cluster);
+    let mut findings = cluster::findings(plan, cluster, is_started);
     let mut originals = Vec::new();
     for node in manifest.brokers() {
         let path = plan.config(node, Stage::Original);
@@ -72,7 +78,7 @@ pub fn plan(plan: &Plan, cluster: &LegacyCluster, local_hosts: &BTreeSet<String>
         }
     }
     // Later, the brokers run other files, and each restart is compared with the running node.
-    if !plan.started().exists() {
+    if !is_started {
         let compare = |(id, old): &(_, ZkBrokerConfig)| registration::findings(*id, &old.properties, cluster);
         findings.extend(originals.iter().flat_map(compare));
     }

@@ -1,6 +1,6 @@
 //! Ids, roles, voters, addresses and directories, compared with the manifest and between nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use itertools::Itertools;
@@ -163,11 +163,7 @@ fn most_common<T: Ord>(items: impl Iterator<Item = T>) -> Option<T> {
 }
 
 fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<Problem> {
-    let controllers = manifest
-        .nodes
-        .iter()
-        .filter_map(|node| Some((node.id, node.controller.clone()?)));
-    let voters: BTreeMap<_, _> = controllers.collect();
+    let voters = manifest.voters();
     let (quorum, addresses) = (&config.quorum, BTreeSet::from_iter(voters.values()));
     // The voters of an online migration become dynamic only at its end.
     if !manifest.has_dynamic_quorum || file.stage != Stage::Final {

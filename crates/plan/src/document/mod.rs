@@ -6,11 +6,12 @@ mod syntax;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::Path;
+use std::{fmt, fs};
 
 use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::{ConfigError, Properties};
+use kraft_bridge_files::PathError;
 
 use self::syntax::Syntax;
 use crate::Form;
@@ -74,6 +75,15 @@ impl Document {
         })
     }
 
+    /// Reads a file without resolving its config providers.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if the file is unreadable or malformed.
+    pub fn load(path: &Path) -> Result<Document, ConfigError> {
+        Document::parse(path, &fs::read(path).map_err(PathError::at(path))?)
+    }
+
     /// Returns an empty properties file.
     pub(crate) fn properties() -> Document {
         Document::empty(Syntax::PROPERTIES)
@@ -130,6 +140,14 @@ impl Document {
         variables.map(|setting| (setting.name.as_str(), setting.value.as_str()))
     }
 
+    /// Returns the value of a variable that is not a Kafka config.
+    pub(crate) fn variable(&self, name: &str) -> Option<&str> {
+        self.variables()
+            .filter(|(other, _)| *other == name)
+            .last()
+            .map(|(_, value)| value)
+    }
+
     /// Returns the line number, the key or variable, and the value of each setting.
     pub(crate) fn assignments(&self) -> Vec<(usize, &str, &str)> {
         let (mut assignments, mut number) = (Vec::new(), 1);
@@ -153,6 +171,15 @@ impl Document {
         self.intended.insert(key.to_owned(), value.to_owned());
         if let Some(line) = self.syntax.config(key, value) {
             self.put(|other| other.key() == Some(key), line);
+        }
+    }
+
+    /// Sets a key unless it has that value, or removes it if `value` is `None`.
+    pub(crate) fn assign(&mut self, key: &str, value: Option<&str>) {
+        match value {
+            _ if self.values.get(key) == value => {}
+            Some(value) => self.set(key, value),
+            None => self.remove(|other| other == key),
         }
     }
 

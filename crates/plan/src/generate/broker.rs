@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
-use kraft_bridge_config::keys::{BROKER_ID, SASL_MECHANISM_INTER_BROKER_PROTOCOL};
+use kraft_bridge_config::keys::{BROKER_ID, NODE_ID, SASL_MECHANISM_INTER_BROKER_PROTOCOL};
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
 use kraft_bridge_config::{
     ConfigError, Properties, SaslMechanism, inter_broker_name, legacy_control_listener,
@@ -18,11 +18,11 @@ use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{GenerateError, translate};
 use crate::RunningConfig;
-use crate::check::{is_critical, key_finding, warning_if};
+use crate::check::{Mode, is_critical, key_finding, warning_if};
 use crate::document::Document;
 
-/// The configuration file of a broker in ZooKeeper mode.
-#[derive(Debug)]
+/// The configuration file of a broker.
+#[derive(Clone, Debug)]
 pub struct BrokerFile {
     /// The file as it was passed.
     pub(super) given: Document,
@@ -38,7 +38,7 @@ pub struct BrokerFile {
 }
 
 /// A broker, with the settings that it runs with.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Broker {
     pub(super) id: NodeId,
     pub(super) file: BrokerFile,
@@ -69,7 +69,7 @@ impl BrokerFile {
         Ok(BrokerFile::new(Document::parse(&path, &content)?, jaas_file))
     }
 
-    fn new(document: Document, jaas_file: Option<&Path>) -> BrokerFile {
+    pub(super) fn new(document: Document, jaas_file: Option<&Path>) -> BrokerFile {
         let resolved = document.values().clone().resolved().with_jaas_file(jaas_file);
         let listeners = [inter_broker_name(&resolved), legacy_control_listener(&resolved)];
         let logins = listeners.map(|listener| {
@@ -84,6 +84,37 @@ impl BrokerFile {
             resolved,
             jaas_file_logins: logins.into(),
         }
+    }
+
+    /// Returns the settings, with unresolved references.
+    pub fn values(&self) -> &Properties {
+        self.document.values()
+    }
+
+    /// Returns true if the file is for migration mode or KRaft mode.
+    pub fn uses_controllers(&self) -> bool {
+        Mode::new(&self.resolved).uses_controllers
+    }
+
+    /// Returns the same given file with other settings.
+    pub(super) fn with_document(&self, document: Document) -> BrokerFile {
+        BrokerFile {
+            given: self.given.clone(),
+            ..BrokerFile::new(document, self.jaas_file.as_deref())
+        }
+    }
+
+    /// Returns the broker that a file of any stage belongs to.
+    pub(super) fn id(&self, cluster: &LegacyCluster) -> Result<NodeId, GenerateError> {
+        if !Mode::new(&self.resolved).is_broker {
+            return Err(self.error("this is a controller's file; pass only those of brokers".to_owned()));
+        }
+        let id = self.configured_id()?.or(self
+            .resolved
+            .parsed(NODE_ID, "a number")?
+            .filter(|id| *id >= 0)
+            .map(NodeId));
+        id.map_or_else(|| self.registered_id(&Vec::from_iter(&cluster.brokers)), Ok)
     }
 
     /// Takes the values of the running broker, or reports why they are unknown.
@@ -112,9 +143,8 @@ impl BrokerFile {
             finding.with_severity(severity).with_advice(impact, "")
         }));
         BrokerFile {
-            given: self.given,
             findings,
-            ..BrokerFile::new(document, self.jaas_file.as_deref())
+            ..self.with_document(document)
         }
     }
 
@@ -178,6 +208,17 @@ impl Broker {
         cluster: &LegacyCluster,
     ) -> Result<Broker, GenerateError> {
         let dynamic = translate::static_dynamic_configs(cluster, id, &file.resolved);
+        Broker::at(id, file, cluster, dynamic, None)
+    }
+
+    /// Creates a broker with these `dynamic` configs, which has the address `known` unless it is registered.
+    pub(super) fn at(
+        id: NodeId,
+        file: BrokerFile,
+        cluster: &LegacyCluster,
+        dynamic: BTreeMap<String, String>,
+        known: Option<&Endpoint>,
+    ) -> Result<Broker, GenerateError> {
         let overrides = || dynamic.iter().map(|(key, value)| (key.as_str(), value.as_str()));
         let resolved = file.resolved.with_overrides(overrides());
         let listener = inter_broker_name(&resolved);
@@ -198,6 +239,7 @@ impl Broker {
         let configured = endpoints(&resolved)?.remove(&listener);
         let protocols = listener_protocols(&resolved)?;
         let endpoint = registered
+            .or(known.cloned())
             .or(configured)
             .filter(|endpoint| !endpoint.host.is_empty());
         let Some(endpoint) = endpoint.filter(|_| protocols.contains_key(&listener)) else {
@@ -270,7 +312,7 @@ pub(super) fn identify(
 }
 
 /// Returns the advertised addresses, including those that `host.name` and `port` set.
-fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigError> {
+pub(super) fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigError> {
     if !translate::may_use_old_addresses(file) {
         return advertised_endpoints(file);
     }

@@ -10,7 +10,7 @@ use kraft_bridge_config::{
 };
 
 use super::broker::Broker;
-use super::quorum::Quorum;
+use super::quorum::Listener;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
 use crate::lists;
@@ -60,17 +60,17 @@ pub(super) fn for_brokers(broker: &Broker, file: &Properties) -> Document {
 }
 
 /// Returns client properties for the controller listener. `file` has the broker's settings.
-pub(super) fn for_controllers(broker: &Broker, file: &Properties, quorum: &Quorum) -> Document {
+pub(super) fn for_controllers(broker: &Broker, file: &Properties, listener: &Listener) -> Document {
     let mut settings = Settings::new();
-    if quorum.uses_tls() {
+    if listener.uses_tls() {
         settings.extend(tls_settings(file, &broker.listener));
         settings.retain(|key, _| !is_listed(&KEY_STORE_KEYS, key));
     }
-    if quorum.uses_sasl() {
+    if listener.uses_sasl() {
         settings.insert(SASL_MECHANISM.to_owned(), SaslMechanism::Plain.name().to_owned());
-        settings.insert(SASL_JAAS_CONFIG.to_owned(), quorum.login_module(""));
+        settings.insert(SASL_JAAS_CONFIG.to_owned(), listener.login_module(""));
     }
-    client(broker, quorum.protocol, &settings)
+    client(broker, listener.protocol, &settings)
 }
 
 fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
@@ -79,7 +79,7 @@ fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
     for (key, value) in settings {
         document.set(key, value);
     }
-    copy_providers(&mut document, broker);
+    copy_providers(&mut document, &broker.written);
     lists::remove_empty(&mut document);
     document
 }
@@ -134,14 +134,14 @@ pub(super) fn control_principal(broker: &Broker) -> Option<String> {
 }
 
 /// Copies the broker's config providers if the document refers to one.
-pub(super) fn copy_providers(document: &mut Document, broker: &Broker) {
+pub(super) fn copy_providers(document: &mut Document, broker: &Properties) {
     if document
         .values()
         .with_prefix("")
         .any(|(_, value)| value.contains("${"))
     {
         document.heading("The brokers' config providers");
-        for (rest, value) in broker.written.with_prefix(CONFIG_PROVIDERS) {
+        for (rest, value) in broker.with_prefix(CONFIG_PROVIDERS) {
             document.set(&format!("config.providers{rest}"), value);
         }
     }

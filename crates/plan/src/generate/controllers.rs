@@ -36,14 +36,14 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     document.set(LOG_DIRS, &log_dir(context, node));
     quorum.add_addresses(&mut document, context.options, stage);
     let endpoint = &context.options.controllers[&node.id];
-    document.set(LISTENERS, &format!("{}://{endpoint}", quorum.listener));
-    document.set(LISTENER_SECURITY_PROTOCOL_MAP, &quorum.map_entry());
+    document.set(LISTENERS, &format!("{}://{endpoint}", quorum.listener.name));
+    document.set(LISTENER_SECURITY_PROTOCOL_MAP, &quorum.listener.map_entry());
 
     document.heading("Security of the controller listener");
     quorum.accept_credentials(&mut document);
     quorum.add_credentials(&mut document);
     let file = context.with_old_defaults(broker);
-    if quorum.uses_tls() {
+    if quorum.listener.uses_tls() {
         copy_bitnami_variables(&mut document, broker, &["KAFKA_CERTIFICATE_", "KAFKA_TLS_T"]);
         for (key, value) in clients::tls_settings(&file, &broker.listener) {
             // The listener's own key overrides a value that the container image derives.
@@ -52,7 +52,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
                 .get(&key)
                 .is_some_and(|derived| derived != value)
             {
-                document.set(&(listener_prefix(&quorum.listener) + &key), &value);
+                document.set(&(listener_prefix(&quorum.listener.name) + &key), &value);
             } else {
                 document.set(&key, &value);
             }
@@ -78,7 +78,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
         connect_to_zookeeper(&mut document, broker);
         connect_to_brokers(&mut document, broker, &file);
     }
-    clients::copy_providers(&mut document, broker);
+    clients::copy_providers(&mut document, &broker.written);
     document
 }
 

@@ -5,15 +5,18 @@
 //!                                    Options, random ┴─▶ Generated           manifest, files, findings
 //! ```
 //!
-//! Only [`BrokerFile::load`] reads files. `docs/convert-configuration.md` lists the changes.
+//! Only [`BrokerFile::load`] and [`Draft::load`] read files. `docs/convert-configuration.md` lists the changes.
 
+mod adopt;
 mod broker;
 mod clients;
 mod controllers;
 mod findings;
 mod images;
 mod metrics;
+mod original;
 mod quorum;
+mod refresh;
 mod releases;
 mod revert;
 mod shared;
@@ -28,6 +31,7 @@ use std::path::PathBuf;
 
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_health::{ClusterHealth, StaticConfig};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -35,16 +39,21 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+pub use self::adopt::{Adoption, Origin};
 use self::broker::Broker;
 pub use self::broker::BrokerFile;
 pub use self::metrics::DEFAULT_METRICS;
-use self::quorum::Quorum;
+use self::quorum::{Listener, Quorum};
+pub use self::refresh::{Changes, Draft, log_dir_pattern};
 use self::releases::Releases;
 pub use self::releases::ReportedVersions;
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
 use crate::{Cost, Manifest, Method, Node, RunningConfig, Stage, lists};
+
+/// The default of [`Options::controller_log_dir`].
+pub const DEFAULT_CONTROLLER_LOG_DIR: &str = "/var/lib/kafka-controller";
 
 /// The choices of the operator. Each field is an option of `kraft-bridge plan`.
 #[derive(Clone, Debug)]
@@ -96,6 +105,9 @@ pub enum GenerateError {
     /// A broker's file is unreadable or invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// A file of the plan is unreadable.
+    #[error(transparent)]
+    Io(#[from] FileError),
     /// A broker's file does not contain what the plan needs.
     #[error("{}: {problem}", path.display())]
     File {
@@ -183,10 +195,22 @@ impl<'a> Generator<'a> {
         reported: &BTreeMap<NodeId, ReportedVersions>,
         random: [u8; 32],
     ) -> Result<Generated, GenerateError> {
+        let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
+        let quorum = Quorum::new(self, options, Listener::new(&self.brokers, random), &[]);
+        let mut generated = self.build(options, releases, quorum)?;
+        generated.cost = Cost::new(&generated.manifest, || self.health(&generated.manifest));
+        Ok(generated)
+    }
+
+    /// Generates everything but the cost, which takes a pass over all partitions.
+    fn build(
+        &self,
+        options: &Options,
+        releases: Releases,
+        quorum: Quorum,
+    ) -> Result<Generated, GenerateError> {
         self.check(options)?;
         self.brokers.iter().try_for_each(Broker::require_log_dirs)?;
-        let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
-        let quorum = Quorum::new(self, options, random);
         let manifest = self.manifest(options, &releases, &quorum)?;
         let context = Context {
             options,
@@ -216,13 +240,13 @@ impl<'a> Generator<'a> {
         Ok(Generated {
             findings: findings::all(self, &context, &configs),
             broker_client: clients::for_brokers(first, &file),
-            controller_client: clients::for_controllers(first, &file, &context.quorum),
+            controller_client: clients::for_controllers(first, &file, &context.quorum.listener),
             given: self
                 .brokers
                 .iter()
                 .map(|broker| (broker.id, broker.file.given.clone()))
                 .collect(),
-            cost: Cost::new(&context.manifest, || self.health(&context.manifest)),
+            cost: Cost::default(),
             metrics_ports: context.metrics_ports,
             manifest: context.manifest,
             configs,

@@ -10,73 +10,75 @@ use kraft_bridge_config::keys::{
     AUTHORIZER_CLASS_NAME, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
     CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS, jaas_key,
 };
-use kraft_bridge_config::{SaslMechanism, listener_prefix, super_users};
+use kraft_bridge_config::{Properties, SaslMechanism, listener_prefix, login_module_option, super_users};
 use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyCluster, ResourceType};
 use kraft_bridge_protocol::Secret;
 
 use super::broker::Broker;
+use super::original::controller_listeners;
 use super::{Generator, Options, clients};
+use crate::check::addresses::protocol;
 use crate::document::Document;
 use crate::{Method, Stage};
 
-/// The settings of the controller listener.
-pub(super) struct Quorum {
+/// The start of the name of the generated user.
+pub(super) const USER_PREFIX: &str = "kraft-node-";
+
+/// The name and the credentials of the controller listener.
+#[derive(Clone, Debug)]
+pub(super) struct Listener {
     /// A name that no broker uses.
-    pub(super) listener: String,
+    pub(super) name: String,
     /// The name of the security protocol.
     pub(super) protocol: &'static str,
-    user: String,
+    /// Empty if an existing listener does not use PLAIN.
+    pub(super) user: String,
     password: Secret<String>,
+}
+
+/// The controller listener and its authorization.
+pub(super) struct Quorum {
+    pub(super) listener: Listener,
     has_authorizer: bool,
     has_acls: bool,
     /// The principals that must be super users, if there is an authorizer.
     principals: Vec<String>,
 }
 
-impl Quorum {
-    pub(super) fn new(generator: &Generator<'_>, options: &Options, random: [u8; 32]) -> Quorum {
-        let (brokers, cluster) = (&generator.brokers, generator.cluster);
-        let has_authorizer = brokers
-            .iter()
-            .any(|broker| broker.resolved.non_empty(AUTHORIZER_CLASS_NAME).is_some());
-        let protocol = match brokers[0].protocol(&brokers[0].listener) {
-            "PLAINTEXT" if !has_authorizer => "PLAINTEXT",
-            "PLAINTEXT" | "SASL_PLAINTEXT" => "SASL_PLAINTEXT",
-            _ => "SASL_SSL",
-        };
+impl Listener {
+    pub(super) fn new(brokers: &[Broker], random: [u8; 32]) -> Listener {
         // A random name cannot belong to an existing user, who would become a super user.
         let (name, password) = random.split_at(8);
-        let user = format!("kraft-node-{:02x}", name.iter().format(""));
-        let mut principals = vec![format!("User:{user}")];
-        if options.method == Method::Online {
-            // The controllers send control requests with a broker's credentials, but from other hosts.
-            let templates = options
-                .controllers
-                .iter()
-                .map(|(id, endpoint)| generator.template(*id, &endpoint.host));
-            let own = templates.filter_map(clients::control_principal).sorted().dedup();
-            principals.extend(own.filter(|principal| !has_cluster_action(cluster, principal)));
-        }
-        Quorum {
-            listener: unused_listener_name(brokers),
-            protocol,
-            user,
+        Listener {
+            name: unused_listener_name(brokers),
+            protocol: match brokers[0].protocol(&brokers[0].listener) {
+                "PLAINTEXT" if !has_authorizer(brokers) => "PLAINTEXT",
+                "PLAINTEXT" | "SASL_PLAINTEXT" => "SASL_PLAINTEXT",
+                _ => "SASL_SSL",
+            },
+            user: format!("{USER_PREFIX}{:02x}", name.iter().format("")),
             password: Secret(format!("{:02x}", password.iter().format(""))),
-            has_authorizer,
-            has_acls: !cluster.acls.is_empty(),
-            principals,
         }
     }
 
-    /// Returns the principals that [`Quorum::add_super_users`] adds to some broker's file.
-    pub(super) fn added_principals(&self, brokers: &[Broker]) -> Vec<String> {
-        let lacks = |broker: &Broker, principal: &String| {
-            !super_users(broker.written.get(SUPER_USERS).unwrap_or_default()).contains(principal)
+    /// Returns the listener that a node with this file connects to.
+    pub(super) fn from_file(file: &Properties) -> Listener {
+        let name = controller_listeners(file)
+            .next()
+            .unwrap_or_default()
+            .to_uppercase();
+        let module = file.get(&jaas_key(&name, SaslMechanism::Plain.name()));
+        let option = |key| {
+            module
+                .and_then(|text| login_module_option(text, key))
+                .unwrap_or_default()
         };
-        let mut added = self.principals.clone();
-        added
-            .retain(|principal| self.has_authorizer && brokers.iter().any(|broker| lacks(broker, principal)));
-        added
+        Listener {
+            protocol: protocol(file, &name),
+            user: option("username"),
+            password: Secret(option("password")),
+            name,
+        }
     }
 
     pub(super) fn uses_tls(&self) -> bool {
@@ -89,7 +91,53 @@ impl Quorum {
 
     /// Returns the listener's entry in `listener.security.protocol.map`.
     pub(super) fn map_entry(&self) -> String {
-        format!("{}:{}", self.listener, self.protocol)
+        format!("{}:{}", self.name, self.protocol)
+    }
+
+    /// Returns the login module of a client, with `more` options.
+    pub(super) fn login_module(&self, more: &str) -> String {
+        let (class, user, password) = (SaslMechanism::Plain.login_module(), &self.user, &self.password.0);
+        format!("{class} required username=\"{user}\" password=\"{password}\"{more};")
+    }
+}
+
+impl Quorum {
+    /// `added` are the super users that an earlier version of the plan has added.
+    pub(super) fn new(
+        generator: &Generator<'_>,
+        options: &Options,
+        listener: Listener,
+        added: &[String],
+    ) -> Quorum {
+        let (brokers, cluster) = (&generator.brokers, generator.cluster);
+        let mut principals =
+            Vec::from_iter((!listener.user.is_empty()).then(|| format!("User:{}", listener.user)));
+        if options.method == Method::Online {
+            // The controllers send control requests with a broker's credentials, but from other hosts.
+            let templates = options
+                .controllers
+                .iter()
+                .map(|(id, endpoint)| generator.template(*id, &endpoint.host));
+            let own = templates.filter_map(clients::control_principal).sorted().dedup();
+            principals.extend(own.filter(|principal| !has_cluster_action(cluster, principal)));
+        }
+        Quorum {
+            listener,
+            has_authorizer: has_authorizer(brokers),
+            has_acls: !cluster.acls.is_empty(),
+            principals: principals.iter().chain(added).unique().cloned().collect(),
+        }
+    }
+
+    /// Returns the principals that [`Quorum::add_super_users`] adds to some broker's file.
+    pub(super) fn added_principals(&self, brokers: &[Broker]) -> Vec<String> {
+        let lacks = |broker: &Broker, principal: &String| {
+            !super_users(broker.written.get(SUPER_USERS).unwrap_or_default()).contains(principal)
+        };
+        let mut added = self.principals.clone();
+        added
+            .retain(|principal| self.has_authorizer && brokers.iter().any(|broker| lacks(broker, principal)));
+        added
     }
 
     /// Sets the listener's name and the controllers' addresses.
@@ -106,35 +154,29 @@ impl Quorum {
                 .map(|(id, endpoint)| format!("{id}@{endpoint}"));
             document.set(CONTROLLER_QUORUM_VOTERS, &voters.join(","));
         }
-        document.set(CONTROLLER_LISTENER_NAMES, &self.listener);
-    }
-
-    /// Returns the login module of a client, with `more` options.
-    pub(super) fn login_module(&self, more: &str) -> String {
-        let (class, user, password) = (SaslMechanism::Plain.login_module(), &self.user, &self.password.0);
-        format!("{class} required username=\"{user}\" password=\"{password}\"{more};")
+        document.set(CONTROLLER_LISTENER_NAMES, &self.listener.name);
     }
 
     /// Sets the credentials with which a node connects to the controllers.
     pub(super) fn add_credentials(&self, document: &mut Document) {
-        if !self.uses_sasl() {
+        if !self.listener.uses_sasl() {
             return;
         }
         document.set(SASL_MECHANISM_CONTROLLER_PROTOCOL, SaslMechanism::Plain.name());
         if document.image() == Some(Image::Bitnami) {
             // The image builds the login module from these.
-            document.set_variable("KAFKA_CONTROLLER_USER", &self.user);
-            document.set_variable("KAFKA_CONTROLLER_PASSWORD", &self.password.0);
+            document.set_variable("KAFKA_CONTROLLER_USER", &self.listener.user);
+            document.set_variable("KAFKA_CONTROLLER_PASSWORD", &self.listener.password.0);
         }
-        let accepted = format!(" user_{}=\"{}\"", self.user, self.password.0);
-        let key = jaas_key(&self.listener, SaslMechanism::Plain.name());
-        document.set(&key, &self.login_module(&accepted));
+        let accepted = format!(" user_{}=\"{}\"", self.listener.user, self.listener.password.0);
+        let key = jaas_key(&self.listener.name, SaslMechanism::Plain.name());
+        document.set(&key, &self.listener.login_module(&accepted));
     }
 
     /// Enables PLAIN on a controller's listener, whatever `sasl.enabled.mechanisms` is.
     pub(super) fn accept_credentials(&self, document: &mut Document) {
-        if self.uses_sasl() {
-            let key = format!("{}sasl.enabled.mechanisms", listener_prefix(&self.listener));
+        if self.listener.uses_sasl() {
+            let key = format!("{}sasl.enabled.mechanisms", listener_prefix(&self.listener.name));
             document.set(&key, SaslMechanism::Plain.name());
         }
     }
@@ -158,6 +200,12 @@ impl Quorum {
             document.set(AUTHORIZER_CLASS_NAME, "");
         }
     }
+}
+
+fn has_authorizer(brokers: &[Broker]) -> bool {
+    brokers
+        .iter()
+        .any(|broker| broker.resolved.non_empty(AUTHORIZER_CLASS_NAME).is_some())
 }
 
 /// Returns `CONTROLLER`, with a number if that is taken, as it often is by a control plane listener.

@@ -87,6 +87,32 @@ impl Releases {
         }
     }
 
+    /// Returns the releases of a migration that began with `source`, whatever the brokers run now.
+    pub(super) fn decided(
+        brokers: &[Broker],
+        source: KafkaVersion,
+        is_known: bool,
+        migration: Release,
+    ) -> Releases {
+        let release = |broker: &Broker| {
+            let protocol = broker.resolved.get(INTER_BROKER_PROTOCOL_VERSION);
+            let protocol = protocol.and_then(|text| text.parse().ok()).unwrap_or(source);
+            (
+                broker.id,
+                BrokerRelease {
+                    earliest: source,
+                    is_known,
+                    protocol,
+                },
+            )
+        };
+        Releases {
+            brokers: brokers.iter().map(release).collect(),
+            upgrades_brokers: false,
+            migration,
+        }
+    }
+
     /// Returns the oldest release that a broker can be running.
     pub(super) fn oldest(&self) -> KafkaVersion {
         let releases = self.brokers.values().map(|release| release.earliest);

@@ -86,9 +86,9 @@ fn connect_to_controllers(document: &mut Document, context: &Context<'_>, broker
             document.push(LISTENER_SECURITY_PROTOCOL_MAP, ',', &format!("{name}:{protocol}"));
         }
     }
-    document.push(LISTENER_SECURITY_PROTOCOL_MAP, ',', &quorum.map_entry());
-    let prefix = listener_prefix(&quorum.listener);
-    if quorum.uses_tls() {
+    document.push(LISTENER_SECURITY_PROTOCOL_MAP, ',', &quorum.listener.map_entry());
+    let prefix = listener_prefix(&quorum.listener.name);
+    if quorum.listener.uses_tls() {
         let inter_broker = listener_prefix(&broker.listener);
         let own = broker.written.with_prefix(&inter_broker);
         for (key, value) in own.filter(|(key, _)| super::clients::is_tls_key(key)) {
@@ -97,7 +97,7 @@ fn connect_to_controllers(document: &mut Document, context: &Context<'_>, broker
     }
     quorum.add_credentials(document);
     let handler = "sasl.client.callback.handler.class";
-    if quorum.uses_sasl() && broker.written.non_empty(handler).is_some() {
+    if quorum.listener.uses_sasl() && broker.written.non_empty(handler).is_some() {
         document.set(
             &format!("{prefix}{handler}"),
             &format!("{PACKAGE}.SaslClientCallbackHandler"),
@@ -117,19 +117,22 @@ fn add_controller_role(document: &mut Document, context: &Context<'_>, broker: &
         document.set(LISTENERS, DEFAULT_LISTENER);
     }
     let bound = bound_address(document.values(), endpoint);
-    document.push(LISTENERS, ',', &format!("{}://{bound}", quorum.listener));
+    document.push(LISTENERS, ',', &format!("{}://{bound}", quorum.listener.name));
     // Older releases reject an advertised controller listener.
     if bound != *endpoint && context.options.release >= Release::V3_9 {
         document.push(
             ADVERTISED_LISTENERS,
             ',',
-            &format!("{}://{endpoint}", quorum.listener),
+            &format!("{}://{endpoint}", quorum.listener.name),
         );
     }
     quorum.accept_credentials(document);
     // A custom builder might not return the principal that is in `super.users`.
     if document.values().non_empty(PRINCIPAL_BUILDER_CLASS).is_some() {
-        let key = format!("{}{PRINCIPAL_BUILDER_CLASS}", listener_prefix(&quorum.listener));
+        let key = format!(
+            "{}{PRINCIPAL_BUILDER_CLASS}",
+            listener_prefix(&quorum.listener.name)
+        );
         document.set(&key, &format!("{PACKAGE}.DefaultKafkaPrincipalBuilder"));
     }
     context.shared.add_to(document, broker.id, true);

@@ -46,7 +46,7 @@ const REMOVED_IN_4: [&str; 5] = [
     "offsets.commit.required.acks",
 ];
 /// Keys of ZooKeeper mode. One that ends in a dot is a prefix.
-const ZOOKEEPER_ONLY: [&str; 8] = [
+pub(super) const ZOOKEEPER_ONLY: [&str; 8] = [
     "authorizer.zookeeper.",
     "broker.id.generation.enable",
     CONTROL_PLANE_LISTENER_NAME,

@@ -34,7 +34,7 @@ fn generated_files_have_no_blockers() {
                 mut findings,
                 source,
             }) => {
-                findings.extend(check::plan(&plan, &cluster, &BTreeSet::new()));
+                findings.extend(check::plan(&plan, &cluster, &BTreeSet::new(), false));
                 findings.extend(restart_findings(&plan));
                 findings.retain(|finding| finding.severity == Severity::Blocker);
                 failures.extend(

@@ -55,6 +55,23 @@ impl Program {
     }
 }
 
+impl Launch {
+    /// Returns the launch of a node that turns out to run the file of `stage`.
+    pub fn with_stage(self, stage: Stage, manifest: &Manifest) -> Launch {
+        let program = match stage {
+            _ if stage == self.stage || manifest.brokers().all(|node| node.id != self.node) => self.program,
+            Stage::Final => Program::KafkaNew,
+            _ if manifest.upgrades_brokers && stage != Stage::Original => Program::KafkaBridge,
+            _ => Program::KafkaOld,
+        };
+        Launch {
+            stage,
+            program,
+            ..self
+        }
+    }
+}
+
 impl<'a> RunningNode<'a> {
     /// Describes a node of a plan that runs `config` since `launch`.
     pub fn new(manifest: &'a Manifest, launch: Launch, config: &'a RunningConfig) -> RunningNode<'a> {

@@ -3,6 +3,7 @@ mod controllers;
 mod images;
 mod inputs;
 mod metrics;
+mod refresh;
 
 use std::fs;
 use std::path::Path;

@@ -1,0 +1,224 @@
+//! Generates the plan of a migration that has already begun, from the brokers' current files.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use kraft_bridge_config::keys::{
+    CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, NODE_ID,
+    SUPER_USERS, ZOOKEEPER_CONNECT,
+};
+use kraft_bridge_config::{Properties, super_users};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::properties::list_elements;
+
+use super::broker::Broker;
+use super::quorum::{Listener, Quorum, USER_PREFIX};
+use super::releases::Releases;
+use super::translate::ZOOKEEPER_ONLY;
+use super::{BrokerFile, GenerateError, Generated, Generator, Options, clients, invalid, original};
+use crate::check::Mode;
+use crate::check::definitions::is_listed;
+use crate::document::Document;
+use crate::{Cost, Method, RunningConfig};
+
+/// The brokers' current files, and the quorum that they belong to.
+#[derive(Debug)]
+pub struct Adoption<'a> {
+    files: Vec<&'a BrokerFile>,
+    /// The files of dedicated controllers, which are optional.
+    controller_files: Vec<&'a BrokerFile>,
+    /// The settings of a node that connects to the controllers.
+    node: Properties,
+    listener: Listener,
+}
+
+/// The cluster before its migration, as far as that can be established.
+#[derive(Debug)]
+pub struct Origin {
+    /// The result of [`Adoption::zookeeper`].
+    pub zookeeper: Document,
+    /// The release that the brokers ran.
+    pub release: KafkaVersion,
+    /// False if `release` is an assumption.
+    pub is_exact: bool,
+    /// The `inter.broker.protocol.version` in migration mode.
+    pub protocol: Release,
+}
+
+impl<'a> Adoption<'a> {
+    /// Takes the controller listener from the settings of a `node` that uses it.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if `plan` could not have generated that listener.
+    pub fn new(files: &'a [BrokerFile], node: Properties) -> Result<Adoption<'a>, GenerateError> {
+        let listener = Listener::from_file(&node);
+        if listener.protocol != "PLAINTEXT" && listener.user.is_empty() {
+            return Err(invalid(format!(
+                "{}: a plan can only adopt a controller listener with PLAINTEXT or with PLAIN credentials, which {} \
+                 does not have; restore the plan from a backup, or continue as in docs/online-migration.md",
+                node.path().display(),
+                listener.name
+            )));
+        }
+        let (files, controller_files) = files.iter().partition(|file| Mode::new(file.values()).is_broker);
+        Ok(Adoption {
+            controller_files,
+            files,
+            node,
+            listener,
+        })
+    }
+
+    /// Returns the configured addresses of the controllers, with their ids if the voters are static.
+    pub fn controllers(&self) -> Vec<(Option<NodeId>, Endpoint)> {
+        let file = self.node.clone().resolved();
+        let list = file
+            .non_empty(CONTROLLER_QUORUM_VOTERS)
+            .or(file.get(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS));
+        let entries = list_elements(list.unwrap_or_default()).filter_map(|entry| {
+            let (id, address) = entry.split_once('@').unwrap_or(("", entry));
+            Some((id.parse().ok(), address.parse().ok()?))
+        });
+        entries.collect()
+    }
+
+    /// Returns the client properties for the controller at `endpoint`.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if the listeners in the first file are invalid.
+    pub fn controller_client(&self, endpoint: &Endpoint) -> Result<Document, GenerateError> {
+        let file = self
+            .files
+            .first()
+            .copied()
+            .ok_or_else(|| invalid("pass the brokers' files too"))?;
+        // A client depends on neither the broker's id nor its address, which only the cluster may show.
+        let cluster = LegacyCluster::default();
+        let broker = Broker::at(NodeId(0), file.clone(), &cluster, BTreeMap::new(), Some(endpoint))?;
+        Ok(clients::for_controllers(&broker, &broker.written, &self.listener))
+    }
+
+    /// Takes the settings that the controllers have not reported from their files.
+    pub fn complete(&self, running: &mut BTreeMap<NodeId, RunningConfig>) {
+        for file in &self.controller_files {
+            if let Some(id) = file.resolved.get(NODE_ID).and_then(|id| id.parse().ok()) {
+                let config = RunningConfig::from_file(file.values());
+                running
+                    .entry(id)
+                    .and_modify(|it| it.complete(&config))
+                    .or_insert(config);
+            }
+        }
+    }
+
+    /// Returns the settings for ZooKeeper from a file, or else from a running controller and `connect`.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if they are incomplete.
+    pub fn zookeeper(
+        &self,
+        controllers: &[&RunningConfig],
+        connect: Option<&str>,
+    ) -> Result<Document, GenerateError> {
+        let files = self
+            .files
+            .iter()
+            .map(|file| RunningConfig::from_file(file.values()));
+        let mut all = files.chain(controllers.iter().copied().cloned());
+        let mut source = all
+            .find(|it| it.properties().get(ZOOKEEPER_CONNECT).is_some())
+            .unwrap_or_default();
+        if connect.is_some() {
+            source.assign(ZOOKEEPER_CONNECT, connect);
+        }
+        let is_needed = |key: &str| is_listed(&ZOOKEEPER_ONLY, key) && !original::STAGE_KEYS.contains(&key);
+        let hidden = source.hidden_keys().filter(|key| is_needed(key)).join(", ");
+        if !hidden.is_empty() {
+            return Err(invalid(format!(
+                "a rollback needs {hidden}, which the controllers do not reveal; add a controller's file to --broker-config"
+            )));
+        }
+        let mut document = Document::properties();
+        for (key, value) in source
+            .properties()
+            .with_prefix("")
+            .filter(|(key, _)| is_needed(key))
+        {
+            document.set(key, value);
+        }
+        if document.values().non_empty(ZOOKEEPER_CONNECT).is_none() {
+            return Err(invalid(
+                "no node has zookeeper.connect any more; pass --from zk://HOST:PORT/CHROOT with the ensemble that a \
+                 revert would write to. It does not have to run now",
+            ));
+        }
+        clients::copy_providers(&mut document, &source.properties());
+        Ok(document)
+    }
+
+    /// Generates all files. [`Draft::refresh`](super::Draft::refresh) adds the settings of the running nodes.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Generator::new`] and [`Generator::generate`].
+    pub fn generate(
+        &self,
+        cluster: &LegacyCluster,
+        options: &Options,
+        origin: &Origin,
+    ) -> Result<Generated, GenerateError> {
+        let protocol = KafkaVersion::from(origin.protocol);
+        let pinned = (origin.release.line() > protocol.line())
+            .then(|| (INTER_BROKER_PROTOCOL_VERSION, origin.protocol.name()));
+        let (zookeeper, principals) = (
+            origin.zookeeper.values().with_overrides(pinned),
+            self.added_principals(),
+        );
+        let mut files = Vec::new();
+        for file in &self.files {
+            let document = original::reconstruct(&file.document, file.id(cluster)?, &zookeeper, &principals);
+            files.push(file.with_document(document));
+        }
+        let generator = Generator::new(files, cluster)?;
+        let mut releases = Releases::decided(
+            &generator.brokers,
+            origin.release,
+            origin.is_exact,
+            origin.protocol,
+        );
+        let is_raised = releases
+            .brokers
+            .values()
+            .any(|broker| broker.protocol.line() < protocol.line());
+        releases.upgrades_brokers = options.method == Method::Online && is_raised;
+        let quorum = Quorum::new(&generator, options, self.listener.clone(), &principals);
+        let mut generated = generator.build(options, releases, quorum)?;
+        generated.cost = Cost::new(&generated.manifest, || generator.health(&generated.manifest));
+        Ok(generated)
+    }
+
+    /// Returns the super users that the lost plan has added: its own user, and those that an old file lacks.
+    fn added_principals(&self) -> Vec<String> {
+        let users = |file: &Properties| super_users(file.get(SUPER_USERS).unwrap_or_default());
+        let old = self
+            .files
+            .iter()
+            .find(|file| !file.uses_controllers())
+            .map(|file| users(file.values()));
+        let new = self
+            .files
+            .iter()
+            .find(|file| file.uses_controllers())
+            .map(|file| users(file.values()));
+        let is_added =
+            |user: &String| user.contains(USER_PREFIX) || old.as_ref().is_some_and(|old| !old.contains(user));
+        new.into_iter().flatten().filter(is_added).collect()
+    }
+}

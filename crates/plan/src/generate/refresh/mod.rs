@@ -1,0 +1,218 @@
+//! Updates a plan's files for a cluster that has changed.
+//!
+//! ```text
+//! original files ───────────────────────────────generate─▶ before ─┐
+//!       └─absorb running settings and given files─generate─▶ after ─┴─difference─▶ merged into the plan's files
+//! ```
+//!
+//! Only the difference is written, so manual edits and the output of earlier builds remain.
+
+mod absorb;
+mod files;
+mod merge;
+mod nodes;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use itertools::Itertools;
+use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
+use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use self::merge::merge;
+pub use self::nodes::log_dir_pattern;
+use super::broker::Broker;
+use super::quorum::{Listener, Quorum};
+use super::releases::Releases;
+use super::{
+    BrokerFile, DEFAULT_METRICS, GenerateError, Generated, Generator, Options, invalid, revert_config,
+};
+use crate::document::Document;
+use crate::{Manifest, Replaced, RunningConfig, Stage};
+
+/// The content of a plan, in memory.
+#[derive(Clone, Debug)]
+pub struct Draft {
+    /// The content of `plan.json`.
+    pub manifest: Manifest,
+    /// Client properties for the inter-broker listener.
+    pub broker_client: Document,
+    /// Client properties for the controller listener.
+    pub controller_client: Document,
+    /// The port on which each node is expected to export its metrics; empty before a refresh.
+    pub metrics_ports: BTreeMap<NodeId, u16>,
+    /// The changes that were not made because of a manual edit.
+    pub findings: Vec<Finding>,
+    nodes: BTreeMap<NodeId, NodeFiles>,
+    jaas_file: Option<PathBuf>,
+}
+
+/// The files of one node, and their earlier values.
+#[derive(Clone, Debug, Default)]
+struct NodeFiles {
+    stages: BTreeMap<Stage, Document>,
+    /// The file that was last passed as `--broker-config`.
+    given: Option<Document>,
+    /// The file that the plan last started the node with.
+    started_with: Option<Document>,
+    replaced: Replaced,
+}
+
+/// The inputs of a refresh, besides the cluster's metadata.
+#[derive(Debug, Default)]
+pub struct Changes {
+    /// Files of any stage, for new or existing brokers.
+    pub files: Vec<BrokerFile>,
+    /// The settings of the running nodes. A registered broker that the plan lacks is added.
+    pub running: BTreeMap<NodeId, RunningConfig>,
+    /// The brokers that are permanently gone.
+    pub removed: Vec<NodeId>,
+    /// All controllers; `None` for those of the plan.
+    pub controllers: Option<BTreeMap<NodeId, Endpoint>>,
+    /// The log directory of new and moved controllers, in which `{id}` stands for the id.
+    pub controller_log_dir: Option<String>,
+}
+
+impl Draft {
+    /// Returns the plan after these changes.
+    ///
+    /// # Errors
+    ///
+    /// [`GenerateError`] if a file is invalid or cannot express a setting, or the nodes contradict each other.
+    pub fn refresh(&self, cluster: &LegacyCluster, changes: &Changes) -> Result<Draft, GenerateError> {
+        // A new node gets its files in the first pass, and its remaining settings in the second.
+        self.pass(cluster, changes)?.pass(cluster, changes)
+    }
+
+    fn pass(&self, cluster: &LegacyCluster, changes: &Changes) -> Result<Draft, GenerateError> {
+        let voters = self.manifest.voters();
+        let controllers = changes.controllers.as_ref().unwrap_or(&voters);
+        let given = self.identify(cluster, changes)?;
+        let planned = self.planned_brokers(cluster)?;
+        let before = self.generate(cluster, planned.clone(), &voters)?;
+
+        let mut next = self.clone();
+        for (id, files) in &mut next.nodes {
+            let file = given.get(id).map(|file| &file.given);
+            files.absorb(
+                *id,
+                &before,
+                &self.manifest.node_principals,
+                changes.running.get(id),
+                file,
+            );
+        }
+        next.add_brokers(cluster, changes, &given);
+        let brokers = next.current_brokers(cluster, &planned, &changes.removed, controllers)?;
+        // Controllers and clients have the stores and credentials of one broker, and keep them if that one is gone.
+        let staying = planned.iter().map(|old| {
+            let is_same = |new: &&Broker| new.id == old.id && new.endpoint.host == old.endpoint.host;
+            brokers.iter().find(is_same).unwrap_or(old).clone()
+        });
+        let shared = next.generate(cluster, staying.collect(), controllers)?;
+        let after = next.generate(cluster, brokers, controllers)?;
+
+        next.set_nodes(&after.manifest, &given, &changes.removed);
+        next.merge_nodes(self, &before, &shared, &after);
+        next.findings.extend(merge(
+            &mut next.broker_client,
+            &before.broker_client,
+            &shared.broker_client,
+        ));
+        next.findings.extend(merge(
+            &mut next.controller_client,
+            &before.controller_client,
+            &shared.controller_client,
+        ));
+        next.metrics_ports = after.metrics_ports;
+        next.place_controllers(self, changes.controller_log_dir.as_deref());
+        for (id, files) in &mut next.nodes {
+            files.require_effect(*id)?;
+            if let Some(old) = self.nodes.get(id) {
+                files.record(&old.stages);
+            }
+        }
+        Ok(next)
+    }
+
+    /// Generates the files of `brokers` and `controllers` with the decisions of this plan.
+    fn generate(
+        &self,
+        cluster: &LegacyCluster,
+        brokers: Vec<Broker>,
+        controllers: &BTreeMap<NodeId, Endpoint>,
+    ) -> Result<Generated, GenerateError> {
+        let (manifest, first) = (&self.manifest, &self.first_broker().stages);
+        let options = Options {
+            controllers: controllers.clone(),
+            // `place_controllers` sets the directory and the address of the metrics.
+            controller_log_dir: "{id}".to_owned(),
+            metrics: DEFAULT_METRICS,
+            method: manifest.method,
+            release: manifest.release,
+            has_dynamic_quorum: manifest.has_dynamic_quorum,
+            keeps_controllers: manifest.keeps_controllers,
+            has_command_config: true,
+            accepted: Vec::new(),
+        };
+        let source = manifest.source_release.parse();
+        let source = source
+            .map_err(|expected| invalid(format!("sourceRelease in plan.json is invalid: {expected}")))?;
+        let protocol = first.get(&Stage::Migration);
+        let protocol =
+            protocol.and_then(|file| file.values().get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
+        let releases = Releases {
+            upgrades_brokers: manifest.upgrades_brokers,
+            ..Releases::decided(
+                &brokers,
+                source,
+                manifest.is_source_release_exact,
+                protocol.unwrap_or(Release::V3_9),
+            )
+        };
+        let generator = Generator { cluster, brokers };
+        let listener = Listener::from_file(first[&Stage::Final].values());
+        let quorum = Quorum::new(&generator, &options, listener, &manifest.node_principals);
+        let mut generated = generator.build(&options, releases, quorum)?;
+        for broker in &generator.brokers {
+            for &stage in self.nodes[&broker.id].stages.keys() {
+                if let Stage::Revert(release) = stage {
+                    generated.configs.insert(
+                        (broker.id, stage),
+                        revert_config(&broker.file, manifest, release)?,
+                    );
+                }
+            }
+        }
+        Ok(generated)
+    }
+
+    fn first_broker(&self) -> &NodeFiles {
+        &self.nodes[&self.manifest.brokers().next().expect("a plan has a broker").id]
+    }
+
+    /// Takes the nodes from a generated manifest, and keeps all decisions.
+    fn set_nodes(&mut self, new: &Manifest, given: &BTreeMap<NodeId, &BrokerFile>, removed: &[NodeId]) {
+        let (manifest, mut nodes) = (&mut self.manifest, new.nodes.clone());
+        for node in &mut nodes {
+            let old = manifest.node(node.id);
+            node.form = old.map_or(node.form, |old| old.form);
+            let path = given.get(&node.id).map(|file| file.path().to_owned());
+            node.original = path.or_else(|| old?.original.clone());
+        }
+        manifest.nodes = nodes;
+        let removed = manifest.removed_brokers.iter().chain(removed).copied();
+        manifest.removed_brokers = removed
+            .filter(|id| new.node(*id).is_none())
+            .sorted()
+            .dedup()
+            .collect();
+        let principals = manifest.node_principals.iter().chain(&new.node_principals);
+        manifest.node_principals = principals.unique().cloned().collect();
+        self.nodes.retain(|id, _| new.node(*id).is_some());
+    }
+}

@@ -1,0 +1,257 @@
+use super::*;
+use crate::replaced::changed_keys;
+
+const STAGES: [Stage; 4] = [Stage::Original, Stage::Migration, Stage::Kraft, Stage::Final];
+
+fn setup() -> Setup {
+    let first = format!("{SECURED}ssl.truststore.password=old\nlog.retention.hours=1\n");
+    Setup::new(&[&first, &renumbered(&first, 2)]).online()
+}
+
+fn renumbered(text: &str, id: i32) -> String {
+    text.replace(".id=1", &format!(".id={id}"))
+        .replace("/b1", &format!("/b{id}"))
+}
+
+fn file(text: &str) -> BrokerFile {
+    BrokerFile::new(
+        Document::parse(Path::new("/given"), text.as_bytes()).unwrap(),
+        None,
+    )
+}
+
+fn running(id: i32, text: &str) -> Changes {
+    Changes {
+        running: [(NodeId(id), RunningConfig::from_file(file(text).values()))].into(),
+        ..Changes::default()
+    }
+}
+
+fn given(text: &str) -> Changes {
+    Changes {
+        files: vec![file(text)],
+        ..Changes::default()
+    }
+}
+
+fn value(draft: &Draft, id: i32, stage: Stage, key: &str) -> String {
+    draft.configs()[&(NodeId(id), stage)]
+        .values()
+        .get(key)
+        .unwrap_or_default()
+        .to_owned()
+}
+
+impl Setup {
+    /// Refreshes a plan, and checks that doing so again changes nothing.
+    fn refresh(&self, generated: &Generated, changes: &Changes) -> Draft {
+        let draft = Draft::new(generated, None)
+            .refresh(&self.cluster, changes)
+            .unwrap();
+        self.assert_unchanged(&draft, changes);
+        draft
+    }
+
+    #[track_caller]
+    fn assert_unchanged(&self, draft: &Draft, changes: &Changes) {
+        let files = draft
+            .refresh(&self.cluster, changes)
+            .unwrap()
+            .files(Some(draft))
+            .unwrap();
+        assert_eq!(
+            Vec::from_iter(files.iter().map(|(path, _)| path.to_str().unwrap())),
+            [""; 0]
+        );
+    }
+}
+
+#[test]
+fn node_that_runs_any_of_its_files_changes_nothing() {
+    for setup in [
+        setup(),
+        setup().release("1.1").dynamic(Some(1), "num.io.threads", "9"),
+    ] {
+        let generated = setup.generate();
+        for (id, stage) in generated.configs.keys() {
+            setup.assert_unchanged(
+                &Draft::new(&generated, None),
+                &running(id.0, &generated.text(id.0, *stage)),
+            );
+        }
+    }
+}
+
+#[test]
+fn password_from_any_stage_reaches_all_files_and_stays() {
+    let (setup, key) = (setup(), "ssl.truststore.password");
+    let generated = setup.generate();
+    for stage in STAGES {
+        let old = generated.text(1, stage);
+        let new = old.replace("password=old", "password=new");
+        for changes in [running(1, &new), given(&new)] {
+            let draft = setup.refresh(&generated, &changes);
+            for (name, file) in draft.configs() {
+                let changed = Vec::from_iter(changed_keys(generated.configs[&name].values(), file.values()));
+                assert_eq!(
+                    changed,
+                    Vec::from_iter((name.0 != NodeId(2)).then_some(key)),
+                    "{name:?}"
+                );
+            }
+            for client in [&draft.broker_client, &draft.controller_client] {
+                assert_eq!(client.values().get(key), Some("new"));
+            }
+            setup.assert_unchanged(&draft, &running(1, &old));
+        }
+    }
+}
+
+#[test]
+fn manual_edits_and_a_controllers_own_store_are_kept() {
+    let setup = setup();
+    let mut generated = setup.generate();
+    let changes = running(
+        1,
+        &generated
+            .text(1, Stage::Kraft)
+            .replace("password=old", "password=new"),
+    );
+    for (id, stage, key, value) in [
+        (1, Stage::Kraft, "log.retention.hours", "2"),
+        (3000, Stage::Final, "ssl.truststore.location", "/own"),
+    ] {
+        generated
+            .configs
+            .get_mut(&(NodeId(id), stage))
+            .unwrap()
+            .set(key, value);
+    }
+    let draft = setup.refresh(&generated, &changes);
+    assert_eq!(value(&draft, 1, Stage::Kraft, "log.retention.hours"), "2");
+    assert_eq!(
+        value(&draft, 3000, Stage::Final, "ssl.truststore.password"),
+        "old"
+    );
+    assert_eq!(
+        Vec::from_iter(draft.findings.iter().map(|it| it.code)),
+        [Code::EditKept]
+    );
+}
+
+#[test]
+fn changed_dynamic_config_replaces_the_earlier_one() {
+    let generated = setup().dynamic(Some(1), "num.io.threads", "9").generate();
+    let draft = setup()
+        .dynamic(Some(1), "num.io.threads", "12")
+        .refresh(&generated, &Changes::default());
+    assert_eq!(
+        STAGES.map(|stage| value(&draft, 1, stage, "num.io.threads")),
+        ["", "12", "12", "12"]
+    );
+}
+
+#[test]
+fn new_broker_gets_the_same_files_from_any_mode() {
+    let setup = setup();
+    let generated = setup.generate();
+    for source in &STAGES[..3] {
+        let configs = setup
+            .refresh(&generated, &given(&renumbered(&generated.text(1, *source), 3)))
+            .configs();
+        for stage in STAGES {
+            let expected = file(&renumbered(&generated.text(1, stage), 3));
+            let changed = changed_keys(expected.values(), configs[&(NodeId(3), stage)].values());
+            assert!(changed.is_empty(), "{source:?} to {stage:?}: {changed:?}");
+        }
+    }
+}
+
+#[test]
+fn controllers_keep_the_store_of_a_removed_or_replaced_broker() {
+    let setup = setup();
+    let generated = setup.generate();
+    let replacement = given(&setup.files[0].replace("/b1", "/b9"));
+    let removed = setup.refresh(
+        &generated,
+        &Changes {
+            removed: vec![NodeId(1)],
+            ..Changes::default()
+        },
+    );
+    assert_eq!(removed.manifest.removed_brokers, [NodeId(1)]);
+    for draft in [
+        removed.refresh(&setup.cluster, &replacement).unwrap(),
+        setup.refresh(&generated, &replacement),
+    ] {
+        assert_eq!(draft.manifest.nodes[0].host, "b9");
+        assert!(draft.manifest.removed_brokers.is_empty());
+        assert_eq!(
+            value(&draft, 3000, Stage::Final, "ssl.keystore.location"),
+            "/b1.jks"
+        );
+    }
+}
+
+#[test]
+fn moved_controller_shares_no_directory_or_port() {
+    let setup = setup().controllers(&[(3000, "c1:1"), (3001, "c2:1")]);
+    let generated = setup.generate();
+    let setup = setup.controllers(&[(3000, "c1:1"), (3001, "c1:2")]);
+    let changes = Changes {
+        controllers: Some(setup.options.controllers.clone()),
+        ..Changes::default()
+    };
+    let draft = setup.refresh(&generated, &changes);
+    assert_eq!(
+        value(&draft, 2, Stage::Kraft, "controller.quorum.voters"),
+        "3000@c1:1,3001@c1:2"
+    );
+    assert_eq!(
+        [3000, 3001].map(|id| value(&draft, id, Stage::Final, "log.dirs")),
+        ["/meta", "/meta-3001"]
+    );
+    assert_eq!(draft.metrics_ports[&NodeId(3001)], 9405);
+}
+
+#[test]
+fn adoption_of_mixed_files_restores_the_lost_plan() {
+    let setup = setup();
+    let lost = setup.generate();
+    let files = [
+        file(&lost.text(1, Stage::Kraft)),
+        file(&lost.text(2, Stage::Original)),
+        file(&lost.text(3000, Stage::Migration)),
+    ];
+    let adoption = Adoption::new(&files, files[0].values().clone()).unwrap();
+    let origin = Origin {
+        zookeeper: adoption.zookeeper(&[], None).unwrap(),
+        release: KafkaVersion(3, 9, 0),
+        is_exact: true,
+        protocol: Release::V3_9,
+    };
+    let adopted = adoption
+        .generate(&setup.cluster, &setup.options, &origin)
+        .unwrap();
+    for (name, file) in &lost.configs {
+        let changed = changed_keys(file.values(), adopted.configs[name].values());
+        assert!(changed.is_empty(), "{name:?}: {changed:?}");
+    }
+    assert_eq!(
+        adopted.controller_client.to_bytes(),
+        lost.controller_client.to_bytes()
+    );
+    assert_eq!(adopted.manifest.node_principals, lost.manifest.node_principals);
+}
+
+#[test]
+fn adoption_of_kraft_files_needs_complete_zookeeper_settings() {
+    let files = [file(&setup().generate().text(1, Stage::Final))];
+    let adoption = Adoption::new(&files, files[0].values().clone()).unwrap();
+    let error =
+        |controllers: &[&RunningConfig]| adoption.zookeeper(controllers, None).unwrap_err().to_string();
+    assert!(error(&[]).contains("--from zk://"));
+    let hiding = crate::running::tests::described("zookeeper.connect=z\npassword.encoder.secret=?");
+    assert!(error(&[&hiding]).contains("needs password.encoder.secret"));
+    assert!(adoption.zookeeper(&[], Some("z:1")).is_ok());
+}

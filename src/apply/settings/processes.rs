@@ -1,0 +1,66 @@
+//! Reads the configuration of the nodes' processes outside of a run, for `plan --refresh`.
+
+use std::fs;
+use std::time::Duration;
+
+use kraft_bridge_admin::RunningConfigs;
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Node, Plan};
+
+use crate::apply::console::Console;
+use crate::apply::executor::Executor;
+use crate::apply::task::Request;
+use crate::apply::{ExecutorOptions, Findings, files, plain_text, tasks};
+use crate::output::Output;
+use crate::workflows::plan_check::local_hosts;
+
+const TASK_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Returns the settings in each node's file and command line, or why they are unknown.
+pub(crate) fn process_settings(
+    plan: &Plan,
+    nodes: &[&Node],
+    options: &ExecutorOptions,
+    out: &mut Output,
+) -> RunningConfigs {
+    if nodes.is_empty() {
+        return RunningConfigs::new();
+    }
+    match (read(plan, nodes, options, out), nodes) {
+        (Ok(settings), _) => settings,
+        (Err(error), [node]) => [(node.id, Err(plain_text(&error)))].into(),
+        // One host must not fail the task for the others.
+        (Err(_), _) => nodes
+            .chunks(nodes.len().div_ceil(2))
+            .flat_map(|half| process_settings(plan, half, options, out))
+            .collect(),
+    }
+}
+
+fn read(
+    plan: &Plan,
+    nodes: &[&Node],
+    options: &ExecutorOptions,
+    out: &mut Output,
+) -> anyhow::Result<RunningConfigs> {
+    let executor = Executor::new(plan, options, TASK_TIMEOUT);
+    if executor.has_manual_tasks() {
+        let hosts = local_hosts(plan);
+        anyhow::ensure!(
+            nodes.iter().all(|node| hosts.contains(&node.host)),
+            "the plan has no executor that reaches it"
+        );
+    }
+    fs::create_dir_all(files::logs(plan))?;
+    files::recreate(&files::tasks(plan))?;
+    let mut console = Console {
+        lines: out.lines(),
+        is_confirmed: false,
+        findings: Findings::default(),
+    };
+    let request = |node: &Node| Request::new(plan, Task::ReadSettings, node, None);
+    let responses = tasks::exchange(plan, &executor, nodes, &request, &mut console)?.into_iter();
+    let settings =
+        responses.filter_map(|(node, response)| Some((node.id, response.settings?.map(|it| it.settings))));
+    Ok(settings.collect())
+}

@@ -1,0 +1,113 @@
+//! Single readings of ports and of the quorum, for the commands that write or check a plan.
+
+use std::io::ErrorKind;
+use std::net::{TcpStream, ToSocketAddrs};
+use std::time::Duration;
+
+use kraft_bridge_admin::{QuorumStatus, QuorumUri, describe_quorum};
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_health::Phase;
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
+use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_migration::translate::project::Projection;
+use kraft_bridge_plan::Method;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use rayon::prelude::*;
+
+use super::interpret;
+use super::metadata::KraftMetadata;
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The state of a quorum that has a leader.
+pub(crate) struct QuorumState {
+    pub(crate) status: QuorumStatus,
+    pub(crate) image: MetadataImage,
+    pub(crate) phase: Phase,
+    /// True if the voters are in the metadata log (KIP-853).
+    pub(crate) is_dynamic: bool,
+}
+
+/// Returns whether a port accepts connections; `None` if its host does not respond.
+pub(crate) fn probe(host: &str, port: u16) -> Option<bool> {
+    let mut result = None;
+    for address in (host, port).to_socket_addrs().ok()? {
+        match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
+            Ok(_) => return Some(true),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => result = Some(false),
+            Err(_) => {}
+        }
+    }
+    result
+}
+
+/// Returns true if a port accepts connections.
+pub(crate) fn is_open(endpoint: &Endpoint) -> bool {
+    probe(&endpoint.host, endpoint.port) == Some(true)
+}
+
+/// Returns true if all ports of a broker are closed. It stays registered until its session expires.
+pub(crate) fn has_exited(broker: &Broker) -> bool {
+    broker
+        .endpoints
+        .values()
+        .all(|it| probe(&it.host, it.port) == Some(false))
+}
+
+impl QuorumState {
+    /// Reads the status and the log. If `cluster_id` is given, the quorum of another cluster is an error.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no leader responds.
+    pub(crate) fn read(
+        controllers: impl Iterator<Item = Endpoint>,
+        client: &ClientConfig,
+        cluster_id: Option<&str>,
+    ) -> anyhow::Result<QuorumState> {
+        let servers: Vec<Endpoint> = Vec::from_iter(controllers)
+            .into_par_iter()
+            .filter(is_open)
+            .collect();
+        anyhow::ensure!(!servers.is_empty(), "no controller accepts connections");
+        let uri = QuorumUri { servers };
+        let status = describe_quorum(&uri, client)?;
+        let log = KraftMetadata::from_quorum(&uri, client, cluster_id)?;
+        let image = log.wanted().replay.image().clone();
+        // The log alone shows the phase of either method.
+        let phase = interpret::phase_in_quorum(Some(Method::Offline), None, Some(&image));
+        Ok(QuorumState {
+            status,
+            phase: phase.unwrap_or(Phase::Zookeeper),
+            image,
+            is_dynamic: log.has_dynamic_voters(),
+        })
+    }
+
+    /// Returns the metadata in the source of truth, with the live brokers of every mode. Calls `zookeeper` unless
+    /// the migration is finalized.
+    ///
+    /// # Errors
+    ///
+    /// The error of `zookeeper`.
+    pub(crate) fn cluster(
+        &self,
+        cluster_id: &str,
+        zookeeper: impl FnOnce() -> anyhow::Result<LegacyCluster>,
+    ) -> anyhow::Result<LegacyCluster> {
+        let in_log = || Projection::new(&self.image).cluster(cluster_id);
+        if self.phase == Phase::Finalized {
+            return Ok(in_log());
+        }
+        let zookeeper = zookeeper()?;
+        let is_in_log =
+            self.phase == Phase::DualWrite && interpret::zookeeper_controller(&zookeeper).is_none();
+        if !is_in_log || zookeeper.cluster_id.as_deref() != Some(cluster_id) {
+            return Ok(zookeeper);
+        }
+        let mut cluster = in_log();
+        cluster.brokers.extend(zookeeper.brokers);
+        Ok(cluster)
+    }
+}

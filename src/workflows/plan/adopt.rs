@@ -1,0 +1,272 @@
+//! Creates a plan for a migration in progress, or for a cluster that was migrated.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context, ensure};
+use itertools::Itertools;
+use kraft_bridge_admin::running_configs;
+use kraft_bridge_config::keys::ZOOKEEPER_METADATA_MIGRATION_ENABLE;
+use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_files::atomic_file::write_new;
+use kraft_bridge_health::{Phase, version};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::translate::ids;
+use kraft_bridge_migration::zk::SCHEME;
+use kraft_bridge_plan::document::Document;
+use kraft_bridge_plan::generate::{
+    Adoption, BrokerFile, Changes, Draft, Generated, Options, Origin, log_dir_pattern,
+};
+use kraft_bridge_plan::{Method, RunningConfig};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use super::{PlanRequest, client, known};
+use crate::observe::once::{QuorumState, is_open};
+use crate::workflows::Source;
+
+type Voters = BTreeMap<NodeId, Endpoint>;
+
+/// Returns the settings of a node that connects to an existing quorum; `None` if there is no sign of one.
+pub(super) fn detect(request: &PlanRequest, files: &[BrokerFile]) -> Option<Properties> {
+    if let Some(file) = files.iter().find(|file| file.uses_controllers()) {
+        return Some(file.values().clone());
+    }
+    let controllers = request
+        .options
+        .controllers
+        .iter()
+        .map(|(id, endpoint)| (*id, endpoint));
+    let open = controllers.filter(|(_, endpoint)| request.from.is_none() && is_open(endpoint));
+    let running = known(running_configs(
+        open,
+        ClientConfig::decode(&Properties::default()),
+    ));
+    running
+        .values()
+        .find(|it| it.uses_controllers())
+        .map(RunningConfig::properties)
+}
+
+/// Returns the generated files, and the plan that has the settings of the running nodes too.
+pub(super) fn adopt(
+    request: &PlanRequest,
+    files: &[BrokerFile],
+    node: Properties,
+    zookeeper_jaas: Option<&Path>,
+) -> anyhow::Result<(Generated, Draft)> {
+    let connect = request.from.as_deref().map(|from| {
+        from.strip_prefix(SCHEME)
+            .context("the files belong to a migration that has begun, so --from must be a zk:// address")
+    });
+    let (connect, adoption) = (connect.transpose()?, Adoption::new(files, node)?);
+    let configured = adoption.controllers();
+    let servers = configured
+        .iter()
+        .map(|(_, endpoint)| endpoint)
+        .chain(request.options.controllers.values());
+    let first = servers
+        .clone()
+        .next()
+        .context("the files list no controller; pass --controller")?;
+    let for_controllers = adoption.controller_client(first)?;
+    let quorum = QuorumState::read(
+        servers.cloned().sorted().dedup(),
+        &client(&for_controllers)?,
+        None,
+    )
+    .context(
+        "cannot adopt the migration that these files belong to; start its controllers, or pass the brokers' \
+         ZooKeeper-mode files if it was rolled back",
+    )?;
+    let voters = voters(&quorum, &configured, &request.options.controllers)?;
+    let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));
+    let mut running = known(running_configs(addresses, client(&for_controllers)));
+    adoption.complete(&mut running);
+    let zookeeper = adoption.zookeeper(&Vec::from_iter(running.values()), connect)?;
+    let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas)?;
+
+    let mut options = options(request, &quorum, voters, &running)?;
+    options.has_dynamic_quorum |= configured.iter().any(|(id, _)| id.is_none());
+    let origin = origin(request, &quorum, zookeeper);
+    let mut generated = adoption.generate(&cluster, &options, &origin)?;
+    let for_brokers = match &request.command_config {
+        Some(file) => ClientConfig::load(file),
+        None => client(&generated.broker_client),
+    };
+    let brokers = generated
+        .manifest
+        .brokers()
+        .filter_map(|node| Some((node.id, node.broker.as_ref()?)));
+    running.extend(known(running_configs(brokers, for_brokers)));
+    generated
+        .findings
+        .retain(|finding| finding.code != Code::SourceReleaseUnknown);
+    generated
+        .findings
+        .extend(request.source_release.is_none().then(|| assumed_release(&origin)));
+    let silent = generated
+        .manifest
+        .nodes
+        .iter()
+        .filter(|node| !running.contains_key(&node.id));
+    generated.findings.extend(silent.map(|node| not_read(node.id)));
+
+    let changes = Changes {
+        running,
+        ..Changes::default()
+    };
+    let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref()).refresh(&cluster, &changes)?;
+    generated.configs = draft.configs();
+    Ok((generated, draft))
+}
+
+/// Returns the actual voters. Of the addresses that are known for one, a port that is open takes precedence.
+fn voters(
+    quorum: &QuorumState,
+    configured: &[(Option<NodeId>, Endpoint)],
+    given: &Voters,
+) -> anyhow::Result<Voters> {
+    let mut voters = Voters::new();
+    for voter in &quorum.status.voters {
+        let id = voter.node_id;
+        let in_file = configured
+            .iter()
+            .filter(|(other, _)| *other == Some(id))
+            .map(|(_, it)| it);
+        let addresses = in_file.chain(given.get(&id)).cloned().chain(voter.addresses());
+        let address = addresses.dedup().find_or_first(is_open);
+        voters.insert(
+            id,
+            address
+                .with_context(|| format!("the address of controller {id} is unknown; pass --controller"))?,
+        );
+    }
+    ensure!(
+        given.keys().all(|id| voters.contains_key(id)),
+        "the voters of the running quorum are {}; pass those as --controller, or omit the option",
+        voters.keys().join(", ")
+    );
+    Ok(voters)
+}
+
+fn cluster(quorum: &QuorumState, settings: &Document, jaas: Option<&Path>) -> anyhow::Result<LegacyCluster> {
+    let zookeeper = || {
+        let directory = tempfile::tempdir()?;
+        let file = directory.path().join("zookeeper.properties");
+        write_new(&file, &settings.to_bytes())?;
+        let uri = ZkBrokerConfig::load(&file)?.uri();
+        let source = Source {
+            old_config: Some(file),
+            zookeeper_jaas: jaas.map(Path::to_owned),
+            ..Source::new(uri)
+        };
+        anyhow::Ok(source.read()?.cluster)
+    };
+    let id = match &quorum.status.cluster_id {
+        Some(id) => id.clone(),
+        None => ids::cluster_id(&zookeeper()?).context("ZooKeeper has no cluster id; check the chroot")?,
+    };
+    let cluster = quorum.cluster(&id, zookeeper)?;
+    ensure!(
+        ids::cluster_id(&cluster).as_ref() == Some(&id),
+        "the controllers belong to cluster {id}, which is not the one in ZooKeeper; check --controller and \
+         zookeeper.connect"
+    );
+    Ok(cluster)
+}
+
+/// Returns the oldest release of the live brokers in KRaft mode.
+fn oldest_release(quorum: &QuorumState) -> Option<KafkaVersion> {
+    let live = quorum.image.brokers.values().filter(|broker| !broker.fenced);
+    live.filter_map(|broker| version::from_registration(broker)?.parse().ok())
+        .min()
+}
+
+fn options(
+    request: &PlanRequest,
+    quorum: &QuorumState,
+    controllers: Voters,
+    running: &BTreeMap<NodeId, RunningConfig>,
+) -> anyhow::Result<Options> {
+    let mut options = Options {
+        controllers,
+        ..request.options.clone()
+    };
+    let target = options.release.line();
+    let is_online = !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized)
+        || running
+            .values()
+            .any(|it| it.properties().is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));
+    if !request.has_method {
+        // Only an online migration has steps that upgrade brokers in KRaft mode.
+        let needs_upgrade = oldest_release(quorum).is_some_and(|it| it.line() < target)
+            && options
+                .controllers
+                .keys()
+                .all(|id| !quorum.image.brokers.contains_key(id));
+        options.method = if is_online || needs_upgrade {
+            Method::Online
+        } else {
+            Method::Offline
+        };
+    }
+    ensure!(
+        !is_online || options.method == Method::Online,
+        "an online migration is in progress; pass --method online, or stop its controllers if it was rolled back"
+    );
+    if let Some(release) = oldest_release(quorum) {
+        ensure!(
+            release.line() <= target,
+            "--release-version {} would downgrade the brokers from Kafka {release}; pass that release",
+            options.release
+        );
+    }
+    options.has_dynamic_quorum |= quorum.is_dynamic;
+    // For the controllers that are down. The others get the directory that they report.
+    let mut dedicated = running
+        .iter()
+        .filter(|(id, _)| !quorum.image.brokers.contains_key(id));
+    if let Some(pattern) = dedicated.find_map(|(id, config)| log_dir_pattern(*id, &config.properties())) {
+        options.controller_log_dir = pattern;
+    }
+    Ok(options)
+}
+
+fn origin(request: &PlanRequest, quorum: &QuorumState, zookeeper: Document) -> Origin {
+    let level = quorum.image.features.metadata_version();
+    let protocol = level.map_or(Release::V3_9, |level| level.first_release().min(Release::V3_9));
+    let running = oldest_release(quorum).filter(|release| release.line() <= Release::V3_9.line());
+    Origin {
+        zookeeper,
+        release: request.source_release.or(running).unwrap_or(protocol.into()),
+        is_exact: request.source_release.is_some()
+            || !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized),
+        protocol,
+    }
+}
+
+fn assumed_release(origin: &Origin) -> Finding {
+    let problem = format!(
+        "the cluster does not show its release before the migration; the plan assumes Kafka {}",
+        origin.release
+    );
+    Code::SourceReleaseUnknown
+        .at("/brokers/ids", problem)
+        .with_advice(
+            "the executor's program kafka-old must be that release",
+            "if the migration began with another release, create a new plan with --source-release",
+        )
+}
+
+fn not_read(id: NodeId) -> Finding {
+    let finding = Code::SettingsNotChecked.at(format!("node {id}"), "it did not report its settings");
+    finding.with_severity(Severity::Warning).with_advice(
+        "its files in the plan may differ from its own, for example in a controller's log.dirs",
+        "compare them, or start the node and run `kraft-bridge plan --refresh PLAN`",
+    )
+}

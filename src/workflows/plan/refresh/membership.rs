@@ -1,0 +1,196 @@
+//! Checks the requested changes to the set of nodes against the live cluster.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, bail, ensure};
+use itertools::Itertools;
+use kraft_bridge_admin::ReplicaStatus;
+use kraft_bridge_plan::check::known_brokers;
+use kraft_bridge_plan::sequencer::{Goal, Position};
+use kraft_bridge_plan::{Method, Plan, Stage};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use super::RefreshRequest;
+use super::read::Seen;
+use super::summary::quoted;
+use crate::observe::once::{QuorumState, is_open, probe};
+
+/// Milliseconds since its last fetch for which a voter counts as running.
+const FETCH_AGE_MAX_MS: i64 = 3_000;
+
+type Voters = BTreeMap<NodeId, Endpoint>;
+
+/// Fails unless each broker to remove is known and down.
+pub(super) fn check_removed(plan: &Plan, request: &RefreshRequest, seen: &Seen) -> anyhow::Result<()> {
+    for id in &request.removed {
+        if let Some(reason) = &seen.outdated {
+            bail!(
+                "the partitions of broker {id} are unknown: {reason}; start the controllers, and run this command again"
+            );
+        }
+        let node = plan.manifest.node(*id);
+        let is_known = node.is_some()
+            || plan.manifest.removed_brokers.contains(id)
+            || seen
+                .quorum
+                .iter()
+                .any(|quorum| quorum.image.brokers.contains_key(id))
+            || known_brokers(&seen.cluster).contains(id);
+        ensure!(
+            is_known,
+            "--remove-broker {id}: neither the plan nor the cluster has this broker"
+        );
+        // A new broker may have taken over the address.
+        let others = seen
+            .cluster
+            .brokers
+            .values()
+            .flat_map(|broker| broker.endpoints.values());
+        let address = node.and_then(|node| node.broker.as_ref());
+        let address = address.filter(|own| {
+            !others
+                .clone()
+                .any(|it| it.host == own.host && it.port == own.port)
+        });
+        let is_running =
+            seen.cluster.brokers.contains_key(id) || request.from.is_none() && address.is_some_and(is_open);
+        ensure!(
+            !is_running,
+            "--remove-broker {id}: the broker is running; move its replicas and stop it, or wait until its \
+             session has expired"
+        );
+    }
+    Ok(())
+}
+
+/// Returns the controllers of the refreshed plan.
+pub(super) fn controllers(
+    plan: &Plan,
+    request: &RefreshRequest,
+    position: &Position,
+    seen: &Seen,
+) -> anyhow::Result<Voters> {
+    let (given, planned) = (&request.controllers, plan.manifest.voters());
+    let mut voters = match &seen.quorum {
+        Some(quorum) => actual_voters(quorum, &planned, given)?,
+        None => planned,
+    };
+    let moved = voters
+        .iter()
+        .filter(|(id, old)| given.get(id).is_some_and(|new| new != *old))
+        .collect_vec();
+    let is_new_set = given.keys().any(|id| !voters.contains_key(id));
+    if moved.is_empty() && !is_new_set {
+        return Ok(voters);
+    }
+    let runs =
+        |id: NodeId, old: &Endpoint| request.from.is_none() && is_running(seen, id, old, given.get(&id));
+    let is_rolled_back = position.goal == Goal::RollBack && position.next.is_none();
+    let has_started =
+        seen.quorum.is_some() || seen.outdated.is_some() || plan.started().exists() && !is_rolled_back;
+    if is_new_set {
+        ensure!(
+            !has_started && !voters.iter().any(|(id, old)| runs(*id, old)),
+            "the quorum has the voters {}, and --controller can only move those; give the new host the id of the \
+             controller that it replaces",
+            voters.keys().join(", ")
+        );
+        return Ok(given.clone());
+    }
+    // Until then, another program may have the port.
+    if let Some((id, old)) = moved.iter().find(|(id, old)| has_started && runs(**id, old)) {
+        bail!("controller {id} still runs at {old}; stop it before you move it");
+    }
+    if has_started && seen.quorum.is_none() {
+        check_without_leader(plan, seen, moved.len() * 2 >= voters.len())?;
+    }
+    voters.extend(given.clone());
+    ensure!(
+        voters.values().sorted().dedup().count() == voters.len(),
+        "--controller has the address of another controller; give each its own"
+    );
+    Ok(voters)
+}
+
+/// Returns the quorum's voters. Each keeps its address in the plan, unless it runs at another one.
+fn actual_voters(quorum: &QuorumState, planned: &Voters, given: &Voters) -> anyhow::Result<Voters> {
+    let voter = |voter: &ReplicaStatus| {
+        let id = voter.node_id;
+        let addresses = planned.get(&id).cloned().into_iter().chain(voter.addresses());
+        let address = addresses
+            .dedup()
+            .find_or_first(is_open)
+            .or(given.get(&id).cloned());
+        Ok((
+            id,
+            address.with_context(|| {
+                format!("the address of voter {id} is unknown; pass --controller {id}@HOST:PORT")
+            })?,
+        ))
+    };
+    quorum.status.voters.iter().map(voter).collect()
+}
+
+/// If the old host does not respond to this one, the leader shows whether the controller fetches.
+fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>) -> bool {
+    let fetch_age = || {
+        let status = &seen.quorum.as_ref()?.status;
+        let voter = status.voters.iter().find(|voter| voter.node_id == id)?;
+        Some(
+            status
+                .leader_time()?
+                .0
+                .saturating_sub(voter.last_fetch_timestamp?.0),
+        )
+    };
+    probe(&old.host, old.port).unwrap_or_else(|| {
+        fetch_age().is_some_and(|age| age <= FETCH_AGE_MAX_MS) && !new.is_some_and(is_open)
+    })
+}
+
+/// Fails if empty controllers could elect a leader that lacks committed metadata.
+fn check_without_leader(plan: &Plan, seen: &Seen, is_majority_lost: bool) -> anyhow::Result<()> {
+    const RECOVERY: &str = "see \"A majority of the controllers is lost\" in docs/troubleshooting.md";
+    match (&seen.outdated, plan.manifest.method) {
+        // The controllers have only a copy of ZooKeeper.
+        (None, Method::Online) => Ok(()),
+        (None, Method::Offline) if !is_majority_lost => Ok(()),
+        (None, Method::Offline) => bail!(
+            "the quorum has lost its majority, but ZooKeeper still has all metadata; run `kraft-bridge rollback {} \
+             --apply`, and then this command again",
+            quoted(&plan.path)
+        ),
+        (Some(_), _) if is_majority_lost => bail!(
+            "the quorum has lost its majority: the latest changes to topics, leaders, configs and ACLs are gone if \
+             only the lost controllers had them. The brokers still have the messages; {RECOVERY}"
+        ),
+        (Some(reason), _) => bail!(
+            "a controller can only move while the quorum has a leader: {reason}. Start the other controllers. If a \
+             majority is lost, so are the metadata changes that only those had; {RECOVERY}"
+        ),
+    }
+}
+
+/// Returns Kafka's commands that replace the moved voters of a dynamic quorum, once they run.
+pub(super) fn voter_commands(plan: &Plan, seen: &Seen) -> Vec<String> {
+    let voters = seen
+        .quorum
+        .iter()
+        .filter(|quorum| quorum.is_dynamic)
+        .flat_map(|quorum| &quorum.status.voters);
+    let servers = plan.manifest.voters().values().join(",");
+    let tool = format!("kafka-metadata-quorum.sh --bootstrap-controller {servers} --command-config");
+    let client = quoted(&plan.controller_client());
+    let commands = voters.filter_map(|voter| {
+        let (id, node) = (voter.node_id, plan.manifest.node(voter.node_id)?);
+        let has_moved = voter.addresses().all(|old| node.controller.as_ref() != Some(&old) && !is_open(&old));
+        let directory = voter.directory_id.filter(|_| has_moved)?;
+        let file = quoted(&plan.config(node, Stage::Final));
+        Some([
+            format!("`{tool} {client} remove-controller --controller-id {id} --controller-directory-id={directory}`"),
+            format!("`{tool} FILE add-controller` on {}, where FILE has the lines of {file} and {client}", node.host),
+        ])
+    });
+    commands.flatten().collect()
+}

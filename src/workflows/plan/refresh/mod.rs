@@ -1,0 +1,143 @@
+//! `plan --refresh`: updates a plan for a cluster that has changed. Changes nothing in the cluster.
+
+mod commit;
+mod membership;
+mod read;
+mod summary;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use kraft_bridge_admin::RunningConfigs;
+use kraft_bridge_diagnostics::{Acceptance, accept, count_blockers};
+use kraft_bridge_health::Phase;
+use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
+use kraft_bridge_plan::sequencer::position;
+use kraft_bridge_plan::{Node, Plan, removal};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+
+use self::read::Reader;
+use self::summary::Refreshed;
+use super::changes;
+use crate::journal::Journal;
+use crate::workflows::Source;
+use crate::workflows::plan_check::{check_plan, check_plan_with};
+
+/// The inputs of [`refresh_plan`]. Each field is an option of `plan`.
+#[derive(Debug)]
+pub(crate) struct RefreshRequest {
+    pub(crate) broker_configs: Vec<PathBuf>,
+    pub(crate) removed: Vec<NodeId>,
+    pub(crate) controllers: BTreeMap<NodeId, Endpoint>,
+    pub(crate) controller_log_dir: Option<String>,
+    pub(crate) accepted: Vec<Acceptance>,
+    pub(crate) from: Option<String>,
+}
+
+/// Reads the configuration of each node's process on its host.
+pub(crate) type ProcessReader<'a> = &'a mut dyn FnMut(&Plan, &[&Node]) -> RunningConfigs;
+
+/// Reads the cluster, updates the plan in `directory` completely or not at all, and checks it.
+///
+/// # Errors
+///
+/// Fails if the plan is locked, an input is unreadable, or the request contradicts the cluster. Blockers are part of
+/// the result, not an error.
+pub(crate) fn refresh_plan(
+    request: &RefreshRequest,
+    directory: &Path,
+    processes: ProcessReader<'_>,
+) -> anyhow::Result<Refreshed> {
+    let unlocked = Plan::load_for_refresh(directory)?;
+    let journal = Journal::open(&unlocked)?;
+    commit::complete(&unlocked)?;
+    let plan = Plan::load(directory)?;
+    let (old, position) = (Draft::load(&plan)?, position(&plan.manifest, journal.entries())?);
+    let mut changes = Changes {
+        files: given_files(&plan, request)?,
+        ..Changes::default()
+    };
+    let mut reader = Reader {
+        plan: &plan,
+        draft: &old,
+        request,
+        processes,
+    };
+    let mut seen = reader.cluster(&position, &mut changes)?;
+    membership::check_removed(&plan, request, &seen)?;
+    changes.removed.clone_from(&request.removed);
+    changes.controllers = Some(membership::controllers(&plan, request, &position, &seen)?);
+    changes.controller_log_dir.clone_from(&request.controller_log_dir);
+    reader.settings(&mut seen, &mut changes)?;
+    let mut new = old.refresh(&seen.cluster, &changes)?;
+
+    let mut result = Refreshed::new(&plan, position.clone());
+    result.is_finalized |= seen.quorum.iter().any(|quorum| quorum.phase == Phase::Finalized);
+    let removed = request
+        .removed
+        .iter()
+        .filter(|id| !plan.manifest.removed_brokers.contains(id));
+    let mut findings =
+        Vec::from_iter(removed.filter_map(|id| removal::only_copies(&new.manifest, &seen.cluster, *id)));
+    accept(&mut findings, &request.accepted);
+    if count_blockers(&findings) > 0 {
+        result.is_rejected = true;
+        result.report.prepend("removed brokers", findings, None, &[]);
+        return Ok(result);
+    }
+    let lasting = request
+        .accepted
+        .iter()
+        .filter(|it| it.is_lasting() && !plan.manifest.accepted.contains(it));
+    new.manifest.accepted.extend(lasting.cloned());
+    let reassignment = seen
+        .outdated
+        .is_none()
+        .then(|| removal::reassignment(&new.manifest, &seen.cluster));
+    result.previous = commit::commit(&plan, &old, &new, reassignment)?;
+
+    let plan = Plan::load(directory)?;
+    result.describe(
+        &plan,
+        changes::between(&old, &new),
+        membership::voter_commands(&plan, &seen),
+    );
+    // `revert` has its own checks.
+    if position.revert.is_none() {
+        let report = match &request.from {
+            Some(from) => check_plan_with(&plan, &Source::new(from), &[]),
+            None => check_plan(&plan),
+        };
+        result.report = report
+            .context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")?;
+    }
+    findings.extend([new.pending(&changes.running), new.findings, seen.findings].concat());
+    let skipped = seen.outdated.map(|_| "the controllers do not respond");
+    result
+        .report
+        .prepend("changes in the cluster", findings, skipped, &[]);
+    Ok(result)
+}
+
+/// Reads the given files. Until `apply` replaces the brokers' own files, adds those that were edited.
+fn given_files(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<Vec<BrokerFile>> {
+    let mut paths = request.broker_configs.clone();
+    if paths.is_empty() && !plan.started().exists() {
+        let staying = plan
+            .manifest
+            .brokers()
+            .filter(|node| !request.removed.contains(&node.id));
+        paths.extend(staying.filter_map(|node| {
+            let path = node.original.clone()?;
+            (fs::read(&path).ok()? != fs::read(plan.given(node.id)).ok()?).then_some(path)
+        }));
+    }
+    let jaas = plan.existing_zookeeper_jaas();
+    paths
+        .iter()
+        .map(|path| Ok(BrokerFile::load(path, jaas.as_deref())?))
+        .collect()
+}
