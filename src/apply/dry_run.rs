@@ -13,7 +13,7 @@ use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
 use serde::Serialize;
 
-use super::{ApplyOptions, Driver, RevertChanges, files, plain_text};
+use super::{ApplyOptions, Driver, RevertChanges, files, plain_text, remedy};
 use crate::journal::Journal;
 use crate::output::Output;
 
@@ -22,6 +22,12 @@ use crate::output::Output;
 pub(super) struct DryRun {
     /// The reason why `--apply` would stop; `None` if there is none.
     pub(super) problem: Option<String>,
+    /// The commands that can resolve the problem.
+    pub(super) next: Vec<String>,
+    /// The steps that `--apply` would run.
+    pub(super) steps: Vec<String>,
+    #[serde(skip)]
+    pub(super) has_unknown_settings: bool,
     /// The findings that the confirmation would show, and the blockers.
     pub(super) findings: Vec<Finding>,
     /// The consequences of the stops.
@@ -70,7 +76,8 @@ fn drive(
 ) -> anyhow::Result<DryRun> {
     let (mut driver, sequencer) = Driver::new(copy, goal, options, out)?;
     driver.dry_run = Some(DryRun::default());
-    let problem = match driver.drive(goal, sequencer.dry_run()) {
+    let mut sequencer = sequencer.dry_run();
+    let problem = match driver.drive(goal, &mut sequencer) {
         Ok(Ending::Failed { step, problem, .. }) => {
             Some(format!("the run would stop at this step: {step}\n{problem}"))
         }
@@ -79,6 +86,13 @@ fn drive(
     };
     let problem = problem.map(|problem| keep_report(copy, problem)).transpose()?;
     Ok(DryRun {
+        next: sequencer
+            .remedies()
+            .iter()
+            .map(|it| remedy::describe(*it, plan, &options.executor))
+            .collect(),
+        steps: sequencer.planned(),
+        has_unknown_settings: driver.console.findings.has_unknown_settings(),
         findings: driver.console.findings.take_all(),
         problem: problem.or(driver.console.findings.take_problem()),
         revert: driver.revert.and_then(|revert| revert.changes(plan)),

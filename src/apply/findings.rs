@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_diagnostics::{Finding, Severity};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
@@ -86,6 +86,12 @@ impl Findings {
         (count > 0).then(|| format!("the checks found {blockers}; see the errors above"))
     }
 
+    /// Returns true if this run was blocked because the settings of a node are unknown.
+    pub(super) fn has_unknown_settings(&self) -> bool {
+        let mut findings = self.added.keys();
+        findings.any(|(it, _)| it.code == Code::SettingsNotChecked && it.severity == Severity::Blocker)
+    }
+
     /// Returns the findings of this run that have not been printed.
     pub(super) fn take_new(&mut self) -> Vec<Finding> {
         merge(self.take_unprinted())
@@ -130,7 +136,6 @@ fn merge(reported: Vec<Reported>) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use itertools::Itertools;
-    use kraft_bridge_diagnostics::Code;
 
     use super::*;
 

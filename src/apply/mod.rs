@@ -20,6 +20,7 @@ mod preview;
 mod process;
 mod programs;
 pub(crate) mod readiness;
+mod remedy;
 mod restart;
 mod revert;
 mod settings;
@@ -37,7 +38,7 @@ use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Progress, RevertOperation,
-    Sequencer, Task,
+    RevertTask, Sequencer, Task,
 };
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
@@ -53,7 +54,7 @@ use self::revert::{Revert, RevertChanges};
 pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
 use crate::journal::{Journal, open_for_append};
-use crate::observe::Observer;
+use crate::observe::{Observer, missing_entry};
 use crate::output::{Output, error_message};
 
 /// Options of [`run`].
@@ -97,7 +98,7 @@ pub(crate) fn run(
     options: &ApplyOptions,
     out: &mut Output,
 ) -> anyhow::Result<Ending> {
-    let (mut driver, sequencer) = Driver::new(plan, goal, options, out)?;
+    let (mut driver, mut sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
     let (own_plan, own_options) = (plan.clone(), options.clone());
     interrupt::install(
@@ -106,17 +107,17 @@ pub(crate) fn run(
             Err(error) => plain_text(&error),
         },
     )?;
-    let ending = driver
-        .drive(goal, sequencer)
-        .map_err(|error| match driver.console.findings.step() {
-            "" => error,
-            step => error.context(format!("stopped at this step: {step}")),
-        })?;
+    let ending =
+        driver
+            .drive(goal, &mut sequencer)
+            .map_err(|error| match driver.console.findings.step() {
+                "" => error,
+                step => error.context(format!("stopped at this step: {step}")),
+            })?;
     driver.console.print_new_findings()?;
-    driver
-        .console
-        .lines
-        .line(&Summary::new(&ending, plan, goal, options)?)?;
+    let mut summary = Summary::new(&ending, plan, goal, options)?;
+    summary.has_unknown_settings = driver.console.findings.has_unknown_settings();
+    driver.console.lines.line(&summary)?;
     driver.console.lines.flush()?;
     Ok(ending)
 }
@@ -133,7 +134,11 @@ impl<'a> Driver<'a> {
         options: &'a ApplyOptions,
         out: &mut Output,
     ) -> anyhow::Result<(Driver<'a>, Sequencer)> {
-        let journal = Journal::open(plan)?;
+        let mut journal = Journal::open(plan)?;
+        if let Some(entry) = missing_entry(plan, journal.entries())? {
+            open_for_append(&plan.started())?;
+            journal.append(entry)?;
+        }
         let timeout = (!options.executor.is_manual()).then_some(options.timeout);
         let sequencer = Sequencer::new(
             &plan.manifest,
@@ -185,7 +190,7 @@ impl<'a> Driver<'a> {
         self.executor.supervisor.wait_for_orphans()
     }
 
-    fn drive(&mut self, goal: Goal, mut sequencer: Sequencer) -> anyhow::Result<Ending> {
+    fn drive(&mut self, goal: Goal, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
         self.wait_for_orphans()?;
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
@@ -249,6 +254,13 @@ impl<'a> Driver<'a> {
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
             Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),
+            Check::Unstarted => {
+                let task = match goal {
+                    Goal::UndoRevert => Task::Revert(RevertTask::CheckStopped),
+                    _ => Task::CheckUnstarted,
+                };
+                self.run_task(task, self.plan.manifest.brokers().map(|node| node.id).collect())
+            }
             Check::Edits => {
                 // An invalid plan is an error of the command, not of a step.
                 edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;

@@ -7,16 +7,14 @@ use kraft_bridge_plan::sequencer::{Goal, Options, Sequencer};
 use serde::Serialize;
 
 use super::dry_run::{DryRun, dry_run};
-use super::{ApplyOptions, quoted};
-use crate::journal;
+use super::{ApplyOptions, quoted, remedy};
+use crate::observe::current_journal;
 use crate::output::{Diagnostic, FindingsText, Output, Terminal};
 use crate::workflows::rollback::{RehearsedChanges, rehearse_plan};
 
 /// The remaining steps of a goal, and the result of their dry run.
 #[derive(Default, Serialize)]
 pub(crate) struct Preview {
-    /// The steps that `--apply` would run.
-    steps: Vec<String>,
     #[serde(flatten)]
     result: DryRun,
     /// The rehearsal of an online rollback.
@@ -41,13 +39,10 @@ impl Preview {
         arguments: &str,
         out: &mut Output,
     ) -> anyhow::Result<Preview> {
-        let steps = match Sequencer::new(&plan.manifest, &journal::read(plan)?, goal, Options::default()) {
-            Ok(sequencer) => sequencer.remaining(),
-            Err(rejection) => return Ok(Preview::blocked(rejection.to_string())),
-        };
-        // The journal alone does not show that there is nothing to roll back.
-        if steps.is_empty() && goal != Goal::RollBack {
-            return Ok(Preview::default());
+        if let Err(rejection) =
+            Sequencer::new(&plan.manifest, &current_journal(plan)?, goal, Options::default())
+        {
+            return Ok(Preview::blocked(rejection.to_string()));
         }
         let path = quoted(&plan.path);
         let command = match goal {
@@ -63,7 +58,6 @@ impl Preview {
             result.problem = rehearsal.as_ref().and_then(RehearsedChanges::problem);
         }
         Ok(Preview {
-            steps,
             result,
             rehearsal,
             command: format!("kraft-bridge {command}{arguments}"),
@@ -85,9 +79,17 @@ impl Preview {
     fn conclusion(&self) -> Diagnostic {
         if let Some(problem) = &self.result.problem {
             let mut lines = problem.lines();
-            return Diagnostic::error(lines.next().unwrap_or_default()).lines("", lines);
+            return Diagnostic::error(lines.next().unwrap_or_default())
+                .lines("", lines)
+                .lines("next", &self.result.next)
+                .lines(
+                    "next",
+                    self.result
+                        .has_unknown_settings
+                        .then(|| remedy::unknown_settings(&self.command)),
+                );
         }
-        if self.steps.is_empty() {
+        if self.result.steps.is_empty() {
             return Diagnostic::ok("there is nothing to do");
         }
         let verdict = if self
@@ -116,10 +118,10 @@ impl fmt::Display for Preview {
         if let Some(changes) = &self.rehearsal {
             writeln!(f, "{changes}")?;
         }
-        for (number, step) in (1..).zip(&self.steps) {
+        for (number, step) in (1..).zip(&self.result.steps) {
             writeln!(f, "{number:3}. {}", Terminal::stdout().wrap(step, 5, 5))?;
         }
-        if !self.steps.is_empty() {
+        if !self.result.steps.is_empty() {
             writeln!(f)?;
         }
         self.conclusion().fmt(f)

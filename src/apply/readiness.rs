@@ -7,7 +7,8 @@ use kraft_bridge_plan::{Method, Plan, Stage};
 
 use super::operations::{check_capture, verify_inputs};
 use super::quoted;
-use crate::{Source, VerifyOptions, journal};
+use crate::observe::current_journal;
+use crate::{Source, VerifyOptions};
 
 /// Returns a problem unless `apply` has reached the confirmation.
 ///
@@ -15,7 +16,7 @@ use crate::{Source, VerifyOptions, journal};
 ///
 /// Fails if the journal is unreadable or does not match the plan.
 pub(crate) fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
-    let entries = journal::read(plan)?;
+    let entries = current_journal(plan)?;
     let position = position(&plan.manifest, &entries)?;
     if let Err(rejection) = require_no_revert(&plan.manifest, &entries) {
         return Ok(Some(rejection.to_string()));
@@ -34,7 +35,7 @@ pub(crate) fn unfinished_steps(plan: &Plan) -> anyhow::Result<Option<String>> {
 ///
 /// Fails if the controllers are not running, a revert has begun, or the capture is out of date.
 pub(crate) fn inputs_of_verify(plan: &Plan, watch: bool) -> anyhow::Result<(Source, VerifyOptions)> {
-    let entries = journal::read(plan)?;
+    let entries = current_journal(plan)?;
     require_no_revert(&plan.manifest, &entries)?;
     let position = position(&plan.manifest, &entries)?;
     let has_controllers = plan.manifest.controllers().any(|node| {
@@ -64,7 +65,7 @@ pub(crate) fn revert_goal(
     to: Option<ZkRelease>,
     is_undo: bool,
 ) -> anyhow::Result<Result<Goal, Rejection>> {
-    let entries = journal::read(plan)?;
+    let entries = current_journal(plan)?;
     match Sequencer::new(&plan.manifest, &entries, Goal::UndoRevert, Options::default()) {
         Err(Rejection::NothingToUndo) if is_undo => return Ok(Err(Rejection::NothingToUndo)),
         _ if is_undo => return Ok(Ok(Goal::UndoRevert)),

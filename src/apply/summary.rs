@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::console::exact_span;
 use super::executor::quoted;
-use super::{ApplyOptions, files, revert};
+use super::{ApplyOptions, files, remedy, revert};
 use crate::journal;
 use crate::output::{Diagnostic, Terminal};
 
@@ -27,6 +27,9 @@ pub(super) struct Summary<'a> {
     position: Position,
     #[serde(skip)]
     options: &'a ApplyOptions,
+    /// True if `settings-not-checked` has blocked the run.
+    #[serde(skip)]
+    pub(super) has_unknown_settings: bool,
 }
 
 impl<'a> Summary<'a> {
@@ -48,7 +51,18 @@ impl<'a> Summary<'a> {
             goal,
             position,
             options,
+            has_unknown_settings: false,
         })
+    }
+
+    /// Returns the command that repeats this run.
+    fn command(&self) -> String {
+        match self.goal {
+            Goal::Migrate => self.apply_command(),
+            Goal::RollBack => self.rollback_command(),
+            Goal::Revert(release) => self.revert_command(&format!(" --to {release} --apply")),
+            Goal::UndoRevert => self.revert_command(" --undo"),
+        }
     }
 
     fn apply_command(&self) -> String {
@@ -107,14 +121,14 @@ impl<'a> Summary<'a> {
             )
     }
 
-    /// Adds the commands that continue and undo an unfinished revert.
-    fn revert_options(&self, diagnostic: Diagnostic, release: ZkRelease) -> Diagnostic {
-        let diagnostic = diagnostic.line(
-            "continue",
-            self.revert_command(&format!(" --to {release} --apply")),
-        );
+    /// Adds the command that undoes an unfinished revert.
+    fn with_undo(&self, diagnostic: Diagnostic) -> Diagnostic {
         match self.position.revert {
             None => diagnostic.line("note", "the cluster was not changed"),
+            Some(_) if self.position.is_start_in_doubt => diagnostic.line(
+                "undo",
+                format!("unless a broker has run, {}", self.revert_command(" --undo")),
+            ),
             Some(state) if state.is_past_undo => diagnostic.line("undo", "no longer possible"),
             Some(_) => diagnostic
                 .line("undo", self.revert_command(" --undo"))
@@ -133,7 +147,10 @@ impl<'a> Summary<'a> {
             "the cluster runs Kafka {release} in KRaft mode, on {controllers} controllers"
         ))
         .lines("downtime", downtime_ms.map(exact_span))
-        .line("report", files::report(plan).display())
+        .line("report", match files::report(plan) {
+            report if report.exists() => report.display().to_string(),
+            _ => "none; this plan has no record of a comparison with ZooKeeper".to_owned(),
+        })
         .line(
             "next",
             format!(
@@ -185,20 +202,31 @@ impl<'a> Summary<'a> {
             .map(|node| format!("node {} on {}", node.id, node.host))
             .join(", ");
         let diagnostic = diagnostic.lines("not ready", Some(down).filter(|down| !down.is_empty()));
-        let retry = |command| format!("{first}{command}");
-        let rollback = match self.goal {
-            Goal::Revert(release) => return self.revert_options(diagnostic, release),
-            Goal::UndoRevert => return diagnostic.line("continue", retry(self.revert_command(" --undo"))),
-            Goal::RollBack => return diagnostic.line("continue", retry(self.rollback_command())),
-            Goal::Migrate if can_roll_back => self.rollback_command(),
-            Goal::Migrate => format!(
-                "no longer possible; {} checks a return to ZooKeeper with an outage",
-                self.revert_command("")
+        let diagnostic = diagnostic.line("continue", format!("{first}{}", self.command()));
+        let (rollback, revert) = (self.rollback_command(), self.revert_command(""));
+        let (label, text) = match (self.goal, self.position.goal) {
+            (Goal::Revert(_), _) => return self.with_undo(diagnostic),
+            (Goal::UndoRevert, Goal::Revert(_)) => ("abandon", self.revert_command(" --apply")),
+            (Goal::UndoRevert, _) => return diagnostic,
+            (Goal::RollBack, Goal::Migrate) => (
+                "abandon",
+                format!("{} continues the migration", self.apply_command()),
+            ),
+            (Goal::RollBack, _) => (
+                "afterwards",
+                format!("{} starts another attempt", self.apply_command()),
+            ),
+            _ if can_roll_back => ("roll back", rollback),
+            _ if self.position.is_start_in_doubt => (
+                "roll back",
+                format!("{rollback} unless a broker has run, and otherwise {revert}"),
+            ),
+            _ => (
+                "roll back",
+                format!("no longer possible; {revert} checks a return to ZooKeeper with an outage"),
             ),
         };
-        diagnostic
-            .line("continue", retry(self.apply_command()))
-            .line("roll back", rollback)
+        diagnostic.line(label, text)
     }
 }
 
@@ -224,13 +252,25 @@ impl fmt::Display for Summary<'_> {
                 step,
                 problem,
                 can_roll_back,
+                remedies,
             } => {
                 // The problem can include the output of other commands, whose layout must survive.
                 writeln!(f)?;
                 for line in problem.lines() {
                     f.write_str(&Terminal::PLAIN.paragraph(line))?;
                 }
-                let failed = Diagnostic::error(format!("stopped at this step: {step}"));
+                let failed = Diagnostic::error(format!("stopped at this step: {step}"))
+                    .lines(
+                        "next",
+                        remedies
+                            .iter()
+                            .map(|it| remedy::describe(*it, self.plan, &self.options.executor)),
+                    )
+                    .lines(
+                        "next",
+                        self.has_unknown_settings
+                            .then(|| remedy::unknown_settings(&self.command())),
+                    );
                 self.with_commands(failed, "fix the problem, then run ", *can_roll_back)
             }
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
-use kraft_bridge_health::{BrokerMode, ClusterHealth, Phase, StaticConfig};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, Phase, StaticConfig};
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -112,6 +112,23 @@ impl Metadata {
             }
         }
         Some(health)
+    }
+
+    /// Returns the brokers that are registered in ZooKeeper, as they describe themselves.
+    pub(super) fn zookeeper_processes(&self) -> BTreeMap<NodeId, LiveBroker> {
+        let describe = |process: &BrokerProcess| LiveBroker {
+            host: String::new(),
+            mode: if process.is_migration_enabled {
+                BrokerMode::Migration
+            } else {
+                BrokerMode::Zookeeper
+            },
+            version: process.version.map(str::to_owned),
+        };
+        self.processes
+            .iter()
+            .map(|(id, process)| (*id, describe(process)))
+            .collect()
     }
 
     /// A registration with the controllers outlives the broker's process, and after a rollback it is never

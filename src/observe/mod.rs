@@ -11,6 +11,7 @@
 mod attempt;
 mod brokers;
 mod interpret;
+mod journal;
 mod log;
 pub(crate) mod metadata;
 pub(crate) mod once;
@@ -37,6 +38,7 @@ use tokio::runtime::{Builder, Runtime};
 use self::brokers::BrokerProbes;
 pub(crate) use self::brokers::probe_release;
 use self::interpret::Metadata;
+pub(crate) use self::journal::{current_journal, describe_nodes, missing_entry};
 use self::log::MetadataLog;
 use self::port::Port;
 pub(crate) use self::quorum::NO_LEADER;
@@ -131,8 +133,9 @@ impl Observer {
 
     /// Reads the cluster's current state. Whatever cannot be read is `None`, with the reason in `problems`.
     pub(crate) fn observe(&mut self, scope: Scope) -> Observation {
+        let is_first = std::mem::take(&mut self.is_first);
         let wait = match scope {
-            _ if std::mem::take(&mut self.is_first) => FIRST_WAIT,
+            _ if is_first => FIRST_WAIT,
             Scope::Nodes => NODES_WAIT,
             Scope::Partitions => WAIT,
         };
@@ -146,9 +149,11 @@ impl Observer {
             seen.phase = Some(Phase::Finalized);
         }
         // ZooKeeper may be gone after finalizing, but an open session still shows a broker that was started in
-        // ZooKeeper mode by mistake.
+        // ZooKeeper mode by mistake. A broker that runs without being live may be one.
         if let Some(planned) = &mut self.planned
-            && (!self.is_finalized || planned.zookeeper.is_open())
+            && (!self.is_finalized
+                || planned.zookeeper.is_open()
+                || (is_first && planned.has_fenced_broker(&seen, &metadata)))
         {
             let read = planned.read_zookeeper(scope, wait, &mut seen, &mut metadata);
             self.runtime.block_on(read);
@@ -161,6 +166,10 @@ impl Observer {
         }
         let config = self.static_config();
         seen.health = seen.phase.and_then(|phase| metadata.health(phase, scope, config));
+        seen.zookeeper_processes = metadata.zookeeper_processes();
+        let is_in_log = matches!(seen.phase, Some(Phase::DualWrite | Phase::Finalized));
+        let image = metadata.image.as_ref().filter(|_| is_in_log);
+        seen.registered_brokers = image.map(|image| image.brokers.keys().copied().collect());
         if self.planned.is_none() && seen.health.is_none() && seen.phase.is_some() && metadata.image.is_some()
         {
             let problem =
@@ -246,6 +255,15 @@ impl Planned {
             brokers: BrokerProbes::new(settings, brokers),
             manifest,
         })
+    }
+
+    fn has_fenced_broker(&self, seen: &Observation, metadata: &Metadata) -> bool {
+        let live = metadata
+            .health(Phase::Finalized, Scope::Nodes, self.config)
+            .unwrap_or_default()
+            .brokers;
+        let mut brokers = self.manifest.brokers();
+        brokers.any(|node| seen.listening.contains(&node.id) && !live.contains_key(&node.id))
     }
 
     /// Completes the probes of the ports, and returns whether any broker port is open.

@@ -53,14 +53,20 @@ fn assert_run(plan: &Path, line: &str, expected_code: i32, expected: &str) {
 }
 
 #[test]
-fn revert_and_rollback_name_each_other() {
+fn revert_requires_an_attempt_to_start_the_brokers() {
     let dir = tempfile::tempdir().unwrap();
     let plan = offline_plan(dir.path());
     assert_run(&plan, "revert", 1, "kraft-bridge rollback PLAN");
     assert_run(&plan, "revert --apply --yes", 2, "kraft-bridge rollback PLAN");
 
     pass_point_of_no_return(&plan);
-    assert_run(&plan, "rollback", 1, "kraft-bridge revert PLAN");
+    // Only the nodes can show that the start had no effect.
+    assert_run(
+        &plan,
+        "rollback --hook /bin/true --node-hook /bin/false --timeout 1s",
+        1,
+        "run-task` failed",
+    );
     assert_run(&plan, "revert --undo", 0, "nothing to do");
     assert_run(&plan, "revert --to 2.7", 2, "older than Kafka 2.8");
 }

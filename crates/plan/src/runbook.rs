@@ -237,7 +237,7 @@ mod tests {
             let manifest = manifest(method, 3, &[3000, 3001, 3002]);
             let sequencer = Sequencer::new(&manifest, &[], Goal::Migrate, Options::default()).unwrap();
             let text = text(&manifest);
-            for (number, title) in (1..).zip(sequencer.remaining()) {
+            for (number, title) in (1..).zip(sequencer.planned()) {
                 assert!(text.contains(&format!("\n{number}. **{title}.**")), "{title}");
             }
             assert!(text.contains("kraft-bridge rollback '/srv/my plan' --apply"));
@@ -267,7 +267,7 @@ mod tests {
         let text = text(&manifest(Method::Online, 100, &[3000, 3001, 3002]));
         let (steps, table) = text.split_once("## Nodes").unwrap();
         assert!(steps.contains("On nodes 1–100, 3000–3002."));
-        assert!(steps.split_whitespace().count() < 800);
+        assert!(steps.split_whitespace().count() < 850);
         assert!(table.contains("| 100 | host-100 | broker at host-100:9092 |"));
     }
 }

@@ -16,6 +16,7 @@ use kraft_bridge_plan::{Replaced, RunningConfig};
 pub(crate) use self::processes::process_settings;
 use self::read::Reading;
 use super::Driver;
+use crate::observe::describe_nodes;
 
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.
@@ -48,7 +49,7 @@ impl Driver<'_> {
 
     /// Reports the settings that nodes have started with although their files have others.
     pub(super) fn check_started(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
-        let described = self.describe(&self.nodes(launches.iter().map(|launch| launch.node))?);
+        let described = describe_nodes(self.plan, &self.nodes(launches.iter().map(|launch| launch.node))?);
         let (manifest, mut findings) = (&self.plan.manifest, Vec::new());
         for &launch in launches {
             match &described[&launch.node] {

@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use kraft_bridge_admin::{RunningConfigs, running_configs};
-use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_admin::RunningConfigs;
+use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::not_checked;
 use crate::apply::task::{CommandLine, ProcessConfig, Request};
 use crate::apply::{Driver, files, plain_text, tasks};
+use crate::observe::describe_nodes;
 
 const HIDES_VALUES: &str = "DescribeConfigs hides some values";
 
@@ -106,7 +107,7 @@ impl Driver<'_> {
     pub(super) fn read_settings(&mut self, restarts: &[Restart]) -> anyhow::Result<Vec<Reading>> {
         let running = restarts.iter().filter(|restart| !restart.is_interrupted);
         let nodes = self.nodes(running.map(|restart| restart.running.node))?;
-        let mut described = self.describe(&nodes);
+        let mut described = describe_nodes(self.plan, &nodes);
         let mut processes = self.read_running_processes(nodes, &described)?;
         let read = |restart: &Restart| {
             let launch = restart.running;
@@ -190,19 +191,6 @@ impl Driver<'_> {
             }
         }
         Ok(())
-    }
-
-    pub(super) fn describe(&self, nodes: &[&Node]) -> RunningConfigs {
-        let brokers = nodes
-            .iter()
-            .filter_map(|node| Some((node.id, node.broker.as_ref()?)));
-        let controllers = nodes.iter().filter(|node| node.broker.is_none());
-        let controllers = controllers.filter_map(|node| Some((node.id, node.controller.as_ref()?)));
-        let [for_brokers, for_controllers] =
-            [self.plan.broker_client(), self.plan.controller_client()].map(|path| ClientConfig::load(&path));
-        let mut described = running_configs(brokers, for_brokers);
-        described.extend(running_configs(controllers, for_controllers));
-        described
     }
 
     fn read_processes(

@@ -15,11 +15,12 @@ use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigratio
 
 pub(crate) use self::output::RehearsedChanges;
 use self::output::{RehearsalOutput, SimulatedRollback};
+use crate::Source;
+use crate::observe::current_journal;
 use crate::observe::metadata::KraftMetadata;
 use crate::output::progress::Progress;
 use crate::workflows::default_compare_options;
 use crate::workflows::quorum::Quorum;
-use crate::{Source, journal};
 
 /// Rolls back a copy of ZooKeeper. ZooKeeper is read first, so that the log is at least as recent.
 ///
@@ -64,7 +65,7 @@ pub(crate) fn rehearse(
 ///
 /// Fails if ZooKeeper or the quorum cannot be read.
 pub(crate) fn rehearse_plan(plan: &Plan) -> anyhow::Result<Option<RehearsedChanges>> {
-    let running = position(&plan.manifest, &journal::read(plan)?)?.running;
+    let running = position(&plan.manifest, &current_journal(plan)?)?.running;
     let is_registered = |id: &NodeId, launch: &Launch| {
         let is_broker = plan.manifest.brokers().any(|node| node.id == *id);
         is_broker && matches!(launch.stage, Stage::Migration | Stage::Kraft)

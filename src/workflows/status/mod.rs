@@ -11,7 +11,8 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use kraft_bridge_health::Phase;
-use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, position};
+use kraft_bridge_network::clock::wall;
+use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, catch_up, position};
 use kraft_bridge_plan::{Manifest, Plan, Stage};
 use kraft_bridge_protocol::text::shell_quoted;
 
@@ -51,15 +52,19 @@ impl Subject {
         let Some(plan) = &self.plan else {
             return Ok((self.observer.observe(scope), None));
         };
-        let position = position(&plan.manifest, &journal::read(plan)?)?;
-        if position.revert != self.revert {
+        let mut entries = journal::read(plan)?;
+        let revert = position(&plan.manifest, &entries)?.revert;
+        if revert != self.revert {
             // A revert has its own files, and ends the phase `finalized`, which an observer takes for permanent.
-            self.revert = position.revert;
+            self.revert = revert;
             let stage = self.revert.map(|state| plan.manifest.revert_stage(state.release));
             self.observer = Observer::for_stage(plan, stage.unwrap_or(Stage::Original))?;
         }
+        let seen = self.observer.observe(scope);
+        entries.extend(catch_up(&plan.manifest, &entries, &seen, Vec::new(), wall())?);
+        let position = position(&plan.manifest, &entries)?;
         let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
-        let seen = reconcile(self.observer.observe(scope), &plan.manifest, is_in_kraft);
+        let seen = reconcile(seen, &plan.manifest, is_in_kraft);
         Ok((seen, Some(position)))
     }
 

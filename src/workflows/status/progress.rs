@@ -98,6 +98,7 @@ mod tests {
                 is_at_confirmation: false,
                 is_past_rollback: false,
                 is_finalize_in_doubt: false,
+                is_start_in_doubt: false,
                 running: [].into(),
                 down: Vec::new(),
                 revert: None,

@@ -106,6 +106,21 @@ impl RestartPoint {
     }
 }
 
+/// Returns the batches in which the brokers start if the order of their stops is lost. The ISRs show which
+/// replicas stopped last.
+pub(crate) fn recovery_order(manifest: &Manifest, partitions: &[PartitionHealth]) -> Vec<Vec<NodeId>> {
+    let check = RestartCheck {
+        manifest,
+        release: manifest.release,
+        partitions: &partitions
+            .iter()
+            .map(|it| (it.name.clone(), it.clone()))
+            .collect(),
+        logs: &BTreeMap::new(),
+    };
+    start_order(manifest, &check.replica_precedences(), RestartPoint::RevertStart)
+}
+
 impl RestartCheck<'_> {
     /// Returns the risks of the stops or starts that follow `point`.
     pub fn assess(&self, point: RestartPoint) -> RestartAssessment {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::journal::Order;
@@ -32,6 +33,8 @@ pub(super) struct Attempt {
     pub(super) has_reached_dual_write: bool,
     pub(super) has_requested_finalize: bool,
     pub(super) is_past_rollback: bool,
+    /// Offline: true if `is_past_rollback` rests only on an attempt to start the brokers.
+    pub(super) is_start_in_doubt: bool,
 }
 
 impl Attempt {
@@ -55,26 +58,40 @@ impl Attempt {
         }
     }
 
-    fn start(&mut self, manifest: &Manifest, launch: Launch) {
+    pub(super) fn start(&mut self, manifest: &Manifest, launch: Launch) {
         self.handled.insert(launch.node);
         let is_broker = manifest.brokers().any(|node| node.id == launch.node);
         match launch.stage {
-            Stage::Migration if is_broker => {
+            Stage::Migration | Stage::Kraft if is_broker => {
                 self.written.insert(launch.node);
                 self.has_migration_brokers = true;
                 self.has_raised_protocol |= manifest.upgrades_brokers;
             }
             Stage::Final if is_broker && manifest.method == Method::Offline => {
+                self.is_start_in_doubt |= !self.is_past_rollback;
                 self.is_past_rollback = true;
             }
             _ => {}
         }
     }
 
+    /// Notes the changes that have led to `phase`.
+    pub(super) fn reach(&mut self, manifest: &Manifest, phase: Phase) {
+        self.handled.extend(Group::All.ids(manifest));
+        self.written.extend(Group::Controllers.ids(manifest));
+        self.has_migration_brokers |= phase != Phase::Shadow;
+        self.has_raised_protocol |= self.has_migration_brokers && manifest.upgrades_brokers;
+        self.has_reached_dual_write |= phase == Phase::DualWrite;
+        (self.is_past_rollback, self.is_start_in_doubt) = (phase == Phase::Finalized, false);
+    }
+
     pub(super) fn finish(&mut self, step: Step, time: Timestamp) {
         match step {
             Step::StopBrokers => self.is_in_outage = true,
-            Step::StartBrokers(_) => self.is_in_outage = false,
+            Step::StartBrokers(_) => (self.is_in_outage, self.is_start_in_doubt) = (false, false),
+            Step::Cluster(Operation::Rollback) => {
+                (self.has_migration_brokers, self.has_requested_finalize) = (false, false)
+            }
             Step::Await(Condition::Leaders) => {
                 if let Some(stopped_at) = self.stopped_at.take() {
                     self.downtime_ms = Some(time.0.saturating_sub(stopped_at.0));

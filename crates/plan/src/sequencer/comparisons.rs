@@ -73,7 +73,12 @@ impl Situation<'_> {
             let is_interrupted = self.history.process(id) != Process::Ready && !self.is_listening(id);
             // A controller's last launch may belong to an attempt that was rolled back.
             let has_run = node.broker.is_some() || self.history.may_have_run(id);
-            (has_run && !next.is_empty()).then_some(Restart {
+            // Its host may have been replaced. The other controllers have the settings that were in effect.
+            let is_lost = node.broker.is_none()
+                && !is_interrupted
+                && self.controllers().is_ok()
+                && !self.observation.is_running(id);
+            (has_run && !is_lost && !next.is_empty()).then_some(Restart {
                 running,
                 next,
                 is_interrupted,
@@ -97,15 +102,15 @@ impl Situation<'_> {
         let is_in = |group| node.broker.is_some() == (group == Group::Brokers);
         let launches = history
             .remaining()
-            .iter()
-            .filter_map(|&step| match (step, step.starts()) {
+            .into_iter()
+            .filter_map(|step| match (step, step.starts()) {
                 (_, Some((group, setup))) => is_in(group).then(|| setup.launch(node.id)),
                 (Step::Resume(group), _) => last.filter(|_| is_in(group)),
                 _ => None,
             });
-        let keeps_running = history.process(node.id) == Process::Ready && self.is_listening(node.id);
+        let keeps_running = self.is_listening(node.id);
         launches
-            .skip_while(|launch| keeps_running && Some(*launch) == last)
+            .skip_while(|launch| keeps_running && self.is_restarted(node.id, launch.into()))
             .collect()
     }
 }

@@ -7,7 +7,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Entry, Launch, Observation, Programs, Restart, Scope};
+use super::{Action, Entry, Launch, Observation, Programs, Remedy, Restart, Scope};
 use crate::restart::RestartPoint;
 
 /// The direction of a run.
@@ -107,6 +107,8 @@ pub enum Check {
     Prepared(Vec<NodeId>),
     /// The brokers' files still fit the data that the revert has written.
     RevertConfigs,
+    /// No broker runs, or has run, in the mode that the outage was to end with.
+    Unstarted,
 }
 
 /// The progress of a run.
@@ -177,5 +179,7 @@ pub enum Ending {
         problem: String,
         /// False if the cluster is known to be past the point of no return.
         can_roll_back: bool,
+        /// The commands that may have to precede the next run.
+        remedies: Vec<Remedy>,
     },
 }

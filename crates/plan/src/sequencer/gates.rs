@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use kraft_bridge_health::{BrokerMode, ClusterHealth, PartitionHealth, Phase};
+use kraft_bridge_health::{ClusterHealth, PartitionHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, grouped, short_list};
 
@@ -157,11 +157,7 @@ impl<'a> Situation<'a> {
     /// Opens if the brokers are live in the mode of `stage`.
     pub(super) fn are_serving(&self, brokers: &[NodeId], stage: Stage) -> Gate {
         self.are_live(brokers.to_vec())?;
-        let mode = match stage {
-            Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => BrokerMode::Zookeeper,
-            Stage::Migration => BrokerMode::Migration,
-            Stage::Kraft | Stage::Final => BrokerMode::Kraft,
-        };
+        let mode = stage.mode();
         let live = self.health()?.brokers.iter();
         let others = live.filter(|(id, broker)| brokers.contains(id) && broker.mode != mode);
         none_are(
@@ -203,6 +199,12 @@ impl<'a> Situation<'a> {
         let moving = lagging.clone().filter(|partition| partition.is_reassigning);
         let moving = moving.map(|partition| &partition.name).collect_vec();
         let mut causes = String::new();
+        let removed = select(&self.manifest.removed_brokers, |id| {
+            lagging.clone().any(|it| it.replicas.contains(&id))
+        });
+        if !removed.is_empty() && moving.is_empty() {
+            causes += &format!("; reassign the replicas of {}", named("removed broker", &removed));
+        }
         if !moving.is_empty() {
             causes += &format!(
                 "; a reassignment of {} is in progress (`kafka-reassign-partitions --list`)",
@@ -219,10 +221,20 @@ impl<'a> Situation<'a> {
         Ok(causes)
     }
 
-    /// Returns the partitions without a live leader.
+    /// Returns the partitions without a live leader, except for those that were lost with a removed broker.
     pub(super) fn leaderless(&self) -> Gate<Vec<&'a String>> {
         let live = &self.health()?.brokers;
-        let partitions = self.partitions()?.iter();
+        let is_lost = |partition: &&PartitionHealth| {
+            let candidates = if partition.isr.is_empty() {
+                &partition.replicas
+            } else {
+                &partition.isr
+            };
+            candidates
+                .iter()
+                .all(|id| self.manifest.removed_brokers.contains(id))
+        };
+        let partitions = self.partitions()?.iter().filter(|partition| !is_lost(partition));
         let leaderless =
             partitions.filter(|partition| partition.leader.is_none_or(|id| !live.contains_key(&id)));
         Ok(leaderless.map(|partition| &partition.name).collect())

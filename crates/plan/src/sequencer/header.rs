@@ -70,15 +70,23 @@ impl Header {
             ));
         }
         let expected = Outline::new(manifest);
-        let other: &dyn fmt::Display = match &self.plan {
-            RecordedPlan::Outline(outline) if *outline != expected => outline,
-            RecordedPlan::Sentence(text) if *text != expected.to_string() => text,
-            _ => return None,
+        let other = match &self.plan {
+            RecordedPlan::Outline(outline) => &outline.to_string(),
+            RecordedPlan::Sentence(text) => text,
         };
+        if without_nodes(other).eq(without_nodes(&expected.to_string())) {
+            return None;
+        }
         Some(format!(
             "it belongs to the {other}, but the plan is the {expected}"
         ))
     }
+}
+
+/// Returns the parts of a sentence that `plan --refresh` cannot change.
+fn without_nodes(sentence: &str) -> impl Iterator<Item = &str> {
+    let parts = sentence.split(", ");
+    parts.filter(|part| !part.starts_with("brokers ") && !part.starts_with("controllers "))
 }
 
 impl Outline {

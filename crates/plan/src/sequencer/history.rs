@@ -1,16 +1,18 @@
 //! The state that follows from replaying the journal. The sequencer has no other durable state.
 
 use std::collections::BTreeMap;
+use std::mem;
 
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::attempt::{Attempt, FINALIZE};
+use super::gates::select;
 use super::journal::{Event, Order};
 use super::procedure::Procedure;
 use super::revert::Revert;
 use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
 use super::{Action, Entry, Goal, Launch, Rejection, Task};
-use crate::{Manifest, Stage};
+use crate::{Manifest, Method, Stage};
 
 /// The last known state of a node's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +35,12 @@ pub(super) struct History {
     pub(super) in_doubt: Option<Action>,
     /// The migration or its rollback. A revert leaves it and `attempt` unchanged.
     migration: Procedure,
+    /// The migration and [`Attempt::is_start_in_doubt`], for as long as its rollback has changed nothing.
+    suspended: Option<(Procedure, bool)>,
+    /// The steps that precede the next one of the procedure, in this run.
+    repairs: Vec<Step>,
+    /// The nodes that run with other addresses of the controllers than the plan has, in ascending order.
+    pub(super) outdated: Vec<NodeId>,
     pub(super) attempt: Attempt,
     pub(super) revert: Option<Revert>,
 }
@@ -48,6 +56,9 @@ impl History {
                 .collect(),
             processes: brokers.iter().map(|&id| (id, Process::Ready)).collect(),
             in_doubt: None,
+            suspended: None,
+            repairs: Vec::new(),
+            outdated: Vec::new(),
             attempt: Attempt::default(),
             revert: None,
         };
@@ -69,17 +80,47 @@ impl History {
             }
             history.apply(manifest, entry);
         }
-        history.drop_void_revert();
+        history.end_run();
+        history.fit_nodes(manifest);
         Ok(history)
+    }
+
+    /// Drops what a run leaves behind without effect: its repairs, and a goal that has changed nothing.
+    fn end_run(&mut self) {
+        self.repairs.clear();
+        self.drop_void_revert();
+        if let Some((migration, is_in_doubt)) = self.suspended.take() {
+            self.migration = migration;
+            (self.attempt.is_past_rollback, self.attempt.is_start_in_doubt) = (is_in_doubt, is_in_doubt);
+        }
+    }
+
+    /// Accounts for the nodes that a refresh has added or removed.
+    fn fit_nodes(&mut self, manifest: &Manifest) {
+        self.launches.retain(|id, _| manifest.node(*id).is_some());
+        self.attempt.written.retain(|id| manifest.node(*id).is_some());
+        if let Some(Order { batches, .. }) = self.order_mut() {
+            let ordered = batches.concat();
+            batches.push(select(&Group::Brokers.ids(manifest), |id| !ordered.contains(&id)));
+            batches.retain_mut(|batch| {
+                batch.retain(|id| manifest.node(*id).is_some());
+                !batch.is_empty()
+            });
+        }
     }
 
     /// Returns why an event cannot follow the earlier ones.
     fn misfit(&self, manifest: &Manifest, event: &Event, is_first: bool) -> Option<String> {
         match event {
             Event::Began(header) => header.misfit(manifest),
+            Event::Observed { .. } => None,
             _ if is_first => Some("the beginning of the journal is missing".to_owned()),
             Event::Finished { step } => (self.step() != Some(*step))
                 .then(|| format!("\"{}\" is not the next step", step.title(manifest))),
+            Event::Changed { .. }
+            | Event::Suspected { .. }
+            | Event::Repairing { .. }
+            | Event::Replanned { .. } => None,
             _ => self.step().is_none().then(|| "no step remains".to_owned()),
         }
     }
@@ -114,13 +155,26 @@ impl History {
 
     /// Returns the first unfinished step; `None` if the goal is reached.
     pub(super) fn step(&self) -> Option<Step> {
-        self.procedure().step()
+        self.repairs.first().copied().or(self.procedure().step())
+    }
+
+    pub(super) fn is_repairing(&self) -> bool {
+        !self.repairs.is_empty()
+    }
+
+    /// Returns true if the start that ends the outage was attempted, but no broker is known to have run.
+    pub(super) fn is_start_in_doubt(&self) -> bool {
+        self.revert
+            .as_ref()
+            .map_or(self.attempt.is_start_in_doubt, |revert| {
+                revert.undo_launches.is_some()
+            })
     }
 
     /// Returns the unfinished steps.
-    pub(super) fn remaining(&self) -> &[Step] {
+    pub(super) fn remaining(&self) -> Vec<Step> {
         let procedure = self.procedure();
-        &procedure.steps[procedure.next..]
+        [&self.repairs, &procedure.steps[procedure.next..]].concat()
     }
 
     pub(super) fn process(&self, node: NodeId) -> Process {
@@ -159,6 +213,13 @@ impl History {
     }
 
     pub(super) fn apply(&mut self, manifest: &Manifest, entry: &Entry) {
+        if self.commits_to_rollback(&entry.event) {
+            self.suspended = None;
+        }
+        self.migration.is_outdated |= matches!(
+            entry.event,
+            Event::Observed { .. } | Event::Changed { .. } | Event::Suspected { .. }
+        );
         match &entry.event {
             Event::Began(header) => self.begin(manifest, header.goal, header.steps.as_deref()),
             Event::Executing { action } => self.execute(manifest, action, entry.time),
@@ -189,13 +250,62 @@ impl History {
                 self.procedure_mut().move_to(|step| *step == FINALIZE);
                 self.finish(FINALIZE, entry.time);
             }
+            Event::Observed {
+                phase,
+                running,
+                outdated,
+                reached,
+            } => {
+                self.end_run();
+                self.outdated.clone_from(outdated);
+                self.observe(manifest, *phase, running);
+                reached.iter().for_each(|step| self.migration.skip_through(*step));
+            }
+            Event::Changed { running } => self.adopt(manifest, running),
+            Event::Suspected { nodes, written } => self.suspect(manifest, nodes, written),
+            Event::Replanned { steps } => self.migration = Procedure::new(Goal::RollBack, steps.clone()),
+            Event::Repairing { steps } => {
+                if self.procedure().step().is_none() {
+                    // The last checks of a complete migration may no longer pass.
+                    self.procedure_mut().enter();
+                }
+                self.repairs.clone_from(steps);
+            }
+            Event::Finished { .. } if self.is_repairing() => drop(self.repairs.remove(0)),
             Event::Finished { step } => self.finish(*step, entry.time),
         }
     }
 
+    /// Returns true if a rollback cannot be abandoned after this event. A migration repairs a stop that is in doubt,
+    /// and the phase shows the outcome of a request.
+    fn commits_to_rollback(&self, event: &Event) -> bool {
+        let is_change = match event {
+            Event::Executing { action } => matches!(action, Action::Start(_) | Action::Run(..)),
+            other => matches!(other, Event::Succeeded | Event::Finished { .. }),
+        };
+        is_change && !self.is_repairing()
+    }
+
+    fn suspect(&mut self, manifest: &Manifest, nodes: &[NodeId], written: &[NodeId]) {
+        self.attempt.handled.extend(nodes);
+        self.attempt.written.extend(written);
+        let controller = match manifest.method {
+            Method::Offline => Setup::final_controller(manifest),
+            Method::Online => Setup::MIGRATION_CONTROLLER,
+        };
+        for &node in nodes {
+            self.launches.entry(node).or_insert(controller.launch(node));
+        }
+    }
+
+    /// Returns the steps that a rollback needs now.
+    pub(super) fn rollback_steps(&self, manifest: &Manifest) -> Vec<Step> {
+        rollback_steps(manifest, self.changes(manifest))
+    }
+
     /// Begins a run with its `recorded` steps, or else with this build's.
     pub(super) fn begin(&mut self, manifest: &Manifest, goal: Goal, recorded: Option<&[Step]>) {
-        self.drop_void_revert();
+        self.end_run();
         if goal != self.goal() {
             self.change_goal(manifest, goal);
         }
@@ -210,10 +320,15 @@ impl History {
         }
     }
 
-    fn change_goal(&mut self, manifest: &Manifest, goal: Goal) {
+    pub(super) fn change_goal(&mut self, manifest: &Manifest, goal: Goal) {
         match goal {
             Goal::RollBack => {
-                self.migration = Procedure::new(goal, rollback_steps(manifest, self.changes(manifest)));
+                let rollback = Procedure::new(goal, self.rollback_steps(manifest));
+                self.suspended = Some((
+                    mem::replace(&mut self.migration, rollback),
+                    self.attempt.is_start_in_doubt,
+                ));
+                (self.attempt.is_past_rollback, self.attempt.is_start_in_doubt) = (false, false);
             }
             Goal::Migrate => {
                 let has_raised_protocol = self.attempt.has_raised_protocol;
@@ -226,15 +341,22 @@ impl History {
             Goal::Revert(release) => {
                 self.revert = Some(Revert::new(manifest, release, self.revert.is_some()))
             }
-            Goal::UndoRevert => self.revert.iter_mut().for_each(|revert| revert.undo(manifest)),
+            Goal::UndoRevert => self
+                .revert
+                .iter_mut()
+                .for_each(|revert| revert.undo(manifest, &mut self.launches)),
         }
     }
 
     fn changes(&self, manifest: &Manifest) -> Changes {
+        let is_dual_write = self.attempt.has_reached_dual_write && self.attempt.has_migration_brokers;
+        let mut brokers = manifest.brokers().filter_map(|node| self.launches.get(&node.id));
         Changes {
             has_stopped_brokers: self.attempt.has_handled(manifest, Group::Brokers),
             has_migration_brokers: self.attempt.has_migration_brokers,
-            has_kraft_brokers: self.launches.values().any(|launch| launch.stage == Stage::Kraft),
+            has_kraft_brokers: brokers.any(|launch| {
+                launch.stage == Stage::Kraft || (is_dual_write && launch.stage != Stage::Migration)
+            }),
             has_controllers: self.attempt.has_handled(manifest, Group::Controllers),
             has_written: !self.attempt.written.is_empty(),
             has_raised_protocol: self.attempt.has_raised_protocol,
@@ -246,7 +368,7 @@ impl History {
             return;
         };
         match &mut self.revert {
-            Some(revert) => revert.execute(step),
+            Some(revert) => revert.execute(step, &self.launches),
             None => self.attempt.execute(manifest, step, action, time),
         }
         self.in_doubt = Some(action.clone());
@@ -257,12 +379,13 @@ impl History {
                 for launch in launches {
                     self.set(&[launch.node], Process::Starting { since, has_failed });
                     self.launches.insert(launch.node, *launch);
+                    self.outdated.retain(|node| *node != launch.node);
                 }
             }
             Action::Run(..) | Action::Cluster(_) => {}
         }
         // Unless finalizing took effect, a resumed run repeats the checks and the confirmation.
-        if step != FINALIZE {
+        if step != FINALIZE && !self.is_repairing() {
             self.procedure_mut().enter();
         }
     }
@@ -275,7 +398,7 @@ impl History {
         }
     }
 
-    fn set(&mut self, nodes: &[NodeId], process: Process) {
+    pub(super) fn set(&mut self, nodes: &[NodeId], process: Process) {
         self.processes.extend(nodes.iter().map(|&node| (node, process)));
     }
 }

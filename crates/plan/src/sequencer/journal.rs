@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kraft_bridge_health::Phase;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -42,6 +43,25 @@ pub(super) enum Event {
     CaptureInvalidated { brokers: Vec<NodeId> },
     /// The migration was observed to be finalized, after a request whose outcome was unknown.
     Finalized,
+    /// Between two runs, the cluster was found in a state that the earlier entries do not show.
+    Observed {
+        phase: Phase,
+        running: Vec<Launch>,
+        outdated: Vec<NodeId>,
+        /// The last step of the migration that is known to be finished.
+        reached: Option<Step>,
+    },
+    /// During a run, these nodes were found to have been restarted without the plan.
+    Changed { running: Vec<Launch> },
+    /// A rollback assumes that a run with a lost journal has handled these nodes, and written to those.
+    Suspected {
+        nodes: Vec<NodeId>,
+        written: Vec<NodeId>,
+    },
+    /// The rollback starts over with these steps.
+    Replanned { steps: Vec<Step> },
+    /// This run takes these steps before the next one.
+    Repairing { steps: Vec<Step> },
     /// The step is complete.
     Finished { step: Step },
 }
@@ -60,7 +80,7 @@ pub(super) struct Order {
 pub enum Rejection {
     /// The journal was edited, or was written for another manifest.
     #[error(
-        "line {line} of the journal does not fit the plan: {problem}; restore the original plan.json and journal"
+        "line {line} of the journal does not fit the plan: {problem}; restore the original plan.json and journal, or move the journal aside to have the progress derived from the cluster"
     )]
     Journal {
         /// The number of the entry, from 1.
@@ -80,7 +100,7 @@ pub enum Rejection {
     RollbackInProgress,
     /// The cluster is not past the point of no return.
     #[error(
-        "there is nothing to revert, because the migration is not past the point of no return; use `kraft-bridge rollback PLAN`"
+        "there is nothing to revert, because the migration is not past the point of no return according to the journal and the controllers that respond; use `kraft-bridge rollback PLAN`, or start the controllers if they are down"
     )]
     BeforeRevert,
     /// A revert has stopped a node.
@@ -144,7 +164,7 @@ pub struct Position {
     pub total: usize,
     /// The title of the next step; `None` if the goal is reached.
     pub next: Option<String>,
-    /// The goal of the last run, not counting a revert that has changed nothing or is undone.
+    /// The goal of the last run, not counting one that has changed nothing, or a revert that is undone.
     pub goal: Goal,
     /// True if only checks and the confirmation remain before the point of no return.
     pub is_at_confirmation: bool,
@@ -152,6 +172,8 @@ pub struct Position {
     pub is_past_rollback: bool,
     /// True if a request to finalize has an unknown outcome.
     pub is_finalize_in_doubt: bool,
+    /// True if the start that ends the outage was attempted, but no broker is known to have run.
+    pub is_start_in_doubt: bool,
     /// The last launch of each node. A controller that was never started is missing.
     pub running: BTreeMap<NodeId, Launch>,
     /// The nodes that the plan has stopped or started, and that have not been ready since.
@@ -175,6 +197,7 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
         is_at_confirmation: history.procedure().is_at_confirmation(),
         is_past_rollback: history.is_past_rollback(),
         is_finalize_in_doubt: history.is_finalize_in_doubt(),
+        is_start_in_doubt: history.is_start_in_doubt(),
         down: history.down(manifest),
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,

@@ -6,7 +6,7 @@
 use kraft_bridge_protocol::NodeId;
 
 use super::Operation;
-use super::gates::{Gate, named};
+use super::gates::{Gate, Wait, named, partition_list, require};
 use super::history::Process;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step, combined_nodes_needed};
@@ -15,7 +15,7 @@ use super::table::Condition;
 impl Situation<'_> {
     /// Opens if no remaining step is known to wait for a repair. Returns the warnings of the restarts.
     pub(super) fn later_gates(&self) -> Gate<Vec<String>> {
-        let steps = self.history.remaining();
+        let steps = &self.history.remaining();
         if steps.contains(&Step::Await(Condition::Healthy)) {
             self.are_started_controllers_ready(steps)?;
         }
@@ -37,7 +37,9 @@ impl Situation<'_> {
 
     fn are_started_controllers_ready(&self, steps: &[Step]) -> Gate {
         let is_restart = |step: &Step| matches!(step, Step::RestartControllers(_));
-        if self.history.attempt.is_past_rollback && steps.iter().any(is_restart) {
+        if (self.history.attempt.is_past_rollback || self.history.is_repairing())
+            && steps.iter().any(is_restart)
+        {
             return Ok(());
         }
         let mut started = Group::Controllers.ids(self.manifest);
@@ -50,11 +52,37 @@ impl Situation<'_> {
             .try_for_each(|node| self.is_controller_ready(node))
     }
 
+    /// Opens if no restart will wait for a replica on a removed broker.
+    fn have_enough_replicas(&self) -> Gate {
+        let removed = &self.manifest.removed_brokers;
+        if removed.is_empty() {
+            return Ok(());
+        }
+        let short = self.partitions()?.iter().filter(|partition| {
+            let left = partition
+                .replicas
+                .iter()
+                .filter(|id| !removed.contains(id))
+                .count();
+            left < partition.replicas.len() && (1..=partition.min_isr.max(1)).contains(&left)
+        });
+        let names = Vec::from_iter(short.map(|partition| &partition.name));
+        let causes = self.lag_causes(names.iter().copied())?;
+        require(names.is_empty(), || {
+            format!(
+                "the restarts would take {} below min.insync.replicas{causes}",
+                partition_list(&names)
+            )
+        })
+        .map_err(Wait::for_partitions)
+    }
+
     fn can_restart_brokers(&self, setup: Setup) -> Gate<Vec<String>> {
         self.health()?;
+        self.have_enough_replicas()?;
         let is_current = self.history.step() == Some(Step::RestartBrokers(setup));
         let is_started_first = |&broker: &NodeId| {
-            let is_pending = self.policy.repairs_brokers || (is_current && !self.is_restarted(broker, setup));
+            let is_pending = self.starts_lost_nodes() || (is_current && !self.is_restarted(broker, setup));
             is_pending && self.are_live(vec![broker]).is_err()
         };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();

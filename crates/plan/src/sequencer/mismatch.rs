@@ -4,14 +4,12 @@ use itertools::Itertools;
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
-use super::Goal;
-use super::gates::{named, none_are};
+use super::gates::{named, none_are, select};
+use super::history::Process;
 use super::situation::Situation;
 use super::step::Group;
+use super::{Goal, Remedy};
 use crate::Method;
-
-const LOST_JOURNAL: &str =
-    "if the plan's directory `state` was lost, restore it, or follow docs/manual-migration.md";
 
 /// A contradiction between the cluster and the plan or the journal.
 pub(super) enum Mismatch {
@@ -19,7 +17,7 @@ pub(super) enum Mismatch {
     StaleCapture(Vec<NodeId>),
     /// The cluster has passed the point of no return, although the journal does not show it.
     PastRollback(String),
-    Other(String),
+    Other(String, Option<Remedy>),
 }
 
 /// Returns the message for [`Mismatch::StaleCapture`].
@@ -48,96 +46,122 @@ impl Situation<'_> {
             .as_ref()
             .filter(|id| *id != expected && !is_being_written)
         {
-            return Some(Mismatch::Other(format!(
-                "the cluster id is {id}, but the plan is for cluster {expected}; check the addresses in the plan"
-            )));
+            return Some(Mismatch::Other(
+                format!(
+                    "the cluster id is {id}, but the plan is for cluster {expected}; check the addresses in the plan"
+                ),
+                None,
+            ));
         }
         if let Some(state) = revert {
-            let mismatch = self.revert_mismatch(state).map(Mismatch::Other);
+            let mismatch = self
+                .revert_mismatch(state)
+                .map(|problem| Mismatch::Other(problem, None));
             let is_undo = self.history.goal() == Goal::UndoRevert;
-            return mismatch.or_else(|| self.unknown_brokers().filter(|_| !is_undo));
+            return mismatch.or_else(|| self.other_brokers().filter(|_| !is_undo));
         }
-        let by_method = match self.manifest.method {
+        let by_method = || match self.manifest.method {
             Method::Offline => self.offline_mismatch(),
             Method::Online => self.online_mismatch(),
         };
-        by_method
-            .or_else(|| self.other_migration())
-            .or_else(|| self.unknown_brokers())
-            .or_else(|| self.unrecorded_changes())
+        self.other_phase()
+            .or_else(by_method)
+            .or_else(|| self.other_brokers())
+            .or_else(|| self.outdated_combined_nodes())
     }
 
-    /// A journal without changes may have been lost, so only the cluster shows that no rollback is needed.
-    fn unrecorded_changes(&self) -> Option<Mismatch> {
-        let health = self
-            .observation
-            .health
-            .as_ref()
-            .filter(|_| self.has_nothing_to_roll_back())?;
-        let mut changed = Group::Brokers.ids(self.manifest);
-        changed.retain(|id| {
-            health
-                .brokers
-                .get(id)
-                .is_none_or(|broker| broker.mode != BrokerMode::Zookeeper)
-        });
-        let wait = none_are("broker", changed, "not live in ZooKeeper mode").err()?;
-        Some(Mismatch::Other(format!(
-            "{}, but the journal records no change; {LOST_JOURNAL}",
-            wait.reason
-        )))
-    }
-
-    pub(super) fn registered_brokers(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn brokers_in_zookeeper(&self) -> impl Iterator<Item = NodeId> {
         self.observation.zookeeper_brokers.iter().flatten().copied()
     }
 
-    fn unknown_brokers(&self) -> Option<Mismatch> {
+    /// Returns a mismatch if brokers were added to the cluster, or unregistered.
+    fn other_brokers(&self) -> Option<Mismatch> {
         let known = Group::Brokers.ids(self.manifest);
         let live = self
             .observation
             .health
             .iter()
             .flat_map(|health| health.brokers.keys());
-        let live = live.copied().chain(self.registered_brokers());
+        let live = live.copied().chain(self.brokers_in_zookeeper());
         let unknown: Vec<NodeId> = live.filter(|id| !known.contains(id)).sorted().dedup().collect();
-        (!unknown.is_empty()).then(|| {
-            Mismatch::Other(format!(
-                "the cluster has a live broker that is not in the plan ({}); stop it to continue or to roll back, \
-                 or create a plan that includes it",
+        if !unknown.is_empty() {
+            let problem = format!(
+                "the cluster has a live broker that is not in the plan ({})",
                 named("broker", &unknown)
-            ))
-        })
+            );
+            return Some(Mismatch::Other(problem, Some(Remedy::Refresh)));
+        }
+        let registered = self.observation.registered_brokers.as_ref()?;
+        let has_registered = |id| {
+            let launch = self.history.launches.get(&id);
+            self.history.process(id) == Process::Ready
+                && launch.is_some_and(|it| it.stage.mode() != BrokerMode::Zookeeper)
+        };
+        let gone = select(&known, |id| {
+            has_registered(id) && !registered.contains(&id) && !self.is_listening(id)
+        });
+        let wait = none_are("broker", gone, "in the plan, but neither running nor registered").err()?;
+        Some(Mismatch::Other(wait.reason, None))
     }
 
-    fn other_migration(&self) -> Option<Mismatch> {
-        let phase = self.observation.phase?;
-        let has_started = self
-            .history
-            .attempt
-            .has_handled(self.manifest, Group::Controllers)
-            || self.history.attempt.is_past_rollback;
-        (!has_started && !matches!(phase, Phase::Zookeeper | Phase::RolledBack)).then(|| {
-            Mismatch::Other(format!(
-                "the phase is {phase}, but this plan has started no controller; complete or roll back the other \
-                 migration with the commands that started it; {LOST_JOURNAL}"
-            ))
-        })
+    /// Returns a mismatch if the phase has changed since the journal caught up, or cannot be due to this plan.
+    fn other_phase(&self) -> Option<Mismatch> {
+        let (phase, attempt) = (self.observation.phase?, &self.history.attempt);
+        let problem = |fix| format!("the phase is {phase}, but the journal does not show that; {fix}");
+        let fix = "run the command again to continue from there. If this error remains, the migration was started \
+                   with another method or with Apache Kafka's controllers: complete it as it was started. Once it is \
+                   finalized, `kraft-bridge plan` adopts it with the brokers' release as --release-version";
+        match phase {
+            Phase::Zookeeper if attempt.is_past_rollback && !attempt.is_in_outage => {
+                let fix = "if the cluster was reverted, run `kraft-bridge plan` with a new --output. Otherwise, \
+                           stop the brokers that run in ZooKeeper mode immediately";
+                self.brokers_in_zookeeper()
+                    .next()
+                    .map(|_| Mismatch::Other(problem(fix), None))
+            }
+            _ if attempt.is_past_rollback => None,
+            Phase::Finalized if self.is_rollback() => Some(Mismatch::PastRollback(
+                "the migration is already finalized; `kraft-bridge revert PLAN` returns to ZooKeeper"
+                    .to_owned(),
+            )),
+            Phase::Finalized => {
+                (!attempt.has_requested_finalize).then(|| Mismatch::PastRollback(problem(fix)))
+            }
+            _ => self
+                .history
+                .is_behind(self.manifest, phase)
+                .then(|| Mismatch::Other(problem(fix), None)),
+        }
+    }
+
+    /// A rolling restart of the brokers does not protect the quorum.
+    fn outdated_combined_nodes(&self) -> Option<Mismatch> {
+        let combined = self.manifest.controllers().filter(|node| node.broker.is_some());
+        let outdated = combined
+            .map(|node| node.id)
+            .filter(|id| self.history.outdated.contains(id));
+        let state =
+            "running with other voters than the plan has; restart one at a time with the plan's server file";
+        Some(Mismatch::Other(
+            none_are("combined node", outdated, state).err()?.reason,
+            None,
+        ))
     }
 
     fn offline_mismatch(&self) -> Option<Mismatch> {
         let attempt = &self.history.attempt;
-        if !attempt.is_past_rollback && self.observation.phase == Some(Phase::Finalized) {
-            return Some(Mismatch::PastRollback(
-                "a broker was started in KRaft mode without this plan, so a rollback would lose messages; start \
-                 the other brokers with their server.properties, and run `kraft-bridge verify PLAN`"
-                    .to_owned(),
-            ));
-        }
         if self.is_rollback() {
             return None;
         }
-        let mut running: Vec<NodeId> = self.registered_brokers().collect();
+        if attempt.order.is_none()
+            && !attempt.is_past_rollback
+            && self.health().is_ok_and(|health| health.brokers.is_empty())
+        {
+            let problem =
+                "no broker is live, but the journal records no outage; the rollback starts them again";
+            return Some(Mismatch::Other(problem.to_owned(), Some(Remedy::RollBack)));
+        }
+        let mut running: Vec<NodeId> = self.brokers_in_zookeeper().collect();
         if running.is_empty() && !attempt.is_past_rollback {
             running = Group::Brokers.ids(self.manifest);
             running.retain(|&broker| self.is_listening(broker));
@@ -148,10 +172,13 @@ impl Situation<'_> {
             Some(Mismatch::StaleCapture(running))
         } else {
             attempt.is_past_rollback.then(|| {
-                Mismatch::Other(format!(
-                    "ZooKeeper still has a live broker after the migration ({}); stop it immediately",
-                    named("broker", &running)
-                ))
+                Mismatch::Other(
+                    format!(
+                        "ZooKeeper still has a live broker after the migration ({}); stop it immediately",
+                        named("broker", &running)
+                    ),
+                    None,
+                )
             })
         }
     }
@@ -159,35 +186,10 @@ impl Situation<'_> {
     fn online_mismatch(&self) -> Option<Mismatch> {
         let attempt = &self.history.attempt;
         let phase = self.observation.phase?;
-        if attempt.is_past_rollback
-            || !self
-                .history
-                .attempt
-                .has_handled(self.manifest, Group::Controllers)
-        {
+        if attempt.is_past_rollback {
             return None;
         }
         let is_reverted = match phase {
-            Phase::Finalized if !attempt.has_requested_finalize => {
-                return Some(Mismatch::PastRollback(
-                    "the migration was finalized without this plan; complete it as docs/after-migration.md describes, \
-                     with each node's server.properties from the plan"
-                        .to_owned(),
-                ));
-            }
-            Phase::Finalized if self.is_rollback() => {
-                return Some(Mismatch::PastRollback(
-                    "the migration is already finalized; continue with `kraft-bridge apply PLAN`, or return to \
-                     ZooKeeper with `kraft-bridge revert PLAN`".to_owned(),
-                ));
-            }
-            Phase::DualWrite if !attempt.has_migration_brokers => {
-                return Some(Mismatch::Other(
-                    "the controllers have taken over, but this plan has restarted no broker in migration mode; \
-                     complete or roll back the migration manually"
-                        .to_owned(),
-                ));
-            }
             Phase::Finalized => false,
             // The controllers do not change their phase if `/controller` is deleted by hand.
             Phase::DualWrite => {
@@ -197,10 +199,8 @@ impl Situation<'_> {
             Phase::Zookeeper | Phase::Shadow => attempt.has_reached_dual_write,
         };
         (is_reverted && !self.is_rollback()).then(|| {
-            Mismatch::Other(format!(
-                "the migration was rolled back without this plan (the phase is {phase}); complete the rollback \
-                 with `kraft-bridge rollback PLAN --apply`"
-            ))
+            let problem = format!("the migration was rolled back without this plan (the phase is {phase}); complete the rollback");
+            Mismatch::Other(problem, Some(Remedy::RollBack))
         })
     }
 }

@@ -9,10 +9,15 @@
 //! Every decision follows from the journal and from a new observation, so a resumed run takes the same path
 //! as the run that was interrupted. An action is recorded before it is executed, and its success is never taken
 //! as proof that a node has stopped or started.
+//!
+//! The cluster overrules the journal. [`catch_up`] records the progress that the journal lacks, and a run repairs
+//! the nodes that have fallen behind before it takes its next step.
 
 mod action;
 mod attempt;
+mod catch_up;
 mod comparisons;
+mod drift;
 mod effect;
 mod gates;
 mod header;
@@ -29,6 +34,8 @@ mod preconditions;
 mod procedure;
 mod processes;
 mod programs;
+mod remedy;
+mod repair;
 mod revert;
 mod rolling;
 mod row;
@@ -41,6 +48,7 @@ mod table;
 pub(crate) mod testing;
 
 pub use action::{Action, Launch};
+pub use catch_up::catch_up;
 pub use comparisons::Restart;
 pub use effect::{Check, Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
@@ -48,5 +56,6 @@ pub use machine::Sequencer;
 pub use observation::{ControllerState, MigrationState, Observation, Scope};
 pub use pace::Pace;
 pub use programs::Programs;
+pub use remedy::Remedy;
 pub use row::{Capture, Row};
 pub use table::{Operation, RevertOperation, RevertTask, Task};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_health::{ClusterHealth, Phase};
+use kraft_bridge_health::{ClusterHealth, LiveBroker, Phase};
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
@@ -29,6 +29,12 @@ pub struct Observation {
     pub unreachable: BTreeSet<NodeId>,
     /// The brokers that have an ephemeral znode in `/brokers/ids`; `None` if ZooKeeper was not read.
     pub zookeeper_brokers: Option<BTreeSet<NodeId>>,
+    /// Those of them that have responded, with the mode that they report. The controllers may reject them.
+    #[serde(skip)]
+    pub zookeeper_processes: BTreeMap<NodeId, LiveBroker>,
+    /// The brokers in the metadata log, live or not; `None` unless the log was read and is the source of truth.
+    #[serde(skip)]
+    pub registered_brokers: Option<BTreeSet<NodeId>>,
     /// The broker named in `/controller`, if a broker is the controller.
     pub zookeeper_controller: Option<NodeId>,
     /// The brokers and partitions according to the source of truth in this phase.

@@ -10,6 +10,7 @@ use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
 use super::step::{Group, Setup, combined_nodes_needed};
 use super::{Action, Launch};
+use crate::restart::recovery_order;
 use crate::{Manifest, Stage};
 
 impl Situation<'_> {
@@ -88,6 +89,13 @@ impl Situation<'_> {
     }
 
     pub(super) fn start_brokers(&self, setup: Setup) -> Gate<Decision> {
+        if self.history.order().is_none() {
+            let batches = recovery_order(self.manifest, self.partitions()?);
+            return Ok(Decision::Record(Event::Ordered(Order {
+                batches,
+                leaderless: Vec::new(),
+            })));
+        }
         for batch in self.batches() {
             if let Some(decision) = self.start_together("broker", batch, &|node| setup.launch(node))? {
                 return Ok(decision);

@@ -126,7 +126,7 @@ fn find_step(name: &str, manifest: &Manifest, history: &History) -> Result<usize
 
 impl Situation<'_> {
     /// Returns true if this run has begun a start or a restart whose nodes are not ready yet.
-    fn is_restarting(&self) -> bool {
+    pub(super) fn is_restarting(&self) -> bool {
         let is_outage = matches!(
             self.history.step(),
             Some(Step::StopBrokers | Step::StopControllers)
@@ -146,7 +146,7 @@ impl Situation<'_> {
 
     /// Returns the number of broker restarts until the goal.
     pub(super) fn remaining_restarts(&self) -> usize {
-        let later = self.history.remaining().iter().skip(1);
+        let later = self.history.remaining().into_iter().skip(1);
         let rounds = later
             .filter(|step| matches!(step, Step::RestartBrokers(_)))
             .count();

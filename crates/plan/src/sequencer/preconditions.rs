@@ -25,6 +25,8 @@ impl Situation<'_> {
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {
                 (run.has_paused && !self.history.is_past_rollback()).then_some(Check::Capture)
             }
+            // The journal may be older than the cluster, and the controllers' logs would be set aside.
+            Action::Run(Task::Undo, _) => Some(Check::Unstarted),
             Action::Start(launches) if !run.has_checked_brokers => {
                 let mut brokers = Group::Brokers.ids(self.manifest);
                 brokers.retain(|&id| {

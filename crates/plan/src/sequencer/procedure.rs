@@ -19,6 +19,8 @@ pub(super) struct Procedure {
     resume_at: usize,
     /// True if the step at `resume_at` is a change that has begun.
     is_changing: bool,
+    /// True if changes were discovered after the steps were chosen. Only those of a rollback depend on that.
+    pub(super) is_outdated: bool,
 }
 
 impl Procedure {
@@ -30,6 +32,7 @@ impl Procedure {
             next: 0,
             resume_at: 0,
             is_changing: false,
+            is_outdated: false,
         }
     }
 
@@ -90,6 +93,19 @@ impl Procedure {
     pub(super) fn move_to(&mut self, matches: impl Fn(&Step) -> bool) {
         if let Some(index) = self.steps.iter().position(matches) {
             self.next = index;
+            self.enter();
+        }
+    }
+
+    /// Continues after `last`, unless a later change has begun.
+    pub(super) fn skip_through(&mut self, last: Step) {
+        if let Some(index) = self
+            .steps
+            .iter()
+            .position(|step| *step == last)
+            .filter(|index| *index >= self.resume_at)
+        {
+            self.next = index + 1;
             self.enter();
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, Wait, named};
+use super::gates::{Gate, Wait, named, none_are};
 use super::situation::Situation;
 use super::step::{Group, Step};
 
@@ -33,6 +33,19 @@ impl Situation<'_> {
                 "{nodes} cannot be reached from this host, and may be running"
             ))
         })
+    }
+
+    /// Opens once a task has reached the host of each node that is down without the plan. Later steps need it.
+    pub(super) fn are_hosts_reachable(&self) -> Gate {
+        let lost = self
+            .manifest
+            .nodes
+            .iter()
+            .filter(|node| self.may_be_gone(node))
+            .map(|node| node.id);
+        let lookups = Vec::from_iter(lost.filter(|node| !self.done.running_at.contains_key(node)));
+        none_are("node", lookups.clone(), "not accepting connections")
+            .map_err(|wait| Wait { lookups, ..wait })
     }
 
     /// Opens if stopping `nodes`, which are not up, interrupts no startup.

@@ -8,6 +8,8 @@
 //!
 //! After an undo, the migration continues where it was. Neither a revert nor an undo waits for a healthy cluster.
 
+use std::collections::BTreeMap;
+
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
@@ -19,7 +21,7 @@ use super::procedure::Procedure;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step, check_transactions, included};
 use super::table::Condition;
-use super::{Goal, Operation, Rejection, RevertOperation, RevertState, RevertTask, Task};
+use super::{Goal, Launch, Operation, Rejection, RevertOperation, RevertState, RevertTask, Task};
 use crate::Manifest;
 use crate::restart::RestartPoint;
 
@@ -35,6 +37,8 @@ pub(super) struct Revert {
     /// True once an action may have changed the cluster.
     has_acted: bool,
     has_written_brokers: bool,
+    /// The launches in KRaft mode, from the first attempt to start a broker until all have started.
+    pub(super) undo_launches: Option<BTreeMap<NodeId, Launch>>,
     pub(super) procedure: Procedure,
     pub(super) order: Order,
 }
@@ -89,6 +93,7 @@ impl Revert {
             },
             has_acted,
             has_written_brokers: false,
+            undo_launches: None,
             procedure: Procedure::new(Goal::Revert(release), revert_steps(manifest, release)),
             // The brokers stop together. Their starts are ordered when the last leaders are known.
             order: Order {
@@ -98,8 +103,10 @@ impl Revert {
         }
     }
 
-    /// Begins the undo.
-    pub(super) fn undo(&mut self, manifest: &Manifest) {
+    /// Begins the undo, and restores the `launches` that a failed start has replaced.
+    pub(super) fn undo(&mut self, manifest: &Manifest, launches: &mut BTreeMap<NodeId, Launch>) {
+        launches.extend(self.undo_launches.take().unwrap_or_default());
+        self.state.is_past_undo = false;
         let has_controllers = Group::Controllers.nodes(manifest).next().is_some();
         let steps = included([
             (self.has_written_brokers, Step::StopBrokers),
@@ -129,14 +136,17 @@ impl Revert {
     }
 
     /// Notes that an action of `step`, which is not a check, is about to run.
-    pub(super) fn execute(&mut self, step: Step) {
+    pub(super) fn execute(&mut self, step: Step, launches: &BTreeMap<NodeId, Launch>) {
         self.has_acted = true;
         self.state.has_written |= step == WRITE_ZOOKEEPER;
         self.has_written_brokers |= step == WRITE_BROKERS;
-        self.state.is_past_undo |= matches!(step, Step::StartBrokers(_));
+        if matches!(step, Step::StartBrokers(_)) && !self.state.is_past_undo {
+            (self.state.is_past_undo, self.undo_launches) = (true, Some(launches.clone()));
+        }
     }
 
     pub(super) fn finish(&mut self, step: Step) {
+        self.undo_launches = None;
         if step == RESTORE_ZOOKEEPER {
             (self.state.has_written, self.has_written_brokers) = (false, false);
         }
@@ -168,13 +178,13 @@ impl History {
     /// Checks that a revert to `release` can begin or resume; `None` stands for an undo.
     pub(super) fn check_revert(&self, release: Option<ZkRelease>) -> Result<(), Rejection> {
         let Some(Revert { state, .. }) = &self.revert else {
-            if !self.attempt.is_past_rollback && !self.is_finalize_in_doubt() {
+            if !self.attempt.is_past_rollback {
                 return Err(Rejection::BeforeRevert);
             }
             return release.map(drop).ok_or(Rejection::NothingToUndo);
         };
         match (self.goal(), release) {
-            (_, None) if state.is_past_undo => Err(Rejection::PastUndo),
+            (_, None) if state.is_past_undo && !self.is_start_in_doubt() => Err(Rejection::PastUndo),
             (Goal::UndoRevert, Some(_)) if state.has_written => Err(Rejection::UndoInProgress),
             (Goal::Revert(_), Some(other)) if other != state.release => {
                 Err(Rejection::OtherRelease(state.release))
@@ -192,7 +202,7 @@ impl Situation<'_> {
                 .running_controllers()
                 .or_else(|| self.other_release(state.release));
         }
-        let registered: Vec<NodeId> = self.registered_brokers().collect();
+        let registered: Vec<NodeId> = self.brokers_in_zookeeper().collect();
         if state.has_written && !registered.is_empty() {
             return Some(format!(
                 "ZooKeeper has a live broker that this plan has not started ({}); stop it immediately, then \

@@ -1,6 +1,6 @@
 //! Rolling restarts of the brokers and of the controllers.
 
-use kraft_bridge_health::Phase;
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::{Gate, Wait, named, none_are, partition_list, require, select};
@@ -8,7 +8,7 @@ use super::history::Process;
 use super::journal::Event;
 use super::situation::{Decision, Situation};
 use super::step::{Group, Setup};
-use super::{Action, Task};
+use super::{Action, Goal, Launch, Task};
 use crate::Stage;
 
 /// The next part of a node's restart.
@@ -31,7 +31,8 @@ impl Situation<'_> {
         let live = &self.health()?.brokers;
         // A broker that is down for another reason would otherwise keep the gates of a rollback closed.
         let is_lost = |id: &NodeId| {
-            self.policy.repairs_brokers && !live.contains_key(id) && !self.done.started.contains(id)
+            let is_up = live.contains_key(id) && self.observation.is_running(*id);
+            self.starts_lost_nodes() && !is_up && !self.done.started.contains(id)
         };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();
         let pending = brokers.filter(|id| !self.is_restarted(*id, setup) || is_lost(id));
@@ -49,7 +50,11 @@ impl Situation<'_> {
         // The brokers of a set stop and start in the same actions, so they are all at the same part.
         match self.next_part(first, setup, are_serving.is_err()) {
             Part::Stop => {
-                self.can_interrupt(first, setup, self.are_live(vec![first]).is_ok())?;
+                self.can_interrupt(
+                    first,
+                    setup,
+                    self.are_live(vec![first]).is_ok() || self.is_rejected(first),
+                )?;
                 Ok(self.stop(&brokers, self.can_stop_brokers(&brokers)?))
             }
             Part::Start => self.start_stopped_brokers(&brokers, setup),
@@ -59,6 +64,24 @@ impl Situation<'_> {
                 Ok(Decision::Record(Event::Ready { nodes: brokers }))
             }
         }
+    }
+
+    /// Returns true if a rolling restart also starts the nodes that have its setup, but are down.
+    pub(super) fn starts_lost_nodes(&self) -> bool {
+        self.policy.repairs_brokers || self.history.is_repairing()
+    }
+
+    /// Returns true if a broker runs in a mode that the controllers no longer accept, so that it serves no clients.
+    fn is_rejected(&self, broker: NodeId) -> bool {
+        let mode = self
+            .observation
+            .zookeeper_processes
+            .get(&broker)
+            .map(|process| process.mode);
+        matches!(
+            (self.observation.phase, mode),
+            (Some(Phase::DualWrite), Some(BrokerMode::Zookeeper)) | (Some(Phase::Finalized), Some(_))
+        )
     }
 
     /// Returns the brokers to restart together, given the most urgent one. A broker that is down, or whose restart
@@ -106,12 +129,17 @@ impl Situation<'_> {
         let health = self.health()?;
         if let [broker] = *brokers
             && !health.brokers.contains_key(&broker)
-            && (self.policy.repairs_brokers || !self.is_listening(broker))
+            && (self.policy.repairs_brokers || !self.is_listening(broker) || self.is_rejected(broker))
         {
             return self.degraded_warning(broker);
         }
         let mut others = Group::Brokers.ids(self.manifest);
         others.retain(|other| !brokers.contains(other));
+        none_are(
+            "broker",
+            select(&others, |id| self.is_rejected(id)),
+            "running with an earlier file",
+        )?;
         self.are_live(others)?;
         match self.phase()? {
             Phase::DualWrite if self.policy.requires_parity => self.has_parity()?,
@@ -174,7 +202,11 @@ impl Situation<'_> {
             self.have_left_zookeeper(brokers)?;
         }
         let written = select(brokers, |id| self.history.attempt.written.contains(&id));
-        let action = if matches!(setup.stage, Stage::Original | Stage::Rollback) && !written.is_empty() {
+        // A broker that was formatted for KRaft mode has version 1 of meta.properties, which Kafka 3.6 rejects even
+        // in migration mode.
+        let needs_version_0 = setup.stage.mode() == BrokerMode::Zookeeper
+            || setup.program.newest_release(self.manifest) < (3, 7);
+        let action = if self.is_rollback() && needs_version_0 && !written.is_empty() {
             Action::Run(Task::Undo, written)
         } else {
             Action::Start(brokers.iter().map(|&id| setup.launch(id)).collect())
@@ -184,7 +216,9 @@ impl Situation<'_> {
 
     pub(super) fn restart_controllers(&self, setup: Setup) -> Gate<Decision> {
         let controllers = Group::Controllers.ids(self.manifest).into_iter();
-        let pending = controllers.filter(|id| !self.is_restarted(*id, setup));
+        let is_lost =
+            |id| self.starts_lost_nodes() && !self.is_listening(id) && !self.done.started.contains(&id);
+        let pending = controllers.filter(|&id| !self.is_restarted(id, setup) || is_lost(id));
         let is_leader = |id| self.controller(id).is_some_and(|state| state.is_leader);
         let Some(node) = self.next_node(pending, |_| true, is_leader) else {
             return Ok(Decision::Finish);
@@ -200,10 +234,13 @@ impl Situation<'_> {
             }
             Part::Start => {
                 self.are_closed("controller", &[node])?;
-                Ok(Decision::Execute(
-                    Action::Start(vec![setup.launch(node)]),
-                    Vec::new(),
-                ))
+                // In a repair, it may be on a new host.
+                let action = if self.history.is_repairing() && !self.done.joined.contains(&node) {
+                    Action::Run(Task::Join, vec![node])
+                } else {
+                    Action::Start(vec![setup.launch(node)])
+                };
+                Ok(Decision::Execute(action, Vec::new()))
             }
             Part::Await => {
                 self.is_controller_ready(node)?;
@@ -234,8 +271,21 @@ impl Situation<'_> {
         self.are_not_booting(&[node])
     }
 
+    /// Returns true if a step that restarts the nodes with `setup` has nothing left to do for `node`.
     pub(super) fn is_restarted(&self, node: NodeId, setup: Setup) -> bool {
-        self.history.has_launch(node, setup) && self.history.process(node) == Process::Ready
+        let history = self.history;
+        let is_ahead = |launch: &Launch| launch.stage.mode() > setup.stage.mode();
+        let has_setup = match history.goal() {
+            Goal::Migrate if history.outdated.contains(&node) => false,
+            Goal::Migrate if history.launches.get(&node).is_some_and(is_ahead) => true,
+            Goal::RollBack
+                if setup.stage.mode() == BrokerMode::Zookeeper && history.attempt.written.contains(&node) =>
+            {
+                false
+            }
+            _ => history.has_launch(node, setup),
+        };
+        has_setup && history.process(node) == Process::Ready
     }
 
     /// Returns the node to restart: the one that this run is restarting, then one that is down, then one that an

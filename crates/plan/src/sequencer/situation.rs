@@ -42,6 +42,8 @@ pub(super) struct Done {
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
     /// The nodes whose settings were checked after their start.
     pub(super) checked: BTreeSet<NodeId>,
+    /// The controllers on which [`Task::Join`] has run.
+    pub(super) joined: BTreeSet<NodeId>,
     pub(super) has_ordered: bool,
 }
 
@@ -64,25 +66,28 @@ pub(super) struct Situation<'a> {
 }
 
 impl Situation<'_> {
-    /// Returns when a run can begin. `interrupted_at` is the start of the run, if an action is in doubt.
-    pub(super) fn can_begin(&self, interrupted_at: Option<Timestamp>) -> Gate {
-        let has_settled = interrupted_at.is_none_or(|since| self.has_passed(LATE_EFFECT_PERIOD, since));
-        require(has_settled, || {
+    /// Opens when an action that was in doubt at the time `since` can no longer take effect.
+    pub(super) fn has_settled(&self, since: Timestamp) -> Gate {
+        require(self.has_passed(LATE_EFFECT_PERIOD, since), || {
             "the last action did not report success, and may still take effect".to_owned()
-        })?;
+        })
+    }
+
+    /// Opens when the observation can show a mismatch.
+    pub(super) fn can_begin(&self) -> Gate {
         let attempt = &self.history.attempt;
         if self.history.is_past_rollback() {
             // ZooKeeper may be gone, and the only controller may be the node that has to be started.
-            return Ok(());
+            return match self.history.step() {
+                Some(_) => Ok(()),
+                None => self.controllers().and(self.health()).map(drop),
+            };
         }
         // ZooKeeper does not show whether a migration was finalized.
         if attempt.has_requested_finalize && !self.history.has_begun_to_roll_back() {
             self.controllers()?;
         }
-        if self.has_nothing_to_roll_back() {
-            self.health()?;
-        }
-        self.phase().map(drop)
+        self.phase().and(self.health()).map(drop)
     }
 
     pub(super) fn decide(&self, step: Step) -> Gate<Decision> {
@@ -171,11 +176,6 @@ impl Situation<'_> {
 
     pub(super) fn is_rollback(&self) -> bool {
         self.history.goal() == Goal::RollBack
-    }
-
-    /// Returns true in a rollback whose journal records no change.
-    pub(super) fn has_nothing_to_roll_back(&self) -> bool {
-        self.is_rollback() && self.history.procedure().steps.is_empty()
     }
 
     /// Returns true if a node that is not up has had enough time since an earlier run started it.

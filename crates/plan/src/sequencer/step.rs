@@ -1,5 +1,6 @@
 //! The steps of both methods and of their rollbacks. The sequencer runs these lists, and the runbook prints them.
 
+use kraft_bridge_health::BrokerMode;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -56,7 +57,7 @@ pub(crate) struct Changes {
     pub(crate) has_stopped_brokers: bool,
     /// A broker was started in migration mode, so the controllers may have taken over.
     pub(crate) has_migration_brokers: bool,
-    /// A broker was last started in KRaft mode.
+    /// A broker is in KRaft mode, or has otherwise left migration mode during dual write.
     pub(crate) has_kraft_brokers: bool,
     /// A controller was started.
     pub(crate) has_controllers: bool,
@@ -84,13 +85,14 @@ impl Group {
 impl Setup {
     pub(crate) const ORIGINAL: Setup = Setup::new(Program::KafkaOld, Stage::Original);
     pub(super) const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
+    pub(super) const MIGRATION_CONTROLLER: Setup = Setup::new(Program::KraftBridge, Stage::Migration);
 
     const fn new(program: Program, stage: Stage) -> Setup {
         Setup { program, stage }
     }
 
     /// Returns the setup of a broker during an online migration.
-    fn online_broker(manifest: &Manifest, stage: Stage) -> Setup {
+    pub(super) fn online_broker(manifest: &Manifest, stage: Stage) -> Setup {
         if manifest.upgrades_brokers {
             Setup::new(Program::KafkaBridge, stage)
         } else {
@@ -98,7 +100,7 @@ impl Setup {
         }
     }
 
-    fn final_controller(manifest: &Manifest) -> Setup {
+    pub(super) fn final_controller(manifest: &Manifest) -> Setup {
         if manifest.keeps_controllers {
             Setup::new(Program::KraftBridge, Stage::Final)
         } else {
@@ -109,6 +111,23 @@ impl Setup {
     pub(crate) fn launch(self, node: NodeId) -> Launch {
         let Setup { program, stage } = self;
         Launch { node, program, stage }
+    }
+}
+
+impl From<&Launch> for Setup {
+    fn from(launch: &Launch) -> Setup {
+        Setup::new(launch.program, launch.stage)
+    }
+}
+
+impl Stage {
+    /// Returns the mode of a broker in this stage.
+    pub(crate) fn mode(self) -> BrokerMode {
+        match self {
+            Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => BrokerMode::Zookeeper,
+            Stage::Migration => BrokerMode::Migration,
+            Stage::Kraft | Stage::Final => BrokerMode::Kraft,
+        }
     }
 }
 
@@ -167,7 +186,7 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
 fn online_steps(manifest: &Manifest) -> Vec<Step> {
     vec![
         Step::Run(Task::Format, Group::Controllers),
-        Step::StartControllers(Setup::new(Program::KraftBridge, Stage::Migration)),
+        Step::StartControllers(Setup::MIGRATION_CONTROLLER),
         Step::Await(Condition::Shadow),
         Step::Cluster(Operation::CheckShadow),
         Step::Cluster(Operation::VerifyMetadata),

@@ -6,7 +6,7 @@
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
-use super::cluster::{Cluster, Process, mode};
+use super::cluster::{Cluster, Process};
 use crate::sequencer::{Action, Ending, Launch, Operation, Task};
 use crate::{Method, Node, Program, Stage};
 
@@ -30,6 +30,8 @@ pub(super) enum Violation {
     /// A directory was written, or ZooKeeper was captured, while a process was running.
     RunningProcess,
     LostMajority,
+    /// A controller was started at an address that a running broker does not have.
+    UnknownAddress,
     /// A node was started with another setting than it last ran with.
     LostSetting,
     /// The point of no return was passed without a confirmation.
@@ -65,6 +67,7 @@ impl Cluster {
     }
 
     pub(super) fn apply(&mut self, action: &Action, context: &Context) -> Result<(), String> {
+        self.reach_hosts(&action.nodes())?;
         match action {
             Action::Stop(nodes) => nodes.iter().for_each(|&node| self.stop(node, context)),
             Action::Start(launches) => launches.iter().for_each(|&launch| self.start(launch)),
@@ -95,7 +98,7 @@ impl Cluster {
                 .iter()
                 .any(|warning| warning.contains("no majority"));
         let is_needed = self.processes.values().any(|process| {
-            self.is_broker(process.launch.node) && mode(process.launch.stage) != BrokerMode::Zookeeper
+            self.is_broker(process.launch.node) && process.launch.stage.mode() != BrokerMode::Zookeeper
         });
         let has_lost_majority = is_voter && had_majority && !self.has_majority();
         self.check(
@@ -105,7 +108,7 @@ impl Cluster {
     }
 
     fn check_partitions(&mut self, broker: NodeId, context: &Context) {
-        let is_online = self.manifest.method == Method::Online;
+        let is_online = self.manifest.method == Method::Online || self.phase == Phase::Finalized;
         let is_gated = is_online && !context.down.contains(&broker);
         for partition in self.partitions.clone() {
             let in_sync = partition.isr.iter().filter(|&&id| self.is_serving(id)).count();
@@ -121,7 +124,8 @@ impl Cluster {
                 self.check(is_named, Violation::MissingWarning);
             }
             // An interrupted restart is repeated, and a rollback does not wait for it.
-            let is_behind = |id: &NodeId| *id != broker && !partition.isr.contains(id);
+            let is_behind =
+                |id: &NodeId| *id != broker && !partition.isr.contains(id) && !self.changes.has_touched(*id);
             let has_overlap = !context.is_rollback && partition.replicas.iter().any(is_behind);
             self.check(!is_gated || !has_overlap, Violation::OverlappingRestart);
         }
@@ -148,9 +152,10 @@ impl Cluster {
         let Launch { node, stage, .. } = launch;
         self.check(!self.processes.contains_key(&node), Violation::DoubleStart);
         self.check_start_in_revert(launch);
+        self.check_addresses(node);
         self.check(self.settings.is_kept(launch), Violation::LostSetting);
         let is_prepared = self.prepared.contains(&node);
-        match (self.is_broker(node), mode(stage), self.manifest.method) {
+        match (self.is_broker(node), stage.mode(), self.manifest.method) {
             (false, ..) => self.check(is_prepared, Violation::UnpreparedStart),
             (true, BrokerMode::Zookeeper, _) if self.revert.has_tree => {}
             (true, BrokerMode::Zookeeper, _) => {
@@ -180,7 +185,7 @@ impl Cluster {
         if self.broken == Some((launch.node, launch.stage)) {
             return;
         }
-        self.has_valid_capture &= mode(launch.stage) != BrokerMode::Zookeeper;
+        self.has_valid_capture &= launch.stage.mode() != BrokerMode::Zookeeper;
         self.revert.boot(launch);
         let recovery_ms = self.recovery_ms.remove(&launch.node).unwrap_or(0);
         let listens_at = self.now + recovery_ms + self.rng.i64(100..2000);
@@ -203,8 +208,26 @@ impl Cluster {
                     self.prepared.insert(node);
                 }
                 self.written.insert(node);
+                if task == Task::Format {
+                    self.check(
+                        !matches!(self.phase, Phase::DualWrite | Phase::Finalized),
+                        Violation::WrongPhase,
+                    );
+                    self.phase = Phase::Zookeeper;
+                }
+            }
+            Task::Join => {
+                self.check(
+                    self.prepared.contains(&node) || self.leader.is_some(),
+                    Violation::LostMajority,
+                );
+                self.prepared.insert(node);
             }
             Task::Undo => {
+                self.check(
+                    !matches!(self.phase, Phase::DualWrite | Phase::Finalized),
+                    Violation::WrongPhase,
+                );
                 self.prepared.remove(&node);
                 self.written.remove(&node);
                 if !self.is_broker(node) && self.manifest.method == Method::Online {
@@ -231,7 +254,9 @@ impl Cluster {
                 self.prepared.clear();
             }
             (Operation::CheckFinalize | Operation::Finalize, Phase::DualWrite)
-                if self.now < self.parity_at || !self.are_all_brokers_in(BrokerMode::Kraft) =>
+                if self.now < self.parity_at
+                    || !self.are_all_brokers_in(BrokerMode::Kraft)
+                    || self.has_fenced_broker() =>
             {
                 return Err("parity is not confirmed, or a broker is not in KRaft mode".to_owned());
             }
@@ -250,6 +275,10 @@ impl Cluster {
                 );
                 self.phase = Phase::RolledBack;
             }
+            (Operation::Unregister, _) => self
+                .changes
+                .registered
+                .retain(|id| !self.manifest.removed_brokers.contains(id)),
             (Operation::UpgradeFeatures, _) => self.has_new_features = true,
             _ => {}
         }
@@ -289,13 +318,17 @@ impl Cluster {
                 };
                 self.manifest.nodes.iter().all(is_reverted)
                     && self.are_all_brokers_in(BrokerMode::Zookeeper)
-                    && self.phase == Phase::Zookeeper
-                    && self.written.is_empty()
+                    && (self.phase == Phase::Zookeeper
+                        || (matches!(self.phase, Phase::Shadow | Phase::RolledBack)
+                            && self.changes.has_lost_journal))
+                    && (self.written.is_empty() || self.changes.has_lost_journal)
             }
             Ending::Reverted { release } => self.is_reverted(*release),
             Ending::RevertUndone => self.is_undone(),
             Ending::Checked | Ending::Paused | Ending::Failed { .. } => true,
         };
-        self.check(is_true, Violation::FalseSuccess);
+        // A session hides a crash for some seconds.
+        let is_recent = self.changes.changed_at.is_some_and(|at| self.now < at + 4000);
+        self.check(is_true || is_recent, Violation::FalseSuccess);
     }
 }

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth, Phase};
 use kraft_bridge_protocol::NodeId;
 
-use super::Scenario;
 use super::actions::Violation;
+use super::change::ChangeModel;
 use super::revert::RevertModel;
 use super::settings::SettingsModel;
+use super::{CONTROLLERS, Scenario};
 use crate::sequencer::step::{Group, Setup};
 use crate::sequencer::{ControllerState, Launch, MigrationState, Observation, Scope};
 use crate::{Manifest, Method, Program, Stage};
@@ -80,18 +81,11 @@ pub(super) struct Cluster {
     pub(super) unreachable: BTreeSet<NodeId>,
     /// True if a closed port is unreachable, like that of a stopped container.
     pub(super) hides_closed_ports: bool,
+    pub(super) changes: ChangeModel,
     pub(super) revert: RevertModel,
     pub(super) settings: SettingsModel,
     /// The first invariant that was violated.
     pub(super) violation: Option<Violation>,
-}
-
-pub(super) fn mode(stage: Stage) -> BrokerMode {
-    match stage {
-        Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => BrokerMode::Zookeeper,
-        Stage::Migration => BrokerMode::Migration,
-        Stage::Kraft | Stage::Final => BrokerMode::Kraft,
-    }
 }
 
 impl Cluster {
@@ -133,6 +127,7 @@ impl Cluster {
             recovery_ms: BTreeMap::new(),
             unreachable: BTreeSet::new(),
             hides_closed_ports: false,
+            changes: ChangeModel::default(),
             revert: RevertModel::default(),
             settings: SettingsModel::default(),
             violation: None,
@@ -142,7 +137,7 @@ impl Cluster {
     }
 
     pub(super) fn is_broker(&self, id: NodeId) -> bool {
-        self.manifest.node(id).is_some_and(|node| node.broker.is_some())
+        id.0 < CONTROLLERS[0]
     }
 
     pub(super) fn is_listening(&self, id: NodeId) -> bool {
@@ -192,8 +187,9 @@ impl Cluster {
         booted.retain(|process| self.can_register(process));
         booted.sort_by_key(|process| process.registers_at);
         for Process { launch, .. } in booted {
-            let (mode, expires_at) = (mode(launch.stage), None);
+            let (mode, expires_at) = (launch.stage.mode(), None);
             self.sessions.insert(launch.node, Session { mode, expires_at });
+            self.changes.registered.insert(launch.node);
             if self.manifest.method == Method::Offline && mode == BrokerMode::Kraft {
                 self.phase = Phase::Finalized;
             }
@@ -202,10 +198,7 @@ impl Cluster {
                 self.update_partitions();
             }
         }
-        if self.phase == Phase::Shadow
-            && self.leader.is_some()
-            && self.are_all_brokers_in(BrokerMode::Migration)
-        {
+        if self.phase == Phase::Shadow && self.leader.is_some() && self.can_take_over() {
             self.phase = Phase::DualWrite;
             self.parity_at = now + self.rng.i64(0..3000);
         }
@@ -243,7 +236,8 @@ impl Cluster {
         is_booted
             && !self.sessions.contains_key(&node)
             && self.is_broker(node)
-            && (mode(stage) != BrokerMode::Kraft || self.leader.is_some())
+            && !self.rejects(stage)
+            && (stage.mode() != BrokerMode::Kraft || self.leader.is_some())
     }
 
     fn update_partitions(&mut self) {
@@ -283,11 +277,27 @@ impl Cluster {
             (None, Phase::DualWrite | Phase::Finalized) => None,
             (None, _) => Some(Phase::Zookeeper),
         };
-        let broker = |session: &Session| LiveBroker {
+        let broker = |id: &NodeId, mode| LiveBroker {
             host: String::new(),
-            mode: session.mode,
-            version: self.revert.reported_version.map(str::to_owned),
+            mode,
+            version: self
+                .revert
+                .reported_version
+                .map(str::to_owned)
+                .or(self.version(*id)),
         };
+        let has_znode = |Launch { node, stage, .. }: &Launch| {
+            let is_booted = self.is_serving(*node) || (self.is_listening(*node) && self.rejects(*stage));
+            self.is_broker(*node) && stage.mode() != BrokerMode::Kraft && is_booted
+        };
+        let with_znode = self
+            .processes
+            .values()
+            .map(|process| process.launch)
+            .filter(has_znode);
+        let zookeeper_processes =
+            BTreeMap::from_iter(with_znode.map(|it| (it.node, broker(&it.node, it.stage.mode()))));
+        let is_in_log = matches!(phase, Some(Phase::DualWrite | Phase::Finalized));
         let controller = |id: NodeId| {
             let process = self.processes.get(&id).filter(|_| self.is_listening(id));
             let is_leader = self.leader == Some(id);
@@ -307,7 +317,9 @@ impl Cluster {
             .controllers()
             .map(|node| (node.id, controller(node.id)));
         let is_unreachable = |id: &NodeId| {
-            self.unreachable.contains(id) || (self.hides_closed_ports && !self.is_listening(*id))
+            self.unreachable.contains(id)
+                || self.changes.dead.contains(id)
+                || (self.hides_closed_ports && !self.is_listening(*id))
         };
         let (unreachable, reachable): (BTreeSet<NodeId>, _) = Group::All
             .ids(&self.manifest)
@@ -321,14 +333,23 @@ impl Cluster {
                 .filter(|&id| self.is_listening(id))
                 .collect(),
             unreachable,
-            zookeeper_brokers: (self.phase != Phase::Finalized)
-                .then(|| in_zookeeper.map(|(id, _)| *id).collect()),
+            zookeeper_brokers: (self.phase != Phase::Finalized || !zookeeper_processes.is_empty()).then(
+                || {
+                    in_zookeeper
+                        .map(|(id, _)| id)
+                        .chain(zookeeper_processes.keys())
+                        .copied()
+                        .collect()
+                },
+            ),
+            zookeeper_processes,
+            registered_brokers: is_in_log.then(|| self.changes.registered.clone()),
             zookeeper_controller: self.zookeeper_controller,
             health: phase.map(|_| ClusterHealth {
                 brokers: self
                     .sessions
                     .iter()
-                    .map(|(id, session)| (*id, broker(session)))
+                    .map(|(id, session)| (*id, broker(id, session.mode)))
                     .collect(),
                 partitions: (scope == Scope::Partitions).then(|| self.partitions.clone()),
             }),

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::Timestamp;
 
 use super::Scenario;
 use super::actions::{Context, Violation};
+use super::change::Change;
 use super::cluster::{Cluster, Process};
 use crate::Program;
 use crate::restart::RestartPoint;
@@ -14,7 +15,7 @@ use crate::sequencer::situation::LATE_EFFECT_PERIOD;
 use crate::sequencer::step::Group;
 use crate::sequencer::{
     Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Pace, Progress,
-    Rejection, RevertTask, Scope, Sequencer, Task,
+    Rejection, RevertTask, Scope, Sequencer, Task, catch_up,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -68,6 +69,8 @@ pub(super) struct Driver {
     /// Faults by the number of the action, from 0.
     pub(super) faults: BTreeMap<usize, Fault>,
     pub(super) actions: usize,
+    /// Changes of the cluster, each after this number of actions.
+    pub(super) changes: Vec<(usize, Change)>,
     pub(super) mutant: Mutant,
     /// The point at which the check of the transactions reverses the brokers, and starts them one at a time.
     pub(super) reorders_at: Option<RestartPoint>,
@@ -101,6 +104,7 @@ impl Driver {
             kill_before: None,
             faults: BTreeMap::new(),
             actions: 0,
+            changes: Vec::new(),
             mutant: Mutant::default(),
             reorders_at: None,
             answer: true,
@@ -150,10 +154,21 @@ impl Driver {
             timeout,
             ..self.options
         };
-        let mut sequencer = Sequencer::new(&self.cluster.manifest, &self.journal, goal, options)?
-            .with_pace(self.pace.clone())?;
+        let (manifest, mut journal) = (&self.cluster.manifest, self.journal.clone());
+        let (seen, outdated) = (self.cluster.observe(Scope::Nodes), self.cluster.outdated());
+        journal.extend(catch_up(
+            manifest,
+            &journal,
+            &seen,
+            outdated,
+            Timestamp(self.cluster.now),
+        )?);
+        let mut sequencer =
+            Sequencer::new(manifest, &journal, goal, options)?.with_pace(self.pace.clone())?;
         if self.is_dry_run {
             sequencer = sequencer.dry_run();
+        } else {
+            self.journal = journal;
         }
         self.has_injected_fault = false;
         self.context = Context {
@@ -194,6 +209,7 @@ impl Driver {
                 input = self.perform(effect, goal);
                 if takes_time {
                     self.maybe_change_setting();
+                    self.maybe_change_cluster();
                 }
             }
         }
@@ -214,8 +230,9 @@ impl Driver {
             Effect::Report(_) | Effect::Exit(_) => {}
             Effect::Observe(scope) => return Some(Input::Observed(self.observe(scope))),
             Effect::FindProcesses(mut nodes) => {
+                let reached = self.cluster.reach_hosts(&nodes);
                 nodes.retain(|node| self.cluster.processes.contains_key(node));
-                return Some(Input::Found(Ok(nodes)));
+                return Some(Input::Found(reached.map(|()| nodes)));
             }
             Effect::Execute(Action::Cluster(Operation::CheckTransactions(point)))
                 if self.reorders_at == Some(point) =>
@@ -226,6 +243,9 @@ impl Driver {
             Effect::Execute(action) => return self.execute(action).map(Input::Executed),
             Effect::Check(Check::Settings(restarts)) => {
                 return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
+            }
+            Effect::Check(Check::Unstarted) => {
+                return Some(Input::Executed(self.cluster.check_unstarted(goal)));
             }
             Effect::Check(Check::Programs(programs)) => {
                 let is_missing = programs
@@ -274,7 +294,10 @@ impl Driver {
                 .health
                 .iter_mut()
                 .for_each(|health| health.partitions = None),
-            2 => (observation.zookeeper_brokers, observation.zookeeper_controller) = (None, None),
+            2 => {
+                (observation.zookeeper_brokers, observation.zookeeper_controller) = (None, None);
+                observation.zookeeper_processes.clear();
+            }
             3 => (observation.controllers, observation.migration) = (None, None),
             4 => observation.migration = None,
             5 => {

@@ -73,7 +73,7 @@ fn dry_run_agrees_with_the_real_run_from_every_point() {
 }
 
 #[test]
-fn dead_node_fails_the_dry_run_and_prevents_the_confirmation() {
+fn dead_node_fails_the_dry_run_and_is_started_before_the_confirmation() {
     for (method, node) in [
         (Method::Online, 2),
         (Method::Online, 3001),
@@ -82,8 +82,16 @@ fn dead_node_fails_the_dry_run_and_prevents_the_confirmation() {
         let mut driver = Driver::paused(&Scenario::standard(method));
         driver.cluster.kill(NodeId(node));
         assert!(driver.dry().fail(Goal::Migrate).1);
-        assert!(driver.fail(Goal::Migrate).1);
-        assert!(!driver.transcript().contains("confirm"));
+        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        let transcript = driver.transcript();
+        assert!(
+            transcript
+                .split_once("confirm")
+                .unwrap()
+                .0
+                .contains(&format!("start {node}")),
+            "{transcript}"
+        );
     }
 }
 

@@ -37,7 +37,7 @@ fn without(journal: &[Entry], ids: &[&str], records_steps: bool) -> Vec<Entry> {
 fn remaining(manifest: &Manifest, journal: &[Entry], goal: Goal) -> Vec<String> {
     Sequencer::new(manifest, journal, goal, Options::default())
         .unwrap()
-        .remaining()
+        .planned()
 }
 
 #[test]

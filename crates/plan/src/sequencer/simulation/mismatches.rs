@@ -3,9 +3,11 @@
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
-use super::Scenario;
 use super::cluster::Session;
 use super::driver::{Driver, Fault};
+use super::dry_runs::REVERT;
+use super::procedures::migrated;
+use super::{CONTROLLERS, Scenario};
 use crate::sequencer::step::Setup;
 use crate::sequencer::{Effect, Ending, Goal, Launch, Rejection, position};
 use crate::{Method, Program, Stage};
@@ -42,22 +44,16 @@ fn other_clusters_are_rejected() {
 
     let mut migrating = Driver::paused(&Scenario::standard(Method::Online));
     migrating.journal.clear();
-    assert_rejected(
-        &mut migrating,
-        Goal::Migrate,
-        "this plan has started no controller",
-    );
+    migrating.cluster.manifest.method = Method::Offline;
+    assert_rejected(&mut migrating, Goal::Migrate, "with another method");
 }
 
 #[test]
-fn manual_finalization_is_rejected_for_both_goals() {
+fn manual_finalization_can_only_be_completed() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Online));
     driver.cluster.phase = Phase::Finalized;
-    let journal = driver.journal.clone();
-    for goal in [Goal::RollBack, Goal::Migrate] {
-        assert!(!assert_rejected(&mut driver, goal, "finalized without this plan"));
-    }
-    assert_eq!(driver.journal, journal);
+    assert_eq!(driver.run(Goal::RollBack), Err(Rejection::PastRollback));
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
 }
 
 #[test]
@@ -102,18 +98,14 @@ fn broker_in_kraft_mode_rules_out_an_offline_rollback() {
     let (node, program, stage) = (NodeId(2), Program::KafkaNew, Stage::Final);
     driver.cluster.boot(Launch { node, program, stage });
     driver.advance(60_000);
-    assert!(!assert_rejected(
-        &mut driver,
-        Goal::RollBack,
-        "started in KRaft mode without this plan"
-    ));
+    assert_eq!(driver.run(Goal::RollBack), Err(Rejection::PastRollback));
 }
 
 #[test]
 fn journal_rules_out_goals() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
     let mut rolling_back = driver.clone();
-    rolling_back.faults.insert(driver.actions, Fault::FailBefore);
+    rolling_back.faults.insert(driver.actions + 1, Fault::FailBefore);
     rolling_back.fail(Goal::RollBack);
     assert_eq!(
         rolling_back.run(Goal::Migrate),
@@ -151,7 +143,7 @@ fn broker_with_a_lost_replica_is_not_started_automatically() {
 }
 
 #[test]
-fn rollback_without_a_journal_succeeds_only_on_an_unchanged_cluster() {
+fn rollback_without_a_journal_reverts_what_the_cluster_shows() {
     for scenario in [Method::Offline, Method::Online].map(Scenario::standard) {
         assert_eq!(
             Driver::new(&scenario, 1).finish(Goal::RollBack),
@@ -159,7 +151,23 @@ fn rollback_without_a_journal_succeeds_only_on_an_unchanged_cluster() {
         );
         let mut driver = Driver::paused(&scenario);
         driver.journal.clear();
-        assert_rejected(&mut driver.dry(), Goal::RollBack, "`state` was lost");
-        assert_rejected(&mut driver, Goal::RollBack, "`state` was lost");
+        assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
     }
+}
+
+#[test]
+fn rollback_without_a_journal_first_starts_the_replica_that_stopped_last() {
+    let mut driver = Driver::paused(&Scenario::unclean(&CONTROLLERS, &[1, 2, 3]));
+    driver.journal.clear();
+    assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
+    assert!(driver.transcript().contains("start 1,"));
+}
+
+#[test]
+fn complete_journal_is_no_proof_of_success() {
+    let mut driver = migrated(&Scenario::standard(Method::Online));
+    let journal = driver.journal.clone();
+    driver.finish(REVERT);
+    driver.journal = journal;
+    assert_rejected(&mut driver, Goal::Migrate, "if the cluster was reverted");
 }

@@ -1,9 +1,12 @@
 //! Runs the sequencer against a model of a cluster, with a seeded RNG and a virtual clock.
 //!
 //! `cluster` is the model, `actions` applies actions to it and checks the invariants, and `driver` plays
-//! `apply` and its operator, and injects the faults. `revert` adds the model of a revert.
+//! `apply` and its operator, and injects the faults. `revert` adds the model of a revert, and `change`
+//! that of a cluster that changes.
 
 mod actions;
+mod change;
+mod changes;
 mod cluster;
 mod driver;
 mod dry_runs;

@@ -19,7 +19,7 @@ fn online() -> Driver {
 }
 
 impl Driver {
-    fn position(&self) -> Position {
+    pub(super) fn position(&self) -> Position {
         position(&self.cluster.manifest, &self.journal).unwrap()
     }
 

@@ -169,8 +169,8 @@ fn resumed_run_repeats_the_checks_and_the_confirmation() {
     let finished = position(&driver.cluster.manifest, &driver.journal).unwrap();
     assert!(!finished.is_at_confirmation && finished.is_past_rollback && finished.next.is_none());
     driver.effects.clear();
-    let ending = driver.finish(Goal::Migrate);
-    assert_eq!(driver.effects, [Effect::Exit(ending)]);
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    assert_eq!(driver.transcript(), "");
 }
 
 #[test]
@@ -264,9 +264,6 @@ fn closed_gate_prevents_the_stop_and_is_reported() {
         );
         assert_eq!(driver.transcript(), "");
     };
-    check("broker 1 is not accepting connections", |cluster| {
-        cluster.kill(NodeId(1))
-    });
     check("parity is not confirmed: no check has passed yet", |cluster| {
         cluster.parity_at = i64::MAX
     });

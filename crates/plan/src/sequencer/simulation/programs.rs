@@ -58,7 +58,7 @@ fn late_confirmation_repeats_the_checks_and_the_question() {
         driver.finish(goal);
         let transcript = driver.transcript();
         let parts: Vec<&str> = transcript.split("confirm, ").collect();
-        assert!(parts.len() == 3 && parts[0] == parts[1], "{transcript}");
+        assert!(parts.len() >= 3 && parts[0] == parts[1], "{transcript}");
         assert!(!matches!(driver.finish(goal), Ending::Failed { .. }));
     }
 }

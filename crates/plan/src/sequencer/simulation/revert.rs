@@ -7,7 +7,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
-use super::cluster::{Cluster, mode};
+use super::cluster::Cluster;
 use crate::sequencer::step::Group;
 use crate::sequencer::{Launch, RevertOperation, RevertTask};
 
@@ -27,7 +27,7 @@ pub(super) struct RevertModel {
     /// The brokers whose directories are valid for ZooKeeper mode only.
     reverted: BTreeSet<NodeId>,
     /// True once a broker was started on a reverted directory.
-    has_old_broker: bool,
+    pub(super) has_old_broker: bool,
     is_verified: bool,
     set_aside: BTreeSet<NodeId>,
     /// The last launch of each node in KRaft mode.
@@ -38,7 +38,7 @@ pub(super) struct RevertModel {
 
 impl RevertModel {
     pub(super) fn boot(&mut self, launch: Launch) {
-        if mode(launch.stage) == BrokerMode::Zookeeper {
+        if launch.stage.mode() == BrokerMode::Zookeeper {
             self.has_old_broker |= self.reverted.contains(&launch.node);
         } else {
             self.exported.remove(&launch.node);
@@ -59,7 +59,7 @@ impl Cluster {
 
     pub(super) fn check_start_in_revert(&mut self, launch: Launch) {
         let revert = self.revert.clone();
-        if mode(launch.stage) != BrokerMode::Zookeeper {
+        if launch.stage.mode() != BrokerMode::Zookeeper {
             self.check(
                 !revert.has_tree && revert.reverted.is_empty(),
                 Violation::UnpreparedStart,

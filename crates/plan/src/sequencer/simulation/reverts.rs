@@ -64,6 +64,7 @@ fn complete(driver: &mut Driver, mut goal: Goal, recovery: Goal) -> Option<Endin
             Ok(Some(ending @ (Ending::Reverted { .. } | Ending::RevertUndone))) => return Some(ending),
             Err(Rejection::NothingToUndo) => return None,
             Err(Rejection::PastUndo) => REVERT,
+            Ok(Some(Ending::Failed { problem, .. })) if problem == "a broker has run" => REVERT,
             Ok(None) => recovery,
             Ok(Some(Ending::Failed { .. })) if driver.has_injected_fault => recovery,
             other => panic!("{case}: {other:?} after {}", driver.transcript()),
@@ -223,7 +224,8 @@ fn observed_phase_decides_if_the_outcome_of_finalize_is_unknown() {
     after.faults.insert(before.actions, Fault::Orphan);
     assert_eq!(after.run(Goal::Migrate), Ok(None));
 
-    assert!(before.fail(REVERT).0.contains("kraft-bridge rollback"));
+    assert_eq!(before.run(REVERT), Err(Rejection::BeforeRevert));
+    after.advance(60_000);
     assert_eq!(after.finish(REVERT), REVERTED);
 }
 

@@ -1,26 +1,28 @@
 //! Turns decisions into effects: journal entries, progress, polling and timeouts.
 
+mod reconcile;
+
 use std::mem;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
+use self::reconcile::Reconciled;
 use super::comparisons::Compared;
 use super::gates::{Gate, Wait};
 use super::header::Header;
 use super::history::History;
 use super::journal::Event;
-use super::mismatch::{Mismatch, stale_capture};
+use super::mismatch::stale_capture;
 use super::pace::{Pace, Pacer};
 use super::preconditions::Preconditions;
 use super::situation::{Decision, Done, Situation, elapsed};
-use super::step::Step;
+use super::step::{Group, Step};
 use super::{
     Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
-    Scope, Task,
+    Remedy, Scope, Task,
 };
 use crate::{Manifest, Method};
 
@@ -64,16 +66,17 @@ pub struct Sequencer {
     is_dry_run: bool,
     /// Includes the beginning of this run, even while that is not recorded.
     history: History,
+    planned: Vec<Step>,
     /// False until the cluster was found to match. A run that is rejected leaves the goal unchanged.
     has_begun: bool,
-    /// The beginning of a rollback, until another entry follows. If its checks fail, the migration can continue.
-    deferred: Option<Entry>,
     /// True if the goal was reached before this run.
     is_complete: bool,
     /// True if the last action of an earlier run did not report success.
     was_interrupted: bool,
-    /// True for a revert that can begin only if the controllers report that the migration is finalized.
-    needs_finalized: bool,
+    /// True for a rollback or an undo after an attempt to start the brokers, until none is known to have run.
+    reverses_start: bool,
+    reconciled: Reconciled,
+    remedies: Vec<Remedy>,
     /// The index of the step at which this run last checked the programs.
     programs_checked_at: Option<usize>,
     /// True if producers may have started since the transactions were checked.
@@ -84,6 +87,7 @@ pub struct Sequencer {
     pending: Pending,
     done: Done,
     now: Timestamp,
+    began_at: Timestamp,
     /// The time at which the pending effect was returned.
     pending_since: Timestamp,
     /// The time of the last progress. The timeout counts from here.
@@ -111,7 +115,7 @@ impl Sequencer {
         check_goal(manifest, &history, goal)?;
         let is_complete = history.goal() == goal && history.step().is_none();
         let was_interrupted = history.in_doubt.is_some();
-        let needs_finalized = matches!(goal, Goal::Revert(_)) && history.is_finalize_in_doubt();
+        let reverses_start = matches!(goal, Goal::RollBack | Goal::UndoRevert) && history.is_start_in_doubt();
         if !is_complete {
             history.begin(manifest, goal, None);
         }
@@ -119,12 +123,14 @@ impl Sequencer {
             manifest: manifest.clone(),
             options,
             is_dry_run: false,
+            planned: history.remaining(),
             history,
             has_begun: false,
-            deferred: None,
             is_complete,
             was_interrupted,
-            needs_finalized,
+            reverses_start,
+            reconciled: Reconciled::default(),
+            remedies: Vec::new(),
             programs_checked_at: None,
             // A resumed revert repeats its check, unless it has already stopped brokers.
             are_transactions_stale: goal == Goal::Migrate,
@@ -137,6 +143,7 @@ impl Sequencer {
             pending: Pending::Begin,
             done: Done::default(),
             now: Timestamp(0),
+            began_at: Timestamp(0),
             pending_since: Timestamp(0),
             progress_at: Timestamp(0),
             step_since: None,
@@ -167,10 +174,17 @@ impl Sequencer {
         self.pacer.is_interrupted = true;
     }
 
-    /// Returns the titles of the steps that remain.
-    pub fn remaining(&self) -> Vec<String> {
-        let steps = self.history.remaining();
-        steps.iter().map(|step| step.title(&self.manifest)).collect()
+    /// Returns the titles of the steps that remained at the beginning, or when the cluster last required others.
+    pub fn planned(&self) -> Vec<String> {
+        self.planned
+            .iter()
+            .map(|step| step.title(&self.manifest))
+            .collect()
+    }
+
+    /// Returns the commands that can resolve a failure, according to the last observation.
+    pub fn remedies(&self) -> &[Remedy] {
+        &self.remedies
     }
 
     /// Handles an input at the wall-clock time `now`, and returns the effects to perform in order. The last
@@ -186,10 +200,12 @@ impl Sequencer {
             _ => {}
         }
         match (mem::replace(&mut self.pending, Pending::Exit), input) {
-            (Pending::Begin, Input::Begin) if self.is_complete => self.exit(),
+            (Pending::Begin, Input::Begin) if self.is_complete && self.history.revert.is_some() => {
+                self.exit()
+            }
             (Pending::Begin, Input::Begin) => {
-                self.progress_at = now;
-                self.proceed(self.preconditions.has_paused);
+                (self.began_at, self.progress_at) = (now, now);
+                self.proceed(self.preconditions.has_paused && !self.is_complete);
             }
             (Pending::Observe(scope), Input::Observed(observation)) => {
                 if let Err(wait) = self.advance(&observation) {
@@ -205,6 +221,7 @@ impl Sequencer {
             }
             (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
             (Pending::Check, Input::Executed(Ok(()))) => {
+                self.reverses_start = false;
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
@@ -226,12 +243,8 @@ impl Sequencer {
             self.effects.push(Effect::Exit(Ending::Paused));
             return Ok(());
         }
-        if let Some(mismatch) = self.mismatch(observation)? {
-            self.reject(mismatch);
+        if self.reconcile(observation)?.is_break() {
             return Ok(());
-        }
-        if !self.has_begun {
-            self.begin();
         }
         while let Some(step) = self.history.step() {
             if self.keep_pace(observation).is_break() {
@@ -251,6 +264,10 @@ impl Sequencer {
             if self.carry_out(step, decision, observation).is_break() {
                 return Ok(());
             }
+        }
+        if self.history.goal() == Goal::RollBack {
+            self.situation(observation)
+                .are_live(Group::Brokers.ids(&self.manifest))?;
         }
         self.exit();
         Ok(())
@@ -272,20 +289,6 @@ impl Sequencer {
         ControlFlow::Break(())
     }
 
-    /// Returns the reason why the run must not continue on this cluster. Before the run begins, waits until the
-    /// observation can show it.
-    fn mismatch(&self, observation: &Observation) -> Gate<Option<Mismatch>> {
-        let situation = self.situation(observation);
-        let mismatch = situation.mismatch();
-        if mismatch.is_some() || self.has_begun {
-            return Ok(mismatch);
-        }
-        situation.can_begin(self.was_interrupted.then_some(self.progress_at))?;
-        let is_too_early =
-            self.needs_finalized && situation.controllers().and(situation.phase())? != Phase::Finalized;
-        Ok(is_too_early.then(|| Mismatch::Other(Rejection::BeforeRevert.to_string())))
-    }
-
     /// Returns the next check that must pass before a decision is carried out.
     fn due_check(&mut self, observation: &Observation, decision: &Decision) -> Gate<Option<Check>> {
         match decision {
@@ -301,6 +304,7 @@ impl Sequencer {
                 let comparison = self.due_comparison(observation, Some(action));
                 let check = comparison.or_else(|| self.due_precondition(observation, action));
                 if check.is_none() && self.is_dry_run {
+                    self.situation(observation).are_hosts_reachable()?;
                     self.warn(self.situation(observation).later_gates()?);
                 }
                 Ok(check)
@@ -396,37 +400,28 @@ impl Sequencer {
 
     /// Records the beginning of this run, which continues at the first check since the last change.
     fn begin(&mut self) {
-        self.record(Event::Began(Header::new(
-            &self.manifest,
-            self.history.procedure(),
-        )));
+        if !self.is_complete {
+            self.record(Event::Began(Header::new(
+                &self.manifest,
+                self.history.procedure(),
+            )));
+        }
         self.has_begun = true;
         self.note_progress();
-    }
-
-    fn reject(&mut self, mismatch: Mismatch) {
-        let problem = match mismatch {
-            Mismatch::StaleCapture(brokers) => {
-                let problem = stale_capture(&brokers, self.history.attempt.is_past_rollback);
-                self.record(Event::CaptureInvalidated { brokers });
-                problem
-            }
-            Mismatch::PastRollback(problem) => {
-                self.history.attempt.is_past_rollback = true;
-                problem
-            }
-            Mismatch::Other(problem) => problem,
-        };
-        self.fail(problem);
     }
 
     fn announce(&mut self, step: Step) {
         if self.step_since.is_none() {
             self.step_since = Some(self.now);
+            let (title, total) = (step.title(&self.manifest), self.history.procedure().steps.len());
             self.report(Progress::Started {
-                number: self.history.procedure().next + 1,
-                total: self.history.procedure().steps.len(),
-                title: step.title(&self.manifest),
+                number: total.min(self.history.procedure().next + 1),
+                total,
+                title: if self.history.is_repairing() {
+                    format!("{title} (repair)")
+                } else {
+                    title
+                },
             });
         }
     }
@@ -442,6 +437,7 @@ impl Sequencer {
         if self.is_dry_run && !action.is_check() {
             return self.exit();
         }
+        self.reconciled.has_acted |= !action.is_check();
         self.record(Event::Executing {
             action: action.clone(),
         });
@@ -491,6 +487,7 @@ impl Sequencer {
                 .extend(launches.iter().map(|launch| launch.node)),
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
             Action::Run(Task::CheckPrepared, _) => self.preconditions.has_checked_brokers = true,
+            Action::Run(Task::Join, nodes) => self.done.joined.extend(nodes),
             Action::Run(..) | Action::Cluster(_) => {}
         }
         if matches!(self.history.step(), Some(Step::Run(..) | Step::Cluster(_))) {
@@ -498,8 +495,8 @@ impl Sequencer {
         }
         self.note_progress();
         match self.history.step() {
-            Some(_) => self.observe(Scope::Nodes),
-            None => self.exit(),
+            None if self.history.goal() != Goal::RollBack => self.exit(),
+            _ => self.observe(Scope::Nodes),
         }
     }
 
@@ -597,7 +594,11 @@ impl Sequencer {
         }
     }
 
-    fn observe(&mut self, scope: Scope) {
+    fn observe(&mut self, mut scope: Scope) {
+        if !self.has_begun && !self.manifest.removed_brokers.is_empty() {
+            // A failure recommends the reassignment if they still have replicas.
+            scope = Scope::Partitions;
+        }
         self.pending = Pending::Observe(scope);
         self.effects.push(Effect::Observe(scope));
     }
@@ -608,18 +609,8 @@ impl Sequencer {
             event,
         };
         self.history.apply(&self.manifest, &entry);
-        match entry.event {
-            _ if self.is_dry_run => {}
-            Event::Began(Header {
-                goal: Goal::RollBack, ..
-            }) if self.history.step().is_some() => self.deferred = Some(entry),
-            _ => self.effects.extend(
-                self.deferred
-                    .take()
-                    .into_iter()
-                    .chain([entry])
-                    .map(Effect::Record),
-            ),
+        if !self.is_dry_run {
+            self.effects.push(Effect::Record(entry));
         }
     }
 
@@ -632,7 +623,8 @@ impl Sequencer {
         self.effects.push(Effect::Exit(Ending::Failed {
             step: step.unwrap_or_else(|| "Check the state of the cluster".to_owned()),
             problem,
-            can_roll_back: !self.history.is_past_rollback(),
+            can_roll_back: !self.history.is_past_rollback() && !self.reverses_start,
+            remedies: self.remedies.clone(),
         }));
     }
 
@@ -656,7 +648,9 @@ fn check_goal(manifest: &Manifest, history: &History, goal: Goal) -> Result<(), 
     }
     let attempt = &history.attempt;
     match (history.goal(), goal, &attempt.invalidated_by) {
-        (_, Goal::RollBack, _) if attempt.is_past_rollback => return Err(Rejection::PastRollback),
+        (_, Goal::RollBack, _) if attempt.is_past_rollback && !attempt.is_start_in_doubt => {
+            return Err(Rejection::PastRollback);
+        }
         (_, Goal::RollBack, _) => return Ok(()),
         (Goal::RollBack, _, _) if history.step().is_some() => return Err(Rejection::RollbackInProgress),
         (Goal::Migrate, _, Some(brokers)) => {

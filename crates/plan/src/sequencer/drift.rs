@@ -1,0 +1,112 @@
+//! Derives the setup that each node really runs, which can differ from its last launch in the journal.
+
+use kraft_bridge_health::{BrokerMode, LiveBroker, Phase};
+use kraft_bridge_metadata::version::release_line;
+use kraft_bridge_protocol::NodeId;
+
+use super::history::History;
+use super::step::Setup;
+use super::{Launch, Observation};
+use crate::{Manifest, Method, Node, Stage};
+
+/// A journal and an observation to compare.
+pub(super) struct Drift<'a> {
+    pub(super) manifest: &'a Manifest,
+    pub(super) history: &'a History,
+    pub(super) observation: &'a Observation,
+}
+
+impl Drift<'_> {
+    /// Returns the launches that the observation shows and the journal does not.
+    pub(super) fn launches(&self) -> Vec<Launch> {
+        let changed = |node: &Node| {
+            let setup = self.setup(node)?;
+            (!self.history.has_launch(node.id, setup)).then(|| setup.launch(node.id))
+        };
+        self.manifest.nodes.iter().filter_map(changed).collect()
+    }
+
+    /// Returns the setup that a node runs; `None` if it is down, or if the observation is incomplete.
+    pub(super) fn setup(&self, node: &Node) -> Option<Setup> {
+        let (manifest, seen) = (self.manifest, self.observation);
+        let is_finalized = seen.phase? == Phase::Finalized;
+        if !seen.listening.contains(&node.id) || (manifest.method == Method::Offline && !is_finalized) {
+            return None;
+        }
+        if node.broker.is_none() {
+            return self.controller_setup(node.id, is_finalized);
+        }
+        // A znode can outlive its broker, and a broker that the controllers reject has only a znode.
+        let live = seen.health.as_ref()?.brokers.get(&node.id);
+        let in_kraft_mode = live.filter(|broker| broker.mode == BrokerMode::Kraft);
+        let broker = in_kraft_mode.or(seen.zookeeper_processes.get(&node.id))?;
+        match (manifest.method, broker.mode) {
+            (Method::Offline, mode) => (mode == BrokerMode::Kraft).then_some(Setup::FINAL),
+            (_, BrokerMode::Zookeeper) => Some(self.zookeeper_setup(node.id, broker)),
+            (_, BrokerMode::Migration) => Some(Setup::online_broker(manifest, Stage::Migration)),
+            (_, BrokerMode::Kraft) if is_finalized && self.is_final(node.id, broker) => Some(Setup::FINAL),
+            (_, BrokerMode::Kraft) => Some(Setup::online_broker(manifest, Stage::Kraft)),
+        }
+    }
+
+    fn controller_setup(&self, node: NodeId, is_finalized: bool) -> Option<Setup> {
+        let is_kraft_bridge = self
+            .observation
+            .controllers
+            .as_ref()?
+            .get(&node)?
+            .is_kraft_bridge?;
+        let last = Setup::final_controller(self.manifest);
+        match (is_kraft_bridge, self.manifest.keeps_controllers) {
+            (false, false) if is_finalized => Some(last),
+            (true, true) if self.history.has_launch(node, last) => Some(last),
+            (true, _) if self.manifest.method == Method::Online => Some(Setup::MIGRATION_CONTROLLER),
+            _ => None,
+        }
+    }
+
+    fn zookeeper_setup(&self, node: NodeId, broker: &LiveBroker) -> Setup {
+        let manifest = self.manifest;
+        let recorded = self.history.launches.get(&node).map(Setup::from);
+        let recorded = recorded.filter(|setup| setup.stage.mode() == BrokerMode::Zookeeper);
+        let upgraded = if self.history.attempt.has_raised_protocol {
+            Setup::online_broker(manifest, Stage::Rollback)
+        } else {
+            Setup::online_broker(manifest, Stage::Upgrade)
+        };
+        match self.is_upgraded(broker, Setup::ORIGINAL, upgraded) {
+            Some(true) => recorded
+                .filter(|setup| *setup != Setup::ORIGINAL)
+                .unwrap_or(upgraded),
+            Some(false) => Setup::ORIGINAL,
+            None => recorded.unwrap_or(Setup::ORIGINAL),
+        }
+    }
+
+    /// Returns true if a broker in KRaft mode has had its last restart. In doubt, it restarts again.
+    fn is_final(&self, node: NodeId, broker: &LiveBroker) -> bool {
+        self.runs_target_release(broker)
+            .unwrap_or_else(|| self.history.has_launch(node, Setup::FINAL) || self.has_apache_controller())
+    }
+
+    /// Returns whether a broker of an online migration runs the target release; `None` if that is unknown.
+    pub(super) fn runs_target_release(&self, broker: &LiveBroker) -> Option<bool> {
+        self.is_upgraded(
+            broker,
+            Setup::online_broker(self.manifest, Stage::Kraft),
+            Setup::FINAL,
+        )
+    }
+
+    /// Returns whether a broker has been upgraded from `old` to `new`; `None` if the release does not show that.
+    fn is_upgraded(&self, broker: &LiveBroker, old: Setup, new: Setup) -> Option<bool> {
+        let [old, new] = [old, new].map(|setup| setup.program.newest_release(self.manifest));
+        let running = release_line(broker.version.as_ref()?)?;
+        (old < new).then_some(running >= new)
+    }
+
+    pub(super) fn has_apache_controller(&self) -> bool {
+        let mut controllers = self.observation.controllers.iter().flatten();
+        controllers.any(|(_, state)| state.is_kraft_bridge == Some(false))
+    }
+}

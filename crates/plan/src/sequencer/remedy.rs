@@ -1,0 +1,60 @@
+//! The commands that a failed run recommends before it is repeated.
+
+use kraft_bridge_protocol::NodeId;
+use serde::Serialize;
+
+use super::history::Process;
+use super::situation::Situation;
+use crate::Node;
+
+/// A command that can resolve a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Remedy {
+    /// Refresh the plan, which lacks a live broker.
+    Refresh,
+    /// Remove a broker from the plan, if it is permanently gone.
+    RemoveBroker(NodeId),
+    /// Move a controller to another host, if its own is permanently gone.
+    MoveController(NodeId),
+    /// Move the replicas of the removed brokers.
+    Reassign,
+    /// Run `apply`.
+    Apply,
+    /// Run the rollback.
+    RollBack,
+}
+
+impl Situation<'_> {
+    /// Returns the remedies for the state of the cluster. `earlier` has those of the previous observation.
+    pub(super) fn remedies(&self, earlier: &[Remedy]) -> Vec<Remedy> {
+        let lost = self.manifest.nodes.iter().filter(|node| self.may_be_gone(node));
+        let mut remedies = Vec::from_iter(lost.map(|node| match node.controller {
+            None => Remedy::RemoveBroker(node.id),
+            Some(_) => Remedy::MoveController(node.id),
+        }));
+        let has_orphans = self
+            .partitions()
+            .map_or(earlier.contains(&Remedy::Reassign), |partitions| {
+                let stable = partitions
+                    .iter()
+                    .filter(|it| !it.is_reassigning && it.leader.is_some());
+                stable
+                    .flat_map(|it| &it.replicas)
+                    .any(|id| self.manifest.removed_brokers.contains(id))
+            });
+        remedies.extend(has_orphans.then_some(Remedy::Reassign));
+        remedies
+    }
+
+    /// Returns true if a node's host does not respond, or if it is down although the plan has not stopped it.
+    pub(super) fn may_be_gone(&self, node: &Node) -> bool {
+        let seen = self.observation;
+        let has_peers = match node.broker {
+            Some(_) => self.health().is_ok_and(|health| !health.brokers.is_empty()),
+            None => seen.controllers.is_some(),
+        };
+        let has_failed = has_peers && self.history.process(node.id) == Process::Ready;
+        !seen.is_running(node.id) && (has_failed || seen.unreachable.contains(&node.id))
+    }
+}

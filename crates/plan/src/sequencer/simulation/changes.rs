@@ -1,0 +1,244 @@
+//! An operator who only runs the printed commands, on a cluster that changes.
+
+use itertools::{Itertools, iproduct};
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::change::Change;
+use super::cluster::Topic;
+use super::driver::{Driver, Fault, RUNS_MAX};
+use super::dry_runs::REVERT;
+use super::procedures::migrated;
+use crate::sequencer::testing::manifest;
+use crate::sequencer::{Action, Effect, Ending, Goal, Rejection, Remedy};
+use crate::{Method, Stage};
+
+const CHANGES: [Change; 11] = [
+    Change::BrokerDies {
+        is_decommissioned: true,
+    },
+    Change::BrokerDies {
+        is_decommissioned: false,
+    },
+    Change::BrokerJoins { has_old_file: true },
+    Change::BrokerJoins { has_old_file: false },
+    Change::FileRestored,
+    Change::NodeCrashes,
+    Change::ControllerDies,
+    Change::Throttle,
+    Change::Interrupt,
+    Change::JournalLost { has_backup: true },
+    Change::JournalLost { has_backup: false },
+];
+
+fn scenario(method: Method) -> Scenario {
+    Scenario {
+        manifest: manifest(method, 4, &super::CONTROLLERS),
+        topics: vec![
+            Topic::new(&[1, 2, 3], 2),
+            Topic::new(&[2, 3, 4], 2),
+            Topic::new(&[4, 1], 1),
+        ],
+    }
+}
+
+impl Driver {
+    /// Runs `goal` and the printed commands. A rollback that is too late becomes a revert. Returns `None` if a
+    /// command reports that data is gone.
+    fn operate(&mut self, mut goal: Goal) -> Result<Option<Ending>, String> {
+        let (mut next, mut log) = (goal, Vec::new());
+        for _ in 0..RUNS_MAX {
+            self.pause();
+            self.check_dry_run(next)?;
+            let ending = self.run(next);
+            log.push(format!("{next:?}: {}\n  {ending:?}", self.transcript()));
+            self.effects.clear();
+            if let Some(violation) = &self.cluster.violation {
+                return Err(format!("{violation:?} after\n{}", log.join("\n")));
+            }
+            next = match ending {
+                Ok(Some(Ending::Failed { remedies, .. })) => {
+                    if !remedies.iter().all(|remedy| self.cluster.follow(*remedy)) {
+                        return Ok(None);
+                    }
+                    match remedies.last() {
+                        Some(Remedy::Apply) => Goal::Migrate,
+                        Some(Remedy::RollBack) => Goal::RollBack,
+                        _ => next,
+                    }
+                }
+                Ok(None | Some(Ending::Paused)) => next,
+                Ok(Some(ending)) if next == goal => return Ok(Some(ending)),
+                Ok(Some(_)) => goal,
+                Err(Rejection::RollbackInProgress | Rejection::CaptureInvalid(_)) => Goal::RollBack,
+                Err(Rejection::PastRollback) if goal == Goal::Migrate => goal,
+                Err(Rejection::PastRollback) => {
+                    // The state of a revert has the only backup of ZooKeeper, which no command can replace.
+                    self.changes.clear();
+                    goal = REVERT;
+                    goal
+                }
+                Err(rejection) => return Err(format!("{rejection} after\n{}", log.join("\n"))),
+            };
+        }
+        Err(format!(
+            "no progress after\n{}",
+            log[..8].iter().chain(log.last()).join("\n")
+        ))
+    }
+
+    /// Lets the time between two commands pass.
+    fn pause(&mut self) {
+        if let Some(kept) = self.cluster.changes.kept_entries.take() {
+            self.journal.truncate(kept);
+            (self.cluster.changes.has_lost_journal, self.kill_before) = (true, None);
+        }
+        self.advance(15_000);
+    }
+
+    /// Fails if the dry run passes, but the real run fails although the cluster does not change.
+    fn check_dry_run(&self, goal: Goal) -> Result<(), String> {
+        let mut real = self.clone();
+        (real.changes, real.interrupt_after) = (Vec::new(), None);
+        real.advance(60_000);
+        let has_dry_run = goal != Goal::Migrate || real.position().is_at_confirmation;
+        if has_dry_run && real.dry().run(goal) == Ok(Some(Ending::Checked)) {
+            let ending = real.run(goal);
+            if matches!(ending, Err(_) | Ok(Some(Ending::Failed { .. }))) {
+                return Err(format!(
+                    "the dry run of {goal:?} passed, but: {}\n{ending:?}",
+                    real.transcript()
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[test]
+fn each_change_during_dual_write_allows_each_goal() {
+    for (change, goal) in iproduct!(CHANGES, [Goal::Migrate, Goal::RollBack]) {
+        let mut driver = Driver::paused(&scenario(Method::Online));
+        driver.changes.push((0, change));
+        driver.maybe_change_cluster();
+        assert!(driver.changes.is_empty());
+
+        let ending = driver
+            .operate(goal)
+            .unwrap_or_else(|error| panic!("{change:?}: {error}"));
+
+        match goal {
+            Goal::Migrate => assert!(
+                matches!(driver.operate(REVERT), Ok(Some(Ending::Reverted { .. }))),
+                "{change:?}"
+            ),
+            _ => assert_eq!(ending, Some(Ending::RolledBack), "{change:?}"),
+        }
+    }
+}
+
+/// Set `SEQUENCER_SEEDS` for a longer run.
+#[test]
+fn printed_commands_reach_the_goal_after_several_changes() {
+    let seeds = std::env::var("SEQUENCER_SEEDS").map_or(300, |seeds| seeds.parse().unwrap());
+    let run = |seed: u64| {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let (method, actions) = if seed.is_multiple_of(4) {
+            (Method::Offline, 14)
+        } else {
+            (Method::Online, 45)
+        };
+        let mut scenario = scenario(method);
+        if method == Method::Online && rng.u8(..4) == 0 {
+            (
+                scenario.manifest.upgrades_brokers,
+                scenario.manifest.source_release,
+            ) = (true, "2.8".to_owned());
+        }
+        let mut driver = Driver::new(&scenario, seed);
+        let changes = (0..=seed % 3)
+            .map(|_| (rng.usize(..actions), rng.choice(CHANGES).unwrap()))
+            .collect_vec();
+        driver.changes.clone_from(&changes);
+        let goal = if rng.bool() { Goal::Migrate } else { Goal::RollBack };
+        driver.kills.push(rng.usize(..actions * 15));
+        driver.run(Goal::Migrate).unwrap();
+        driver.kills.clear();
+        driver
+            .operate(goal)
+            .map_err(|error| format!("seed {seed}, {method}, {changes:?}: {error}"))
+    };
+
+    let (endings, errors): (Vec<_>, Vec<_>) = (0..seeds).map(run).partition_result();
+
+    assert!(
+        errors.is_empty(),
+        "{} failures:\n{}",
+        errors.len(),
+        errors.join("\n\n")
+    );
+    assert!(endings.iter().flatten().count() * 10 > endings.len() * 9);
+}
+
+#[test]
+fn rollback_that_has_changed_nothing_can_be_abandoned() {
+    for (method, fault) in [
+        (Method::Offline, Fault::FailBefore),
+        (Method::Online, Fault::FailBefore),
+        (Method::Online, Fault::FailAfter),
+    ] {
+        let mut driver = Driver::paused(&Scenario::standard(method));
+        driver.faults.insert(driver.actions, fault);
+        driver.fail(Goal::RollBack);
+        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    }
+}
+
+#[test]
+fn start_that_ran_no_broker_can_be_reversed() {
+    let mut scenario = scenario(Method::Offline);
+    (scenario.manifest, scenario.topics) = (manifest(Method::Offline, 1, &[3000]), vec![Topic::new(&[1], 1)]);
+    for (base, goal, stage, reverse, expected) in [
+        (
+            Driver::paused(&scenario),
+            Goal::Migrate,
+            Stage::Final,
+            Goal::RollBack,
+            Ending::RolledBack,
+        ),
+        (
+            migrated(&scenario),
+            REVERT,
+            Stage::Original,
+            Goal::UndoRevert,
+            Ending::RevertUndone,
+        ),
+    ] {
+        let (mut failed, mut booting) = (base.clone(), base);
+        failed.cluster.broken = Some((NodeId(1), stage));
+        failed.fail(goal);
+        assert_eq!(failed.finish(reverse), expected);
+
+        booting.cluster.recovery_ms.insert(NodeId(1), 60_000);
+        booting.fail(goal);
+        assert_eq!(booting.fail(reverse), ("a broker has run".to_owned(), false));
+        assert!(booting.operate(goal).unwrap().is_some());
+    }
+}
+
+#[test]
+fn executor_that_keeps_starting_the_old_release_ends_the_run() {
+    let mut driver = Driver::paused(&Scenario::standard(Method::Online));
+    driver.mutant.effects = Some(|mut effect| {
+        if let Effect::Execute(Action::Start(launches)) = &mut effect {
+            launches[0].program = crate::Program::KafkaOld;
+        }
+        vec![effect]
+    });
+    assert!(
+        driver
+            .fail(Goal::Migrate)
+            .0
+            .contains("node 1 again ran with another file or release")
+    );
+}

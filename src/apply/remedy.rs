@@ -1,0 +1,35 @@
+//! The `next:` lines of a run or a dry run that has failed.
+
+use kraft_bridge_plan::Plan;
+use kraft_bridge_plan::sequencer::Remedy;
+
+use super::{ExecutorOptions, quoted};
+
+/// Returns the command of a remedy in backticks, after its condition if it has one.
+pub(super) fn describe(remedy: Remedy, plan: &Plan, executor: &ExecutorOptions) -> String {
+    let (path, executor) = (quoted(&plan.path), executor.arguments());
+    let refresh = format!("kraft-bridge plan --refresh {path}");
+    match remedy {
+        Remedy::Refresh => format!("`{refresh}`"),
+        Remedy::RemoveBroker(id) => {
+            format!("if broker {id} is permanently gone, `{refresh} --remove-broker {id}`")
+        }
+        Remedy::MoveController(id) => {
+            format!("if controller {id} needs another host, `{refresh} --controller {id}@HOST:PORT`")
+        }
+        Remedy::Reassign => format!(
+            "move the replicas of the removed brokers with `{}`",
+            plan.reassignment_command()
+        ),
+        Remedy::Apply => format!("`kraft-bridge apply {path}{executor}`"),
+        Remedy::RollBack => format!("`kraft-bridge rollback {path} --apply{executor}`"),
+    }
+}
+
+/// Returns the line for a run that is blocked because the settings of a node are unknown. `command` repeats the run.
+pub(super) fn unknown_settings(command: &str) -> String {
+    let command = command.trim_matches('`');
+    format!(
+        "if the plan's files have the settings that the nodes last ran with, `{command} --accept settings-not-checked`"
+    )
+}
