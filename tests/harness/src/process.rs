@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -67,14 +67,28 @@ impl Process {
     /// # Errors
     ///
     /// Fails if the program is missing or the file cannot be written.
-    pub fn start(name: &str, mut command: Command, output: &Path) -> anyhow::Result<Process> {
+    pub fn start(name: &str, command: Command, output: &Path) -> anyhow::Result<Process> {
+        Process::start_with_stdin(name, command, Stdio::null(), output)
+    }
+
+    /// Like [`Process::start`], but with this stdin. A pipe stays open, so the program waits at a prompt.
+    ///
+    /// # Errors
+    ///
+    /// See [`Process::start`].
+    pub fn start_with_stdin(
+        name: &str,
+        mut command: Command,
+        stdin: Stdio,
+        output: &Path,
+    ) -> anyhow::Result<Process> {
         let file = File::options()
             .create(true)
             .append(true)
             .open(output)
             .with_context(|| format!("{}", output.display()))?;
         let child = command
-            .stdin(std::process::Stdio::null())
+            .stdin(stdin)
             .stdout(file.try_clone()?)
             .stderr(file)
             .spawn()
@@ -208,7 +222,12 @@ impl Process {
         Ok(())
     }
 
-    fn wait_for_exit(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
+    /// Waits for the process to exit.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the tail of the output if the timeout expires.
+    pub fn wait_for_exit(&mut self, timeout: Duration) -> anyhow::Result<ExitStatus> {
         let deadline = now() + timeout;
         loop {
             if let Some(status) = self.child.try_wait()? {

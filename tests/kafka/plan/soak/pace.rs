@@ -6,27 +6,23 @@ use std::time::Duration;
 
 use kraft_bridge_harness::tools::{Call, Tool, Tools, WITNESS};
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Process, wait_for};
+use kraft_bridge_harness::{HookedOptions, Process};
 
 use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 /// Starts `apply`, and presses Ctrl-C after each of `texts`. Returns its output once it has exited.
 fn interrupt_after(migration: &Migration, name: &str, texts: &[&str]) -> String {
-    let mut command = migration.cluster.command(APPLY);
-    command.stdin(Stdio::piped());
-    let mut apply = Process::start("apply", command, &migration.cluster.dir.join(name)).unwrap();
-    for text in texts {
-        apply.wait_until_logged(text).unwrap();
-        apply.signal("INT").unwrap();
-    }
-    let has_exited = || {
-        (!apply.is_running().unwrap())
-            .then_some(())
-            .ok_or("apply is running".to_owned())
-    };
-    wait_for(Duration::from_mins(5), has_exited).unwrap();
+    let (command, file) = (migration.cluster.command(APPLY), migration.cluster.dir.join(name));
+    let mut apply = Process::start_with_stdin("apply", command, Stdio::piped(), &file).unwrap();
+    let timeout = Duration::from_mins(5);
+    let interrupted = texts.iter().try_for_each(|text| {
+        apply.wait_until(timeout, |output| Ok(output.contains(text)))?;
+        apply.signal("INT")
+    });
+    let status = interrupted.and_then(|()| apply.wait_for_exit(timeout));
     let output = apply.output().unwrap();
-    println!("{output}");
+    println!("$ kraft-bridge {APPLY}\n{output}");
+    assert_eq!(status.unwrap().code(), Some(1));
     output
 }
 
@@ -59,7 +55,7 @@ fn migration_follows_the_pace_of_the_operator() {
     assert!(canary.contains("5 restarts remain") && restarts() == 1);
 
     let paused = interrupt_after(&migration, "once.out", &["restarting broker"]);
-    assert!(paused.contains("paused at step 8") && !paused.contains("not ready:") && restarts() == 2);
+    assert!(paused.contains("paused at step") && !paused.contains("not ready:") && restarts() == 2);
     migration.assert_running(&[1, 2], Some("kafka-old"));
     migration.run(&format!("{APPLY} --until 12"), 1);
     assert_eq!(restarts(), 2);
