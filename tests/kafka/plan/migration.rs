@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
-use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, timed};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, free_port, timed};
 
 use crate::{PROGRAM, fresh_dir};
 
@@ -43,7 +43,12 @@ impl Migration {
     /// Writes the plan, with additional `options`.
     pub(crate) fn plan(&self, method: &str, options: &str) {
         let arguments = self.cluster.plan_arguments(method, &self.controllers).unwrap();
-        self.run(&format!("{arguments} {options}"), 0);
+        // The controllers take consecutive ports, so each cluster gets a loopback address of its own.
+        let [high, low] = free_port().unwrap().to_be_bytes();
+        self.run(
+            &format!("{arguments} --metrics 127.1.{high}.{low}:9404 {options}"),
+            0,
+        );
     }
 
     /// Rehearses the plan, which must not stop or start a node.
