@@ -62,6 +62,15 @@ pub fn create_truststore(path: &Path, keystore: &Path, password: &str) -> anyhow
     )
 }
 
+/// Changes the password of a store. The key in a JKS store keeps its own password.
+///
+/// # Errors
+///
+/// See [`create`].
+pub fn change_password(path: &Path, old: &str, new: &str) -> anyhow::Result<()> {
+    keytool(path, old, &format!("-storepasswd -new {new}"))
+}
+
 /// Writes the unencrypted keys and the certificates of a PKCS12 store to the PEM file `path`.
 ///
 /// # Errors

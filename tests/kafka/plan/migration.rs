@@ -29,15 +29,24 @@ impl Migration {
     /// Runs kraft-bridge with an empty stdin and returns its stdout and stderr. It must exit with `status`, and
     /// print no secret.
     pub(crate) fn run(&self, arguments: &str, status: i32) -> String {
+        let (actual, text) = self.try_run(arguments);
+        assert_eq!(actual, Some(status), "kraft-bridge {arguments}");
+        text
+    }
+
+    /// Like [`Migration::run`], but also returns the exit status, which may be any.
+    pub(crate) fn try_run(&self, arguments: &str) -> (Option<i32>, String) {
         let mut command = self.cluster.command(arguments);
         let (output, elapsed) = timed(|| command.stdin(Stdio::null()).output().unwrap());
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        println!("$ kraft-bridge {arguments}\n{text}({elapsed:.1?})\n");
-        assert_eq!(output.status.code(), Some(status), "kraft-bridge {arguments}");
+        println!(
+            "$ kraft-bridge {arguments}\n{text}({}, {elapsed:.1?})\n",
+            output.status
+        );
         for secret in [STORE_PASSWORD, KEY_PASSWORD, "broker-password", "made-up-secret"] {
             assert!(!text.contains(secret), "the output contains {secret}");
         }
-        text
+        (output.status.code(), text)
     }
 
     /// Writes the plan, with additional `options`.

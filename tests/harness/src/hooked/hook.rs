@@ -77,6 +77,32 @@ impl Hook {
         self.dir.join("hook")
     }
 
+    /// Makes each later start copy the node's file to [`Hook::host_file`], as a hook for separate hosts does.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the directory cannot be created.
+    pub fn use_host_files(&self) -> anyhow::Result<()> {
+        Ok(fs::create_dir(self.dir.join("hosts"))?)
+    }
+
+    /// Returns the file that a node runs with after [`Hook::use_host_files`].
+    pub fn host_file(&self, id: i32) -> PathBuf {
+        self.dir.join(format!("hosts/{id}.properties"))
+    }
+
+    /// Makes exactly these verbs fail for a node, without any effect.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the list cannot be written.
+    pub fn set_failing(&self, id: i32, verbs: &[&str]) -> anyhow::Result<()> {
+        Ok(fs::write(
+            self.dir.join(format!("run/{id}.failing")),
+            verbs.join("\n"),
+        )?)
+    }
+
     /// Starts a node without waiting for it. `program` is a value of `KRAFT_BRIDGE_PROGRAM`.
     ///
     /// # Errors
