@@ -1,6 +1,7 @@
 //! The slow tests of whole migrations: `./test soak plan`.
 
 mod ansible;
+mod changes;
 mod gates;
 mod hosts;
 mod interference;
