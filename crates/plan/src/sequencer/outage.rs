@@ -138,7 +138,7 @@ impl Situation<'_> {
         Ok(self.finish_start(&controllers))
     }
 
-    /// Starts the nodes that a revert has stopped, as they ran before.
+    /// Starts the nodes that a revert or a failure has stopped, as they ran before.
     pub(super) fn resume(&self, group: Group) -> Gate<Decision> {
         let launches = &self.history.launches;
         // `apply` starts the brokers that an offline migration had not reached.

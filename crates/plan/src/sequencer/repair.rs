@@ -34,6 +34,9 @@ impl Situation<'_> {
     /// Returns the steps that must precede the next one. If `starts_nodes` is false, the gates wait for the nodes
     /// that are down.
     pub(super) fn repairs(&self, starts_nodes: bool) -> Vec<Step> {
+        if starts_nodes && self.has_lost_majority() {
+            return vec![Step::Resume(Group::Controllers)];
+        }
         let mut steps = Vec::new();
         if starts_nodes && !self.stale_registrations().is_empty() {
             steps.push(Step::Cluster(Operation::Unregister));
@@ -53,8 +56,31 @@ impl Situation<'_> {
         steps.into_iter().chain(brokers).chain(controllers).collect()
     }
 
+    /// Returns true if the remaining steps need a quorum, and do not start the controllers that it lacks.
+    pub(super) fn has_lost_majority(&self) -> bool {
+        let (history, controllers) = (self.history, Group::Controllers.ids(self.manifest));
+        let down = select(&controllers, |node| {
+            !self.is_listening(node) && !self.observation.unreachable.contains(&node)
+        });
+        let is_needed = match history.goal() {
+            Goal::Migrate => self
+                .reached_setup(Group::Controllers)
+                .is_some_and(|(_, is_next)| {
+                    !is_next || down.iter().any(|&node| history.process(node) == Process::Ready)
+                }),
+            _ => history.remaining().contains(&Step::Cluster(Operation::Rollback)),
+        };
+        is_needed
+            && self.observation.controllers.is_none()
+            && down.len() * 2 >= self.manifest.controllers().count()
+            && down.iter().all(|&node| history.may_have_run(node))
+    }
+
     /// Describes the reasons for the repairs.
     pub(super) fn damage(&self) -> String {
+        if self.has_lost_majority() {
+            return "a majority of the controllers is not accepting connections".to_owned();
+        }
         let (mut down, mut stale) = (Vec::new(), Vec::new());
         for group in [Group::Brokers, Group::Controllers] {
             let reached = self.reached_setup(group).filter(|_| !self.is_rollback());

@@ -76,6 +76,10 @@ impl Situation<'_> {
     /// Opens when the observation can show a mismatch.
     pub(super) fn can_begin(&self) -> Gate {
         let attempt = &self.history.attempt;
+        if self.has_lost_majority() {
+            // The run starts the controllers first.
+            return Ok(());
+        }
         if self.history.is_past_rollback() {
             // ZooKeeper may be gone, and the only controller may be the node that has to be started.
             return match self.history.step() {

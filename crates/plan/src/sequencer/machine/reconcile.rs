@@ -11,6 +11,7 @@ use crate::sequencer::gates::{Gate, named};
 use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::{Mismatch, stale_capture};
 use crate::sequencer::situation::Done;
+use crate::sequencer::step::Step;
 use crate::sequencer::{Check, Goal, Launch, Observation, Progress, Remedy};
 
 /// The state that keeps a run from repairing the same damage forever.
@@ -72,13 +73,22 @@ impl Sequencer {
             return Ok(());
         }
         let title = steps[0].title(&self.manifest);
-        // The checks that a dry run of `finalize` is for cannot pass before the repair.
-        if self.is_dry_run && self.history.procedure().is_at_confirmation() {
+        // The checks that a dry run is for cannot pass before these repairs.
+        if self.is_dry_run
+            && (self.history.procedure().is_at_confirmation() || matches!(steps[0], Step::Resume(_)))
+        {
             let problem = format!(
                 "{}, so this step must run first: {title}",
                 self.situation(observation).damage()
             );
-            return Err(Mismatch::Other(problem, Some(Remedy::Apply)));
+            return Err(Mismatch::Other(
+                problem,
+                Some(if is_rollback {
+                    Remedy::RollBack
+                } else {
+                    Remedy::Apply
+                }),
+            ));
         }
         self.report(Progress::Warning(self.situation(observation).damage()));
         self.replan(Event::Repairing { steps });

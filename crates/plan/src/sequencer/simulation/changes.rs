@@ -181,6 +181,32 @@ fn printed_commands_reach_the_goal_after_several_changes() {
 }
 
 #[test]
+fn controllers_that_are_all_down_are_started_first() {
+    let [offline, online] = [Method::Offline, Method::Online].map(scenario);
+    for (mut driver, goal) in [
+        (Driver::paused(&online), Goal::Migrate),
+        (Driver::paused(&online), Goal::RollBack),
+        (Driver::paused(&offline), Goal::Migrate),
+        (migrated(&online), Goal::Migrate),
+    ] {
+        for id in super::CONTROLLERS {
+            driver.cluster.kill(NodeId(id));
+        }
+        assert!(
+            driver
+                .dry()
+                .fail(goal)
+                .0
+                .contains("a majority of the controllers")
+        );
+        assert!(matches!(
+            driver.finish(goal),
+            Ending::Migrated { .. } | Ending::RolledBack
+        ));
+    }
+}
+
+#[test]
 fn rollback_that_has_changed_nothing_can_be_abandoned() {
     for (method, fault) in [
         (Method::Offline, Fault::FailBefore),
