@@ -8,9 +8,8 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Launch, Scope, position};
-use kraft_bridge_plan::{Plan, Replaced, Stage};
+use kraft_bridge_plan::{Plan, Replaced, Stage, quoted};
 
-use super::executor::quoted;
 use super::{Findings, files, operations};
 use crate::journal;
 use crate::observe::Observer;

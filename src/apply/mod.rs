@@ -46,8 +46,8 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::console::{Console, Event};
 use self::dry_run::DryRun;
+pub(crate) use self::executor::ExecutorOptions;
 use self::executor::{Executor, Service, Verb};
-pub(crate) use self::executor::{ExecutorOptions, quoted};
 use self::findings::Findings;
 pub(crate) use self::preview::Preview;
 use self::revert::{Revert, RevertChanges};

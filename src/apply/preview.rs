@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Goal, Options, Sequencer};
+use kraft_bridge_plan::{Plan, quoted};
 use serde::Serialize;
 
 use super::dry_run::{DryRun, dry_run};
-use super::{ApplyOptions, quoted, remedy};
+use super::{ApplyOptions, remedy};
 use crate::observe::current_journal;
 use crate::output::{Diagnostic, FindingsText, Output, Terminal};
 use crate::workflows::rollback::{RehearsedChanges, rehearse_plan};

@@ -3,10 +3,9 @@
 use anyhow::ensure;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position, require_no_revert};
-use kraft_bridge_plan::{Method, Plan, Stage};
+use kraft_bridge_plan::{Method, Plan, Stage, quoted};
 
 use super::operations::{check_capture, verify_inputs};
-use super::quoted;
 use crate::observe::current_journal;
 use crate::{Source, VerifyOptions};
 

@@ -1,9 +1,9 @@
 //! The `next:` lines of a run or a dry run that has failed.
 
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::Remedy;
+use kraft_bridge_plan::{Plan, quoted};
 
-use super::{ExecutorOptions, quoted};
+use super::ExecutorOptions;
 
 /// Returns the command of a remedy in backticks, after its condition if it has one.
 pub(super) fn describe(remedy: Remedy, plan: &Plan, executor: &ExecutorOptions) -> String {

@@ -5,11 +5,10 @@ use std::fmt;
 use itertools::Itertools;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
-use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_plan::{Method, Plan, quoted};
 use serde::Serialize;
 
 use super::console::exact_span;
-use super::executor::quoted;
 use super::{ApplyOptions, files, remedy, revert};
 use crate::journal;
 use crate::output::{Diagnostic, Terminal};

@@ -211,6 +211,7 @@ impl Plan {
     }
 }
 
-fn quoted(path: &Path) -> String {
+/// Returns a path as one argument for a shell.
+pub fn quoted(path: &Path) -> String {
     shell_quoted(&path.to_string_lossy())
 }

@@ -27,7 +27,7 @@ pub mod sequencer;
 
 pub use alerts::alert_rules;
 pub use cost::Cost;
-pub use directory::{Plan, PlanError};
+pub use directory::{Plan, PlanError, quoted};
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage};
 pub use replaced::Replaced;
 pub use revert_target::RevertTargetError;

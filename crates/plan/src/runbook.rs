@@ -1,12 +1,11 @@
 //! `runbook.md`: the steps that `apply` takes for one cluster, from the sequencer's own lists.
 
 use itertools::Itertools;
-use kraft_bridge_protocol::text::shell_quoted;
 
 use crate::sequencer::step::{
     Changes, Group, Setup, Step, combined_nodes_needed, migration_steps, rollback_steps,
 };
-use crate::{Manifest, Method, Node, Plan, Program, Stage};
+use crate::{Manifest, Method, Node, Plan, Program, Stage, quoted};
 
 const ROLLING_RESTARTS: &str = "\
 ## Gates of a rolling restart
@@ -21,7 +20,7 @@ const ROLLING_RESTARTS: &str = "\
 /// Returns the runbook of a plan, as Markdown.
 pub fn runbook(plan: &Plan) -> String {
     let manifest = &plan.manifest;
-    let path = shell_quoted(&plan.path.to_string_lossy());
+    let path = quoted(&plan.path);
     let mut sections = vec![
         introduction(manifest, &path),
         format!(

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use kraft_bridge_network::clock::pause;
-use kraft_bridge_plan::{Plan, Program};
+use kraft_bridge_plan::{Plan, Program, quoted};
 
-use super::{Exchange, Executor, Service, Services, Transport, Verb, local, quoted};
+use super::{Exchange, Executor, Service, Services, Transport, Verb, local};
 use crate::apply::console::{Console, Event};
 use crate::apply::tasks::read_response;
 

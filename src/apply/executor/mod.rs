@@ -7,13 +7,12 @@ mod manual;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
-use kraft_bridge_plan::{Node, Plan, Program};
-use kraft_bridge_protocol::text::shell_quoted;
+use kraft_bridge_plan::{Node, Plan, Program, quoted};
 use serde::{Deserialize, Serialize};
 
 use super::console::Console;
@@ -237,9 +236,4 @@ impl<'a> Executor<'a> {
 
 fn saved_options(plan: &Plan) -> PathBuf {
     plan.state().join("executor.json")
-}
-
-/// Returns a path as one argument for a shell.
-pub(crate) fn quoted(path: &Path) -> String {
-    shell_quoted(&path.to_string_lossy())
 }

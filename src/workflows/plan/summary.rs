@@ -7,9 +7,9 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
 use kraft_bridge_plan::generate::Generated;
-use kraft_bridge_plan::{Cost, Manifest, Method};
+use kraft_bridge_plan::{Cost, Manifest, Method, quoted};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::{counted, shell_quoted, short_list};
+use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
 use super::changes::Change;
@@ -116,7 +116,7 @@ impl Summary {
     }
 
     fn conclusion(&self) -> Diagnostic {
-        let path = shell_quoted(&self.path.display().to_string());
+        let path = quoted(&self.path);
         match self.report.blockers {
             0 if self.is_adopted => Diagnostic::ok(format!(
                 "adopted the migration, and wrote the plan to {path}; it contains secrets"

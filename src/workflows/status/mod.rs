@@ -13,8 +13,7 @@ use std::time::{Duration, Instant};
 use kraft_bridge_health::Phase;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, catch_up, position};
-use kraft_bridge_plan::{Manifest, Plan, Stage};
-use kraft_bridge_protocol::text::shell_quoted;
+use kraft_bridge_plan::{Manifest, Plan, Stage, quoted};
 
 pub(crate) use self::cluster::ClusterStatus;
 pub(crate) use self::condition::{Condition, WaitResult};
@@ -84,7 +83,7 @@ impl Subject {
         let (seen, position) = self.observe(Scope::Partitions)?;
         let progress = match position.zip(self.plan.as_ref()) {
             Some((position, plan)) => {
-                let path = shell_quoted(&plan.path.to_string_lossy());
+                let path = quoted(&plan.path);
                 Some(Progress::new(position, &path, &executor(plan)?))
             }
             None => None,

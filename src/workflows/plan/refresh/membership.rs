@@ -7,13 +7,12 @@ use itertools::Itertools;
 use kraft_bridge_admin::ReplicaStatus;
 use kraft_bridge_plan::check::known_brokers;
 use kraft_bridge_plan::sequencer::{Goal, Position};
-use kraft_bridge_plan::{Method, Plan, Stage};
+use kraft_bridge_plan::{Method, Plan, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::RefreshRequest;
 use super::read::Seen;
-use super::summary::quoted;
 use crate::observe::once::{QuorumState, is_open, probe};
 
 /// Milliseconds since its last fetch for which a voter counts as running.

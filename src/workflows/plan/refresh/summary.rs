@@ -1,12 +1,12 @@
 //! The output of `plan --refresh`.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use itertools::Itertools;
 use kraft_bridge_plan::sequencer::{Goal, Position};
-use kraft_bridge_plan::{Manifest, Node, Plan};
-use kraft_bridge_protocol::text::{counted, shell_quoted};
+use kraft_bridge_plan::{Manifest, Node, Plan, quoted};
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use crate::output::{Diagnostic, Terminal};
@@ -36,11 +36,6 @@ pub(crate) struct Refreshed {
     /// True if a rollback is no longer possible.
     #[serde(skip)]
     pub(super) is_finalized: bool,
-}
-
-/// Returns a path as one argument for a shell.
-pub(super) fn quoted(path: &Path) -> String {
-    shell_quoted(&path.to_string_lossy())
 }
 
 fn located(node: &Node) -> String {
