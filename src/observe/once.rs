@@ -4,7 +4,8 @@ use std::io::ErrorKind;
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
-use kraft_bridge_admin::{QuorumStatus, QuorumUri, describe_quorum};
+use itertools::Itertools;
+use kraft_bridge_admin::{QuorumStatus, QuorumUri, ReplicaStatus, describe_quorum};
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::image::MetadataImage;
@@ -45,6 +46,15 @@ pub(crate) fn probe(host: &str, port: u16) -> Option<bool> {
 /// Returns true if a port accepts connections.
 pub(crate) fn is_open(endpoint: &Endpoint) -> bool {
     probe(&endpoint.host, endpoint.port) == Some(true)
+}
+
+/// Returns the first open one of the `configured` and the reported addresses of a voter, or else the first one.
+pub(crate) fn voter_address<'a>(
+    voter: &ReplicaStatus,
+    configured: impl IntoIterator<Item = &'a Endpoint>,
+) -> Option<Endpoint> {
+    let addresses = configured.into_iter().cloned().chain(voter.addresses());
+    addresses.dedup().find_or_first(is_open)
 }
 
 /// Returns true if all ports of a broker are closed. It stays registered until its session expires.

@@ -26,7 +26,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::{PlanRequest, client, known};
-use crate::observe::once::{QuorumState, is_open};
+use crate::observe::once::{QuorumState, is_open, voter_address};
 use crate::workflows::Source;
 
 type Voters = BTreeMap<NodeId, Endpoint>;
@@ -125,7 +125,7 @@ pub(super) fn adopt(
     Ok((generated, draft))
 }
 
-/// Returns the actual voters. Of the addresses that are known for one, a port that is open takes precedence.
+/// Returns the actual voters.
 fn voters(
     quorum: &QuorumState,
     configured: &[(Option<NodeId>, Endpoint)],
@@ -138,8 +138,7 @@ fn voters(
             .iter()
             .filter(|(other, _)| *other == Some(id))
             .map(|(_, it)| it);
-        let addresses = in_file.chain(given.get(&id)).cloned().chain(voter.addresses());
-        let address = addresses.dedup().find_or_first(is_open);
+        let address = voter_address(voter, in_file.chain(given.get(&id)));
         voters.insert(
             id,
             address

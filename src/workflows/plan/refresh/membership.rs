@@ -13,7 +13,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::RefreshRequest;
 use super::read::Seen;
-use crate::observe::once::{QuorumState, is_open, probe};
+use crate::observe::once::{QuorumState, is_open, probe, voter_address};
 
 /// Milliseconds since its last fetch for which a voter counts as running.
 const FETCH_AGE_MAX_MS: i64 = 3_000;
@@ -116,11 +116,7 @@ pub(super) fn controllers(
 fn actual_voters(quorum: &QuorumState, planned: &Voters, given: &Voters) -> anyhow::Result<Voters> {
     let voter = |voter: &ReplicaStatus| {
         let id = voter.node_id;
-        let addresses = planned.get(&id).cloned().into_iter().chain(voter.addresses());
-        let address = addresses
-            .dedup()
-            .find_or_first(is_open)
-            .or(given.get(&id).cloned());
+        let address = voter_address(voter, planned.get(&id)).or(given.get(&id).cloned());
         Ok((
             id,
             address.with_context(|| {
