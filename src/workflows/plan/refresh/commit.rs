@@ -5,18 +5,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names, rename, sync_directory};
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::generate::Draft;
-use kraft_bridge_plan::{Plan, alert_rules, runbook};
+use kraft_bridge_plan::{Plan, alert_rules, removal, runbook};
 
 use crate::workflows::plan::write::{ALERTS, RUNBOOK, write_tree};
 
 /// Writes the differences, and returns the directory with the previous version; `None` if there are none.
-/// `reassignment` is `None` if it is unknown whether the plan needs one.
+/// Without the metadata of the `cluster`, the reassignment stays as it is.
 pub(super) fn commit(
     plan: &Plan,
     old: &Draft,
     new: &Draft,
-    reassignment: Option<Option<String>>,
+    cluster: Option<&LegacyCluster>,
 ) -> anyhow::Result<Option<PathBuf>> {
     let (mut files, mut kept) = (new.files(Some(old))?, old.files(None)?);
     let mut derived = Vec::new();
@@ -34,10 +35,11 @@ pub(super) fn commit(
         derived.push((plan.path.join(RUNBOOK), runbook(&refreshed)));
         derived.push((plan.path.join(ALERTS), alerts(plan, new)));
     }
-    match reassignment {
-        Some(Some(text)) => derived.push((plan.reassignment(), text)),
-        Some(None) => remove_file(&plan.reassignment())?,
-        None => {}
+    if let Some(cluster) = cluster {
+        match removal::reassignment(&new.manifest, cluster) {
+            Some(text) => derived.push((plan.reassignment(), text)),
+            None => remove_file(&plan.reassignment())?,
+        }
     }
     for (path, text) in derived {
         let (name, before) = (path.strip_prefix(&plan.path)?, fs::read(&path).ok());

@@ -93,11 +93,8 @@ pub(crate) fn refresh_plan(
         .iter()
         .filter(|it| it.is_lasting() && !plan.manifest.accepted.contains(it));
     new.manifest.accepted.extend(lasting.cloned());
-    let reassignment = seen
-        .outdated
-        .is_none()
-        .then(|| removal::reassignment(&new.manifest, &seen.cluster));
-    result.previous = commit::commit(&plan, &old, &new, reassignment)?;
+    let cluster = seen.outdated.is_none().then_some(&seen.cluster);
+    result.previous = commit::commit(&plan, &old, &new, cluster)?;
 
     let plan = Plan::load(directory)?;
     result.describe(
