@@ -51,9 +51,7 @@ pub(super) fn commit(
     if files.is_empty() {
         return Ok(None);
     }
-    let versions = list_names(&plan.path.join("previous")).unwrap_or_default();
-    let last = versions.iter().filter_map(|name| name.parse::<u32>().ok()).max();
-    let previous = PathBuf::from(format!("previous/{}", last.map_or(1, |last| u64::from(last) + 1)));
+    let previous = next_version(plan)?;
     files.extend(
         kept.into_iter()
             .map(|(path, content)| (previous.join(path), content)),
@@ -64,6 +62,18 @@ pub(super) fn commit(
     rename(&staging.path().join("plan"), &plan.pending())?;
     complete(plan)?;
     Ok(Some(plan.path.join(previous)))
+}
+
+/// Returns an unused directory for the previous version, relative to the plan.
+fn next_version(plan: &Plan) -> Result<PathBuf, FileError> {
+    let directory = plan.path.join("previous");
+    let versions = if_exists(list_names(&directory)).map_err(FileError::at(&directory, "list"))?;
+    let last = versions
+        .iter()
+        .flatten()
+        .filter_map(|name| name.parse::<u32>().ok())
+        .max();
+    Ok(format!("previous/{}", last.map_or(1, |last| u64::from(last) + 1)).into())
 }
 
 /// Moves the committed files into place, and deletes those of the nodes that the plan no longer has.
