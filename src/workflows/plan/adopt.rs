@@ -103,18 +103,7 @@ pub(super) fn adopt(
         .brokers()
         .filter_map(|node| Some((node.id, node.broker.as_ref()?)));
     running.extend(known(running_configs(brokers, for_brokers)));
-    generated
-        .findings
-        .retain(|finding| finding.code != Code::SourceReleaseUnknown);
-    generated
-        .findings
-        .extend(request.source_release.is_none().then(|| assumed_release(&origin)));
-    let silent = generated
-        .manifest
-        .nodes
-        .iter()
-        .filter(|node| !running.contains_key(&node.id));
-    generated.findings.extend(silent.map(|node| not_read(node.id)));
+    report_gaps(&mut generated, request, &origin, &running);
 
     let changes = Changes {
         running,
@@ -247,6 +236,27 @@ fn origin(request: &PlanRequest, quorum: &QuorumState, zookeeper: Document) -> O
             || !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized),
         protocol,
     }
+}
+
+/// Adds the findings about what the cluster does not show.
+fn report_gaps(
+    generated: &mut Generated,
+    request: &PlanRequest,
+    origin: &Origin,
+    running: &BTreeMap<NodeId, RunningConfig>,
+) {
+    generated
+        .findings
+        .retain(|finding| finding.code != Code::SourceReleaseUnknown);
+    generated
+        .findings
+        .extend(request.source_release.is_none().then(|| assumed_release(origin)));
+    let silent = generated
+        .manifest
+        .nodes
+        .iter()
+        .filter(|node| !running.contains_key(&node.id));
+    generated.findings.extend(silent.map(|node| not_read(node.id)));
 }
 
 fn assumed_release(origin: &Origin) -> Finding {

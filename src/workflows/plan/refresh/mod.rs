@@ -11,11 +11,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_admin::RunningConfigs;
-use kraft_bridge_diagnostics::{Acceptance, accept, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_health::Phase;
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
 use kraft_bridge_plan::sequencer::position;
-use kraft_bridge_plan::{Node, Plan, removal};
+use kraft_bridge_plan::{Manifest, Node, Plan, removal};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
@@ -24,7 +25,7 @@ use self::summary::Refreshed;
 use super::changes;
 use crate::journal::Journal;
 use crate::workflows::Source;
-use crate::workflows::plan_check::{check_plan, check_plan_with};
+use crate::workflows::plan_check::{PlanReport, check_plan, check_plan_with};
 
 /// The inputs of [`refresh_plan`]. Each field is an option of `plan`.
 #[derive(Debug)]
@@ -76,13 +77,7 @@ pub(crate) fn refresh_plan(
 
     let mut result = Refreshed::new(&plan, position.clone());
     result.is_finalized |= seen.quorum.iter().any(|quorum| quorum.phase == Phase::Finalized);
-    let removed = request
-        .removed
-        .iter()
-        .filter(|id| !plan.manifest.removed_brokers.contains(id));
-    let mut findings =
-        Vec::from_iter(removed.filter_map(|id| removal::only_copies(&new.manifest, &seen.cluster, *id)));
-    accept(&mut findings, &request.accepted);
+    let mut findings = lost_partitions(request, &plan.manifest, &new.manifest, &seen.cluster);
     if count_blockers(&findings) > 0 {
         result.is_rejected = true;
         result.report.prepend("removed brokers", findings, None, &[]);
@@ -104,12 +99,7 @@ pub(crate) fn refresh_plan(
     );
     // `revert` has its own checks.
     if position.revert.is_none() {
-        let report = match &request.from {
-            Some(from) => check_plan_with(&plan, &Source::new(from), &[]),
-            None => check_plan(&plan),
-        };
-        result.report = report
-            .context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")?;
+        result.report = check(&plan, request)?;
     }
     findings.extend([new.pending(&changes.running), new.findings, seen.findings].concat());
     let skipped = seen.outdated.map(|_| "the controllers do not respond");
@@ -117,6 +107,30 @@ pub(crate) fn refresh_plan(
         .report
         .prepend("changes in the cluster", findings, skipped, &[]);
     Ok(result)
+}
+
+/// Reports the partitions whose only copy is on a broker that this refresh removes.
+fn lost_partitions(
+    request: &RefreshRequest,
+    old: &Manifest,
+    new: &Manifest,
+    cluster: &LegacyCluster,
+) -> Vec<Finding> {
+    let removed = request
+        .removed
+        .iter()
+        .filter(|id| !old.removed_brokers.contains(id));
+    let mut findings = Vec::from_iter(removed.filter_map(|id| removal::only_copies(new, cluster, *id)));
+    accept(&mut findings, &request.accepted);
+    findings
+}
+
+fn check(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<PlanReport> {
+    let report = match &request.from {
+        Some(from) => check_plan_with(plan, &Source::new(from), &[]),
+        None => check_plan(plan),
+    };
+    report.context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")
 }
 
 /// Reads the given files. Until `apply` replaces the brokers' own files, adds those that were edited.

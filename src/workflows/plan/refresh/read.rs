@@ -149,24 +149,7 @@ impl Reader<'_, '_> {
         }
         let described = self.describe(seen, changes);
         changes.running = known(described.clone());
-        // A task finds the process of a new or moved node by the log directories in its files.
-        let has_no_process = |id: &NodeId| !matches!(seen.processes.get(id), Some(Ok(_)));
-        let missing = changes
-            .running
-            .keys()
-            .copied()
-            .filter(has_no_process)
-            .collect_vec();
-        if !missing.is_empty()
-            && let Ok(preview) = self.draft.refresh(&seen.cluster, changes)
-        {
-            let (_directory, copy) = self.temporary(&preview)?;
-            let nodes = missing
-                .iter()
-                .filter_map(|id| copy.manifest.node(*id))
-                .collect_vec();
-            seen.processes.extend((self.processes)(&copy, &nodes));
-        }
+        self.read_new_processes(seen, changes)?;
         let given = self
             .draft
             .identify(&seen.cluster, changes)?
@@ -198,6 +181,28 @@ impl Reader<'_, '_> {
                 seen.findings.push(not_checked(id, problem));
             }
             changes.running.extend(config.map(|config| (id, config)));
+        }
+        Ok(())
+    }
+
+    /// Reads the processes of new and moved nodes, which a task finds by the log directories in their files.
+    fn read_new_processes(&mut self, seen: &mut Seen, changes: &Changes) -> anyhow::Result<()> {
+        let has_no_process = |id: &NodeId| !matches!(seen.processes.get(id), Some(Ok(_)));
+        let missing = changes
+            .running
+            .keys()
+            .copied()
+            .filter(has_no_process)
+            .collect_vec();
+        if !missing.is_empty()
+            && let Ok(preview) = self.draft.refresh(&seen.cluster, changes)
+        {
+            let (_directory, copy) = self.temporary(&preview)?;
+            let nodes = missing
+                .iter()
+                .filter_map(|id| copy.manifest.node(*id))
+                .collect_vec();
+            seen.processes.extend((self.processes)(&copy, &nodes));
         }
         Ok(())
     }
