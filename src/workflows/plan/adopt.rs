@@ -168,9 +168,14 @@ fn cluster(quorum: &QuorumState, settings: &Document, jaas: Option<&Path>) -> an
     Ok(cluster)
 }
 
-/// Returns the oldest release of the live brokers in KRaft mode.
+/// Returns the oldest release of the live brokers in KRaft mode. The registrations that `migrate` writes have no
+/// epoch.
 fn oldest_release(quorum: &QuorumState) -> Option<KafkaVersion> {
-    let live = quorum.image.brokers.values().filter(|broker| !broker.fenced);
+    let live = quorum
+        .image
+        .brokers
+        .values()
+        .filter(|broker| !broker.fenced && broker.broker_epoch.0 >= 0);
     live.filter_map(|broker| version::from_registration(broker)?.parse().ok())
         .min()
 }
@@ -208,11 +213,7 @@ fn options(
         "an online migration is in progress; pass --method online, or stop its controllers if it was rolled back"
     );
     if let Some(release) = oldest_release(quorum) {
-        ensure!(
-            release.line() <= target,
-            "--release-version {} would downgrade the brokers from Kafka {release}; pass that release",
-            options.release
-        );
+        check_release(release, options.release, options.method)?;
     }
     options.has_dynamic_quorum |= quorum.is_dynamic;
     // For the controllers that are down. The others get the directory that they report.
@@ -223,6 +224,22 @@ fn options(
         options.controller_log_dir = pattern;
     }
     Ok(options)
+}
+
+/// Fails unless brokers that are `running` a release in KRaft mode run `target` after the remaining steps.
+fn check_release(running: KafkaVersion, target: Release, method: Method) -> anyhow::Result<()> {
+    ensure!(
+        running.line() <= target.line(),
+        "--release-version {target} would downgrade the brokers from Kafka {running}; pass that release"
+    );
+    // A broker after 3.9 counts as having had its last restart.
+    let is_upgraded_later = method == Method::Online && running.line() <= Release::V3_9.line();
+    ensure!(
+        running.line() == target.line() || is_upgraded_later,
+        "a broker runs Kafka {running} in KRaft mode, and no remaining step of an {method} migration upgrades it \
+         to {target}; pass its release as --release-version, or upgrade the brokers first"
+    );
+    Ok(())
 }
 
 fn origin(request: &PlanRequest, quorum: &QuorumState, zookeeper: Document) -> Origin {
@@ -278,4 +295,27 @@ fn not_read(id: NodeId) -> Finding {
         "its files in the plan may differ from its own, for example in a controller's log.dirs",
         "compare them, or start the node and run `kraft-bridge plan --refresh PLAN`",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn target_release_must_run_already_unless_a_step_upgrades_to_it() {
+        for (running, offline, online) in [
+            ("3.9", false, true),
+            ("4.0", false, false),
+            ("4.1", true, true),
+            ("4.2", false, false),
+        ] {
+            let passes =
+                |method| check_release(running.parse().unwrap(), "4.1".parse().unwrap(), method).is_ok();
+            assert_eq!(
+                [Method::Offline, Method::Online].map(passes),
+                [offline, online],
+                "{running}"
+            );
+        }
+    }
 }
