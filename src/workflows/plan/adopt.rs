@@ -52,13 +52,13 @@ pub(super) fn detect(request: &PlanRequest, files: &[BrokerFile]) -> Option<Prop
         .map(RunningConfig::properties)
 }
 
-/// Returns the generated files, and the plan that has the settings of the running nodes too.
+/// Returns the generated files, the plan that has the settings of the running nodes too, and the phase.
 pub(super) fn adopt(
     request: &PlanRequest,
     files: &[BrokerFile],
     node: Properties,
     zookeeper_jaas: Option<&Path>,
-) -> anyhow::Result<(Generated, Draft)> {
+) -> anyhow::Result<(Generated, Draft, Phase)> {
     let connect = request.from.as_deref().map(|from| {
         from.strip_prefix(SCHEME)
             .context("the files belong to a migration that has begun, so --from must be a zk:// address")
@@ -111,7 +111,7 @@ pub(super) fn adopt(
     };
     let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref()).refresh(&cluster, &changes)?;
     generated.configs = draft.configs();
-    Ok((generated, draft))
+    Ok((generated, draft, quorum.phase))
 }
 
 /// Returns the actual voters.

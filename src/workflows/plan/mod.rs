@@ -14,6 +14,7 @@ use anyhow::{Context, bail, ensure};
 use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::{ClientConfig, ConfigError, Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_plan::document::Document;
@@ -51,7 +52,7 @@ pub(crate) struct PlanRequest {
 pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow::Result<Summary> {
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
-    let (mut plan, generated, is_adopted) = create(&request, directory)?;
+    let (mut plan, generated, adopted_in) = create(&request, directory)?;
     plan.manifest.accepted = accepted;
     let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
     let mut report = check_plan_with(&plan, &source, &[]).with_context(|| {
@@ -64,7 +65,8 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
     let status_pages = summary::status_pages(&generated);
     report.prepend("the brokers' files", generated.findings, None, accepted);
     Ok(Summary {
-        is_adopted,
+        is_adopted: adopted_in.is_some(),
+        is_finalized: adopted_in == Some(Phase::Finalized),
         changes,
         cost: generated.cost,
         status_pages,
@@ -74,8 +76,8 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
     })
 }
 
-/// Writes the plan. Also returns whether it adopts a migration that has begun.
-fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated, bool)> {
+/// Writes the plan. Also returns the phase if it adopts a migration that has begun.
+fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated, Option<Phase>)> {
     write::check_unused(directory)?;
     let jaas = request.zookeeper_jaas.as_deref();
     let files = request
@@ -88,21 +90,22 @@ fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Gene
         Some(file) if has_zookeeper_credentials(file)? => Some(file),
         _ => None,
     };
-    let node = adopt::detect(request, &files);
-    let is_adopted = node.is_some();
-    let (generated, mut draft) = match node {
-        Some(node) => adopt::adopt(request, &files, node, zookeeper_jaas)?,
+    let (generated, mut draft, phase) = match adopt::detect(request, &files) {
+        Some(node) => {
+            let (generated, draft, phase) = adopt::adopt(request, &files, node, zookeeper_jaas)?;
+            (generated, draft, Some(phase))
+        }
         None => {
             let generated = generate(request, files, zookeeper_jaas)?;
             let draft = Draft::new(&generated, jaas);
-            (generated, draft)
+            (generated, draft, None)
         }
     };
     if let Some(file) = &request.command_config {
         draft.broker_client = Document::load(file)?;
     }
     let plan = write::write(directory, &draft, &generated.findings, zookeeper_jaas)?;
-    Ok((plan, generated, is_adopted))
+    Ok((plan, generated, phase))
 }
 
 fn generate(

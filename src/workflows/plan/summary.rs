@@ -25,6 +25,10 @@ pub(crate) struct Summary {
     pub(super) manifest: Manifest,
     /// True if the migration had begun without this plan.
     pub(super) is_adopted: bool,
+    /// True if a rollback is no longer possible.
+    #[serde(skip)]
+    pub(super) is_finalized: bool,
+    /// The cost of the whole migration, including any steps before an adoption.
     pub(super) cost: Cost,
     pub(super) status_pages: BTreeMap<NodeId, String>,
     pub(super) changes: Vec<Change>,
@@ -72,8 +76,8 @@ impl Summary {
                 "controllers:",
                 format!("{controllers} ({program}, {quorum} quorum)"),
             ),
-            ("restarts:", self.restarts()),
         ];
+        fields.extend((!self.is_adopted).then(|| ("restarts:", self.restarts())));
         fields.extend(manifest.controllers().filter_map(|node| {
             let url = self.status_pages.get(&node.id)?;
             Some(("status page:", format!("{url} on {}", node.host)))
@@ -117,11 +121,14 @@ impl Summary {
 
     fn conclusion(&self) -> Diagnostic {
         let path = quoted(&self.path);
-        match self.report.blockers {
+        let conclusion = match self.report.blockers {
             0 if self.is_adopted => Diagnostic::ok(format!(
                 "adopted the migration, and wrote the plan to {path}; it contains secrets"
             ))
-            .line("next", format!("`kraft-bridge apply {path}`")),
+            .line(
+                "next",
+                format!("to continue the migration, `kraft-bridge apply {path}`"),
+            ),
             0 => Diagnostic::ok(format!("wrote the plan to {path}; it contains secrets"))
                 .line("next", format!("`kraft-bridge rehearse {path} --kafka-home DIR`"))
                 .line("next", format!("`kraft-bridge apply {path}`")),
@@ -134,8 +141,26 @@ impl Summary {
                     ),
                 )
             }
+        };
+        if self.is_adopted {
+            with_way_back(conclusion, &path, self.is_finalized)
+        } else {
+            conclusion
         }
     }
+}
+
+/// Adds the command that returns to ZooKeeper. `path` is the plan directory, quoted for a shell.
+pub(super) fn with_way_back(conclusion: Diagnostic, path: &str, is_finalized: bool) -> Diagnostic {
+    let (label, command) = if is_finalized {
+        ("revert", format!("revert {path}"))
+    } else {
+        ("roll back", format!("rollback {path} --apply"))
+    };
+    conclusion.line(
+        label,
+        format!("to return to ZooKeeper instead, `kraft-bridge {command}`"),
+    )
 }
 
 impl fmt::Display for Summary {
