@@ -137,7 +137,7 @@ impl Summary {
                 Diagnostic::error(format!("wrote the plan to {path}, but it has {blockers}")).line(
                     "next",
                     format!(
-                        "create a new plan, or edit this one's files and run `kraft-bridge preflight {path}`"
+                        "after the fixes, `kraft-bridge plan --refresh {path}`; other options need a new plan"
                     ),
                 )
             }
