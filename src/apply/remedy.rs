@@ -1,6 +1,6 @@
 //! The `next:` lines of a run or a dry run that has failed.
 
-use kraft_bridge_plan::sequencer::Remedy;
+use kraft_bridge_plan::sequencer::{Goal, Remedy};
 use kraft_bridge_plan::{Plan, quoted};
 
 use super::ExecutorOptions;
@@ -21,8 +21,8 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, executor: &ExecutorOptions) 
             "move the replicas of the removed brokers with `{}`",
             plan.reassignment_command()
         ),
-        Remedy::Apply => format!("`kraft-bridge apply {path}{executor}`"),
-        Remedy::RollBack => format!("`kraft-bridge rollback {path} --apply{executor}`"),
+        Remedy::Apply => format!("`{}{executor}`", plan.command(Goal::Migrate)),
+        Remedy::RollBack => format!("`{}{executor}`", plan.command(Goal::RollBack)),
     }
 }
 

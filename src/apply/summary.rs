@@ -58,9 +58,7 @@ impl<'a> Summary<'a> {
     fn command(&self) -> String {
         match self.goal {
             Goal::Migrate => self.apply_command(),
-            Goal::RollBack => self.rollback_command(),
-            Goal::Revert(release) => self.revert_command(&format!(" --to {release} --apply")),
-            Goal::UndoRevert => self.revert_command(" --undo"),
+            goal => format!("`{}`", self.plan.command(goal)),
         }
     }
 
@@ -69,11 +67,11 @@ impl<'a> Summary<'a> {
         if let seconds @ 1.. = self.options.pace.interval.as_secs() {
             arguments += &format!(" --interval {seconds}s");
         }
-        format!("`kraft-bridge apply {}{arguments}`", quoted(&self.plan.path))
+        format!("`{}{arguments}`", self.plan.command(Goal::Migrate))
     }
 
     fn rollback_command(&self) -> String {
-        format!("`kraft-bridge rollback {} --apply`", quoted(&self.plan.path))
+        format!("`{}`", self.plan.command(Goal::RollBack))
     }
 
     fn revert_command(&self, options: &str) -> String {

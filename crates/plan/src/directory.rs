@@ -19,6 +19,7 @@ use std::{fs, io};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 
+use crate::sequencer::Goal;
 use crate::{Manifest, Node, Stage};
 
 /// A plan directory and its manifest.
@@ -198,6 +199,17 @@ impl Plan {
     /// Returns the path of the capture that an offline migration takes after the brokers have stopped.
     pub fn capture(&self) -> PathBuf {
         self.state().join("cluster.capture")
+    }
+
+    /// Returns the command that starts or continues a run with this goal, without options for the executor.
+    pub fn command(&self, goal: Goal) -> String {
+        let path = quoted(&self.path);
+        match goal {
+            Goal::Migrate => format!("kraft-bridge apply {path}"),
+            Goal::RollBack => format!("kraft-bridge rollback {path} --apply"),
+            Goal::Revert(release) => format!("kraft-bridge revert {path} --to {release} --apply"),
+            Goal::UndoRevert => format!("kraft-bridge revert {path} --undo"),
+        }
     }
 
     /// Returns the controllers' addresses, as `kafka://host:port,…`.
