@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
-use kraft_bridge_health::Phase;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
 use kraft_bridge_plan::sequencer::position;
@@ -75,8 +74,7 @@ pub(crate) fn refresh_plan(
     reader.settings(&mut seen, &mut changes)?;
     let mut new = old.refresh(&seen.cluster, &changes)?;
 
-    let mut result = Refreshed::new(&plan, position.clone());
-    result.is_finalized |= seen.quorum.iter().any(|quorum| quorum.phase == Phase::Finalized);
+    let mut result = Refreshed::new(&plan, position.clone(), &seen);
     let mut findings = lost_partitions(request, &plan.manifest, &new.manifest, &seen.cluster);
     if count_blockers(&findings) > 0 {
         result.is_rejected = true;

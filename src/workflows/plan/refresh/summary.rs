@@ -4,13 +4,16 @@ use std::fmt;
 use std::path::PathBuf;
 
 use itertools::Itertools;
+use kraft_bridge_health::Phase;
 use kraft_bridge_plan::sequencer::{Goal, Position};
 use kraft_bridge_plan::{Manifest, Node, Plan, quoted};
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
+use super::read::Seen;
 use crate::output::{Diagnostic, Terminal};
 use crate::workflows::plan::changes::Change;
+use crate::workflows::plan::summary::with_way_back;
 use crate::workflows::plan_check::PlanReport;
 
 /// The result of a refresh. Serializes as `kraft-bridge plan --refresh --json`.
@@ -35,7 +38,10 @@ pub(crate) struct Refreshed {
     position: Position,
     /// True if a rollback is no longer possible.
     #[serde(skip)]
-    pub(super) is_finalized: bool,
+    is_finalized: bool,
+    /// True if the journal or the cluster shows a step of the migration.
+    #[serde(skip)]
+    has_begun: bool,
 }
 
 fn located(node: &Node) -> String {
@@ -49,7 +55,7 @@ fn located(node: &Node) -> String {
 
 impl Refreshed {
     /// Returns the result for a plan that has not changed.
-    pub(super) fn new(plan: &Plan, position: Position) -> Refreshed {
+    pub(super) fn new(plan: &Plan, position: Position, seen: &Seen) -> Refreshed {
         Refreshed {
             path: plan.path.clone(),
             manifest: plan.manifest.clone(),
@@ -59,7 +65,9 @@ impl Refreshed {
             next: Vec::new(),
             report: PlanReport::default(),
             nodes: Vec::new(),
-            is_finalized: position.is_past_rollback,
+            is_finalized: position.is_past_rollback && !position.is_start_in_doubt
+                || seen.quorum.iter().any(|quorum| quorum.phase == Phase::Finalized),
+            has_begun: position.finished > 0 || seen.quorum.is_some() || seen.outdated.is_some(),
             position,
         }
     }
@@ -85,22 +93,23 @@ impl Refreshed {
                 .exists()
                 .then(|| format!("`{}`", plan.reassignment_command())),
         );
-        self.next.push(self.command());
+        self.next.push(self.command(plan));
         self.next.extend(voter_commands);
     }
 
-    /// Returns the command that continues the last run.
-    fn command(&self) -> String {
-        let path = quoted(&self.path);
-        match (self.position.goal, &self.position.next) {
-            (Goal::RollBack, Some(_)) => format!("`kraft-bridge rollback {path} --apply`"),
-            (Goal::Revert(release), Some(_)) => {
-                format!("`kraft-bridge revert {path} --to {release} --apply`")
-            }
-            (Goal::Revert(_), None) => format!("`kraft-bridge status {path}`"),
-            (Goal::UndoRevert, Some(_)) => format!("`kraft-bridge revert {path} --undo`"),
-            _ => format!("`kraft-bridge apply {path}`"),
-        }
+    /// Returns the command that continues the journal's goal. It names the direction, because a rollback or a revert
+    /// that has changed nothing does not count.
+    fn command(&self, plan: &Plan) -> String {
+        let (purpose, goal) = match (self.position.goal, &self.position.next) {
+            (Goal::Revert(_), None) => return format!("`kraft-bridge status {}`", quoted(&plan.path)),
+            (goal @ Goal::RollBack, Some(_)) => ("to continue the rollback", goal),
+            (goal @ Goal::Revert(_), Some(_)) => ("to continue the revert", goal),
+            (goal @ Goal::UndoRevert, Some(_)) => ("to continue the undo", goal),
+            (Goal::RollBack, None) => ("for another attempt", Goal::Migrate),
+            _ if self.has_begun => ("to continue the migration", Goal::Migrate),
+            _ => ("to start the migration", Goal::Migrate),
+        };
+        format!("{purpose}, `{}`", plan.command(goal))
     }
 
     fn conclusion(&self) -> Diagnostic {
@@ -127,12 +136,12 @@ impl Refreshed {
             .iter()
             .fold(conclusion, |text, command| text.line("next", command));
         match self.position.goal {
-            Goal::Migrate if self.is_finalized => {
-                conclusion.line("revert", format!("`kraft-bridge revert {path}`"))
-            }
-            Goal::Migrate if self.position.finished > 0 => {
-                conclusion.line("roll back", format!("`kraft-bridge rollback {path} --apply`"))
-            }
+            Goal::Migrate if self.has_begun => with_way_back(conclusion, &path, self.is_finalized),
+            Goal::Revert(_) if self.position.revert.is_some_and(|state| !state.is_past_undo) => conclusion
+                .line(
+                    "undo",
+                    format!("to return to KRaft instead, `kraft-bridge revert {path} --undo`"),
+                ),
             _ => conclusion,
         }
     }
