@@ -143,7 +143,7 @@ impl Summary {
             }
         };
         if self.is_adopted {
-            with_way_back(conclusion, &path, self.is_finalized)
+            with_reversal(conclusion, &path, self.is_finalized)
         } else {
             conclusion
         }
@@ -151,7 +151,7 @@ impl Summary {
 }
 
 /// Adds the command that returns to ZooKeeper. `path` is the plan directory, quoted for a shell.
-pub(super) fn with_way_back(conclusion: Diagnostic, path: &str, is_finalized: bool) -> Diagnostic {
+pub(super) fn with_reversal(conclusion: Diagnostic, path: &str, is_finalized: bool) -> Diagnostic {
     let (label, command) = if is_finalized {
         ("revert", format!("revert {path}"))
     } else {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::ReplicaStatus;
 use kraft_bridge_plan::check::known_brokers;
@@ -101,8 +101,11 @@ pub(super) fn controllers(
     if let Some((id, old)) = moved.iter().find(|(id, old)| has_started && runs(**id, old)) {
         bail!("controller {id} still runs at {old}; stop it before you move it");
     }
-    if has_started && seen.quorum.is_none() {
-        check_without_leader(plan, seen, moved.len() * 2 >= voters.len())?;
+    // While ZooKeeper has all metadata, a rollback recovers from any loss, and needs the new hosts in the plan.
+    if let Some(reason) = &seen.outdated
+        && !can_roll_back_offline(plan, position, seen)
+    {
+        return Err(no_leader(reason, moved.len() * 2 >= voters.len()));
     }
     voters.extend(given.clone());
     ensure!(
@@ -144,26 +147,35 @@ fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>) -
     })
 }
 
-/// Fails if empty controllers could elect a leader that lacks committed metadata.
-fn check_without_leader(plan: &Plan, seen: &Seen, is_majority_lost: bool) -> anyhow::Result<()> {
+/// Returns true if no broker of an offline migration is known to have run in KRaft mode. The rollback checks that.
+fn can_roll_back_offline(plan: &Plan, position: &Position, seen: &Seen) -> bool {
+    plan.manifest.method == Method::Offline
+        && position.revert.is_none()
+        && (seen.outdated.is_none() || position.is_start_in_doubt)
+}
+
+/// Returns true if a moved controller can only get its metadata log in another attempt, because there is no leader.
+pub(super) fn needs_rollback(plan: &Plan, voters: &Voters, position: &Position, seen: &Seen) -> bool {
+    can_roll_back_offline(plan, position, seen)
+        && position.goal == Goal::Migrate
+        && !position.down.is_empty()
+        && seen.quorum.is_none()
+        && *voters != plan.manifest.voters()
+}
+
+/// Returns the error for a move after which empty controllers could elect a leader that lacks committed metadata.
+fn no_leader(reason: &str, is_majority_lost: bool) -> anyhow::Error {
     const RECOVERY: &str = "see \"A majority of the controllers is lost\" in docs/troubleshooting.md";
-    match (&seen.outdated, plan.manifest.method) {
-        // The controllers have only a copy of ZooKeeper.
-        (None, Method::Online) => Ok(()),
-        (None, Method::Offline) if !is_majority_lost => Ok(()),
-        (None, Method::Offline) => bail!(
-            "the quorum has lost its majority, but ZooKeeper still has all metadata; run `kraft-bridge rollback {} \
-             --apply`, and then this command again",
-            quoted(&plan.path)
-        ),
-        (Some(_), _) if is_majority_lost => bail!(
+    if is_majority_lost {
+        anyhow!(
             "the quorum has lost its majority: the latest changes to topics, leaders, configs and ACLs are gone if \
              only the lost controllers had them. The brokers still have the messages; {RECOVERY}"
-        ),
-        (Some(reason), _) => bail!(
+        )
+    } else {
+        anyhow!(
             "a controller can only move while the quorum has a leader: {reason}. Start the other controllers. If a \
              majority is lost, so are the metadata changes that only those had; {RECOVERY}"
-        ),
+        )
     }
 }
 

@@ -75,6 +75,7 @@ pub(crate) fn refresh_plan(
     let mut new = old.refresh(&seen.cluster, &changes)?;
 
     let mut result = Refreshed::new(&plan, position.clone(), &seen);
+    result.needs_rollback = membership::needs_rollback(&plan, &new.manifest.voters(), &position, &seen);
     let mut findings = lost_partitions(request, &plan.manifest, &new.manifest, &seen.cluster);
     if count_blockers(&findings) > 0 {
         result.is_rejected = true;

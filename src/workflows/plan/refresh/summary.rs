@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::read::Seen;
 use crate::output::{Diagnostic, Terminal};
 use crate::workflows::plan::changes::Change;
-use crate::workflows::plan::summary::with_way_back;
+use crate::workflows::plan::summary::with_reversal;
 use crate::workflows::plan_check::PlanReport;
 
 /// The result of a refresh. Serializes as `kraft-bridge plan --refresh --json`.
@@ -42,6 +42,9 @@ pub(crate) struct Refreshed {
     /// True if the journal or the cluster shows a step of the migration.
     #[serde(skip)]
     has_begun: bool,
+    /// True if this attempt cannot continue.
+    #[serde(skip)]
+    pub(super) needs_rollback: bool,
 }
 
 fn located(node: &Node) -> String {
@@ -60,6 +63,7 @@ impl Refreshed {
             path: plan.path.clone(),
             manifest: plan.manifest.clone(),
             is_rejected: false,
+            needs_rollback: false,
             previous: None,
             changes: Vec::new(),
             next: Vec::new(),
@@ -106,6 +110,7 @@ impl Refreshed {
             (goal @ Goal::Revert(_), Some(_)) => ("to continue the revert", goal),
             (goal @ Goal::UndoRevert, Some(_)) => ("to continue the undo", goal),
             (Goal::RollBack, None) => ("for another attempt", Goal::Migrate),
+            _ if self.needs_rollback => ("to end this attempt, whose quorum has no leader", Goal::RollBack),
             _ if self.has_begun => ("to continue the migration", Goal::Migrate),
             _ => ("to start the migration", Goal::Migrate),
         };
@@ -136,7 +141,11 @@ impl Refreshed {
             .iter()
             .fold(conclusion, |text, command| text.line("next", command));
         match self.position.goal {
-            Goal::Migrate if self.has_begun => with_way_back(conclusion, &path, self.is_finalized),
+            _ if self.needs_rollback => conclusion.line(
+                "afterwards",
+                format!("`kraft-bridge apply {path}` starts another attempt"),
+            ),
+            Goal::Migrate if self.has_begun => with_reversal(conclusion, &path, self.is_finalized),
             Goal::Revert(_) if self.position.revert.is_some_and(|state| !state.is_past_undo) => conclusion
                 .line(
                     "undo",
