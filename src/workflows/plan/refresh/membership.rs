@@ -21,8 +21,17 @@ const FETCH_AGE_MAX_MS: i64 = 3_000;
 type Voters = BTreeMap<NodeId, Endpoint>;
 
 /// Fails unless each broker to remove is known and down.
-pub(super) fn check_removed(plan: &Plan, request: &RefreshRequest, seen: &Seen) -> anyhow::Result<()> {
+pub(super) fn check_removed(
+    plan: &Plan,
+    request: &RefreshRequest,
+    position: &Position,
+    seen: &Seen,
+) -> anyhow::Result<()> {
     for id in &request.removed {
+        ensure!(
+            request.from.is_none() || !position.is_past_rollback || position.revert.is_some(),
+            "--remove-broker {id}: only the controllers have its current partitions; omit --from"
+        );
         if let Some(reason) = &seen.outdated {
             bail!(
                 "the partitions of broker {id} are unknown: {reason}; start the controllers, and run this command again"

@@ -67,7 +67,7 @@ pub(crate) fn refresh_plan(
         processes,
     };
     let mut seen = reader.cluster(&position, &mut changes)?;
-    membership::check_removed(&plan, request, &seen)?;
+    membership::check_removed(&plan, request, &position, &seen)?;
     changes.removed.clone_from(&request.removed);
     changes.controllers = Some(membership::controllers(&plan, request, &position, &seen)?);
     changes.controller_log_dir.clone_from(&request.controller_log_dir);
