@@ -16,6 +16,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 
@@ -97,6 +98,19 @@ impl Plan {
             return Err(invalid(
                 "it must list at least one broker and one controller".to_owned(),
             ));
+        }
+        if let Some(id) = manifest.nodes.iter().map(|node| node.id).duplicates().next() {
+            return Err(invalid(format!("node {id} is listed twice")));
+        }
+        if let Some(node) = manifest
+            .nodes
+            .iter()
+            .find(|node| node.broker.is_none() && node.controller.is_none())
+        {
+            return Err(invalid(format!(
+                "node {} is neither a broker nor a controller",
+                node.id
+            )));
         }
         Ok(Plan { path, manifest })
     }

@@ -111,3 +111,19 @@ fn interrupted_refresh_blocks_the_plan_until_it_is_completed() {
     cluster.refresh("", 0);
     assert_eq!(fs::read_to_string(plan.path.join("runbook.md")).unwrap(), "new");
 }
+
+#[test]
+fn duplicate_node_or_one_without_a_role_is_an_error() {
+    let (cluster, plan) = Cluster::planned();
+    let [mut twice, mut without_role] = [plan.manifest.clone(), plan.manifest.clone()];
+    twice.nodes[1].id = twice.nodes[0].id;
+    without_role.nodes[0].broker = None;
+    for (manifest, problem) in [(twice, "listed twice"), (without_role, "neither a broker")] {
+        fs::write(
+            plan.path.join(Plan::MANIFEST),
+            serde_json::to_vec(&manifest).unwrap(),
+        )
+        .unwrap();
+        assert!(cluster.refresh(ONE_CONTROLLER, 2).contains(problem));
+    }
+}
