@@ -1,20 +1,24 @@
-//! Reads the configuration of the nodes' processes outside of a run, for `plan --refresh`.
+//! Reads the configuration of the nodes' processes, for a run and for `plan --refresh`.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::NodeId;
 
 use crate::apply::console::Console;
 use crate::apply::executor::Executor;
-use crate::apply::task::Request;
+use crate::apply::task::{CommandLine, ProcessConfig, Request};
 use crate::apply::{ExecutorOptions, Findings, files, plain_text, tasks};
 use crate::output::Output;
 use crate::workflows::plan_check::local_hosts;
 
 const TASK_TIMEOUT: Duration = Duration::from_secs(120);
+
+pub(super) type Processes = BTreeMap<NodeId, Result<ProcessConfig, String>>;
 
 /// Returns the settings in each node's file and command line, or why they are unknown.
 pub(crate) fn process_settings(
@@ -58,9 +62,27 @@ fn read(
         is_confirmed: false,
         findings: Findings::default(),
     };
-    let request = |node: &Node| Request::new(plan, Task::ReadSettings, node, None);
-    let responses = tasks::exchange(plan, &executor, nodes, &request, &mut console)?.into_iter();
-    let settings =
-        responses.filter_map(|(node, response)| Some((node.id, response.settings?.map(|it| it.settings))));
-    Ok(settings.collect())
+    let processes = request(plan, &executor, nodes, &BTreeMap::new(), &mut console)?.into_iter();
+    Ok(processes
+        .map(|(id, process)| (id, process.map(|it| it.settings)))
+        .collect())
+}
+
+/// Runs the task that reads the processes. `last` has the command lines of the nodes that are stopped.
+pub(super) fn request(
+    plan: &Plan,
+    executor: &Executor<'_>,
+    nodes: &[&Node],
+    last: &BTreeMap<NodeId, CommandLine>,
+    console: &mut Console,
+) -> anyhow::Result<Processes> {
+    let request = |node: &Node| {
+        let mut request = Request::new(plan, Task::ReadSettings, node, None)?;
+        request.last_command_line = last.get(&node.id).cloned();
+        Ok(request)
+    };
+    let responses = tasks::exchange(plan, executor, nodes, &request, console)?.into_iter();
+    Ok(responses
+        .filter_map(|(node, response)| Some((node.id, response.settings?)))
+        .collect())
 }

@@ -13,19 +13,18 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
-use kraft_bridge_plan::sequencer::{Launch, Restart, Task};
+use kraft_bridge_plan::sequencer::{Launch, Restart};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::not_checked;
-use crate::apply::task::{CommandLine, ProcessConfig, Request};
-use crate::apply::{Driver, files, plain_text, tasks};
+use super::processes::{self, Processes};
+use crate::apply::task::{CommandLine, ProcessConfig};
+use crate::apply::{Driver, files, plain_text};
 use crate::observe::describe_nodes;
 
 const HIDES_VALUES: &str = "DescribeConfigs hides some values";
-
-type Processes = BTreeMap<NodeId, Result<ProcessConfig, String>>;
 
 /// The configuration of a node, as far as it is known.
 #[derive(Serialize, Deserialize)]
@@ -201,25 +200,14 @@ impl Driver<'_> {
         if nodes.is_empty() {
             return Ok(Processes::new());
         }
-        let plan = self.plan;
-        files::recreate(&files::tasks(plan))?;
-        let request = |node: &Node| {
-            let mut request = Request::new(plan, Task::ReadSettings, node, None)?;
-            request.last_command_line = last.get(&node.id).cloned();
-            Ok(request)
-        };
-        let responses = match tasks::exchange(plan, &self.executor, nodes, &request, &mut self.console) {
-            Ok(responses) => responses.into_iter(),
-            Err(error) => {
-                return Ok(nodes
-                    .iter()
-                    .map(|node| (node.id, Err(plain_text(&error))))
-                    .collect());
-            }
-        };
-        Ok(responses
-            .filter_map(|(node, response)| Some((node.id, response.settings?)))
-            .collect())
+        files::recreate(&files::tasks(self.plan))?;
+        let result = processes::request(self.plan, &self.executor, nodes, last, &mut self.console);
+        Ok(result.unwrap_or_else(|error| {
+            nodes
+                .iter()
+                .map(|node| (node.id, Err(plain_text(&error))))
+                .collect()
+        }))
     }
 
     /// Returns the last reading of a node, or its file if it has never been ready.
