@@ -10,7 +10,7 @@ mod write;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::{ClientConfig, ConfigError, Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Acceptance;
@@ -145,15 +145,7 @@ fn generate(
             )
         }
     };
-    if let Some((id, _)) = known(running.clone())
-        .iter()
-        .find(|(_, config)| config.uses_controllers())
-    {
-        bail!(
-            "broker {id} runs in migration mode or KRaft mode; to adopt that migration, pass the files that the brokers \
-             now run with, which have the controllers' credentials"
-        );
-    }
+    require_zookeeper_mode(&running)?;
     let protocols: BTreeMap<_, KafkaVersion> = running
         .iter()
         .filter_map(|(id, config)| Some((*id, config.as_ref().ok()?.protocol.as_ref()?.parse().ok()?)))
@@ -174,6 +166,17 @@ fn generate(
     let mut random = [0; 32];
     getrandom::fill(&mut random).context("cannot generate the password of the controller listener")?;
     Ok(generator.generate(&request.options, &reported, random)?)
+}
+
+fn require_zookeeper_mode(running: &RunningConfigs) -> anyhow::Result<()> {
+    for (id, config) in running {
+        ensure!(
+            !config.as_ref().is_ok_and(RunningConfig::uses_controllers),
+            "broker {id} runs in migration mode or KRaft mode; to adopt that migration, pass the files that the brokers \
+             now run with, which have the controllers' credentials"
+        );
+    }
+    Ok(())
 }
 
 /// Decodes client properties that have not been written yet.
