@@ -26,8 +26,6 @@ pub(super) struct DryRun {
     pub(super) next: Vec<String>,
     /// The steps that `--apply` would run.
     pub(super) steps: Vec<String>,
-    #[serde(skip)]
-    pub(super) has_unknown_settings: bool,
     /// The findings that the confirmation would show, and the blockers.
     pub(super) findings: Vec<Finding>,
     /// The consequences of the stops.
@@ -86,13 +84,12 @@ fn drive(
     };
     let problem = problem.map(|problem| keep_report(copy, problem)).transpose()?;
     Ok(DryRun {
-        next: sequencer
-            .remedies()
+        next: driver
+            .remedies(&sequencer)
             .iter()
-            .map(|it| remedy::describe(*it, plan, &options.executor))
+            .map(|it| remedy::describe(*it, plan, goal, &options.executor))
             .collect(),
         steps: sequencer.planned(),
-        has_unknown_settings: driver.console.findings.has_unknown_settings(),
         findings: driver.console.findings.take_all(),
         problem: problem.or(driver.console.findings.take_problem()),
         revert: driver.revert.and_then(|revert| revert.changes(plan)),

@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_files::atomic_file;
+use kraft_bridge_plan::sequencer::Remedy;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 
@@ -25,6 +26,8 @@ pub(super) struct Findings {
     added: BTreeMap<Reported, bool>,
     /// The blockers since the last [`Findings::take_problem`].
     blockers: BTreeSet<Finding>,
+    /// The remedies for the blockers of this run.
+    pub(super) remedies: BTreeSet<Remedy>,
 }
 
 impl Findings {
@@ -72,6 +75,7 @@ impl Findings {
 
     fn insert(&mut self, source: String, reported: Reported) {
         self.added.entry(reported.clone()).or_default();
+        self.remedies.extend(Remedy::for_finding(&reported.0));
         if reported.0.severity == Severity::Blocker {
             self.blockers.insert(reported.0);
         } else {
@@ -84,12 +88,6 @@ impl Findings {
         let count = std::mem::take(&mut self.blockers).len();
         let blockers = counted(count, "blocker", "blockers");
         (count > 0).then(|| format!("the checks found {blockers}; see the errors above"))
-    }
-
-    /// Returns true if this run was blocked because the settings of a node are unknown.
-    pub(super) fn has_unknown_settings(&self) -> bool {
-        let mut findings = self.added.keys();
-        findings.any(|(it, _)| it.code == Code::SettingsNotChecked && it.severity == Severity::Blocker)
     }
 
     /// Returns the findings of this run that have not been printed.
@@ -136,6 +134,7 @@ fn merge(reported: Vec<Reported>) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use itertools::Itertools;
+    use kraft_bridge_diagnostics::Code;
 
     use super::*;
 

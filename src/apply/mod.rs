@@ -37,8 +37,8 @@ use anyhow::Context;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{
-    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Progress, RevertOperation,
-    RevertTask, Sequencer, Task,
+    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Progress, Remedy,
+    RevertOperation, RevertTask, Sequencer, Task,
 };
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
@@ -107,16 +107,18 @@ pub(crate) fn run(
             Err(error) => plain_text(&error),
         },
     )?;
-    let ending =
+    let mut ending =
         driver
             .drive(goal, &mut sequencer)
             .map_err(|error| match driver.console.findings.step() {
                 "" => error,
                 step => error.context(format!("stopped at this step: {step}")),
             })?;
+    if let Ending::Failed { remedies, .. } = &mut ending {
+        *remedies = driver.remedies(&sequencer);
+    }
     driver.console.print_new_findings()?;
-    let mut summary = Summary::new(&ending, plan, goal, options)?;
-    summary.has_unknown_settings = driver.console.findings.has_unknown_settings();
+    let summary = Summary::new(&ending, plan, goal, options)?;
     driver.console.lines.line(&summary)?;
     driver.console.lines.flush()?;
     Ok(ending)
@@ -179,6 +181,13 @@ impl<'a> Driver<'a> {
         Ok((driver, sequencer))
     }
 
+    /// Returns the remedies for the state of the cluster, and for the blockers.
+    fn remedies(&self, sequencer: &Sequencer) -> Vec<Remedy> {
+        let mut remedies = self.console.findings.remedies.clone();
+        remedies.extend(sequencer.remedies());
+        Vec::from_iter(remedies)
+    }
+
     fn wait_for_orphans(&mut self) -> anyhow::Result<()> {
         let orphans = self.executor.supervisor.orphans()?;
         if !orphans.is_empty() {
@@ -217,7 +226,12 @@ impl<'a> Driver<'a> {
                     }
                     Effect::Execute(action) => {
                         let result = self.execute(action);
-                        input = Some(self.conclude(result)?);
+                        input = Some(match self.conclude(result)? {
+                            Input::Executed(Err(problem)) if !self.console.findings.remedies.is_empty() => {
+                                Input::Blocked(problem)
+                            }
+                            other => other,
+                        });
                     }
                     Effect::Check(check) => input = Some(self.check(goal, check)?),
                     Effect::Confirm(question) => {

@@ -13,7 +13,7 @@ use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::Verdict;
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_plan::sequencer::Operation;
+use kraft_bridge_plan::sequencer::{Operation, Remedy};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
@@ -65,6 +65,9 @@ pub(super) fn run(
 pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
     let digest = files::config_digest(plan)?;
     let report = check_plan(plan)?;
+    findings
+        .remedies
+        .extend(report.findings.iter().filter_map(Remedy::for_finding));
     ensure!(
         report.is_clear(),
         "`preflight` found blockers:\n{}",

@@ -6,8 +6,8 @@ use kraft_bridge_plan::sequencer::{Goal, Options, Sequencer};
 use kraft_bridge_plan::{Plan, quoted};
 use serde::Serialize;
 
+use super::ApplyOptions;
 use super::dry_run::{DryRun, dry_run};
-use super::{ApplyOptions, remedy};
 use crate::observe::current_journal;
 use crate::output::{Diagnostic, FindingsText, Output, Terminal};
 use crate::workflows::rollback::{RehearsedChanges, rehearse_plan};
@@ -81,13 +81,7 @@ impl Preview {
             let mut lines = problem.lines();
             return Diagnostic::error(lines.next().unwrap_or_default())
                 .lines("", lines)
-                .lines("next", &self.result.next)
-                .lines(
-                    "next",
-                    self.result
-                        .has_unknown_settings
-                        .then(|| remedy::unknown_settings(&self.command)),
-                );
+                .lines("next", &self.result.next);
         }
         if self.result.steps.is_empty() {
             return Diagnostic::ok("there is nothing to do");

@@ -6,7 +6,7 @@ use kraft_bridge_plan::{Plan, quoted};
 use super::ExecutorOptions;
 
 /// Returns the command of a remedy in backticks, after its condition if it has one.
-pub(super) fn describe(remedy: Remedy, plan: &Plan, executor: &ExecutorOptions) -> String {
+pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, executor: &ExecutorOptions) -> String {
     let (path, executor) = (quoted(&plan.path), executor.arguments());
     let refresh = format!("kraft-bridge plan --refresh {path}");
     match remedy {
@@ -21,15 +21,11 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, executor: &ExecutorOptions) 
             "move the replicas of the removed brokers with `{}`",
             plan.reassignment_command()
         ),
+        Remedy::AcceptUnknownSettings => format!(
+            "if the plan's files have the settings that the nodes last ran with, `{}{executor} --accept settings-not-checked`",
+            plan.command(goal)
+        ),
         Remedy::Apply => format!("`{}{executor}`", plan.command(Goal::Migrate)),
         Remedy::RollBack => format!("`{}{executor}`", plan.command(Goal::RollBack)),
     }
-}
-
-/// Returns the line for a run that is blocked because the settings of a node are unknown. `command` repeats the run.
-pub(super) fn unknown_settings(command: &str) -> String {
-    let command = command.trim_matches('`');
-    format!(
-        "if the plan's files have the settings that the nodes last ran with, `{command} --accept settings-not-checked`"
-    )
 }

@@ -26,9 +26,6 @@ pub(super) struct Summary<'a> {
     position: Position,
     #[serde(skip)]
     options: &'a ApplyOptions,
-    /// True if `settings-not-checked` has blocked the run.
-    #[serde(skip)]
-    pub(super) has_unknown_settings: bool,
 }
 
 impl<'a> Summary<'a> {
@@ -50,7 +47,6 @@ impl<'a> Summary<'a> {
             goal,
             position,
             options,
-            has_unknown_settings: false,
         })
     }
 
@@ -256,18 +252,12 @@ impl fmt::Display for Summary<'_> {
                 for line in problem.lines() {
                     f.write_str(&Terminal::PLAIN.paragraph(line))?;
                 }
-                let failed = Diagnostic::error(format!("stopped at this step: {step}"))
-                    .lines(
-                        "next",
-                        remedies
-                            .iter()
-                            .map(|it| remedy::describe(*it, self.plan, &self.options.executor)),
-                    )
-                    .lines(
-                        "next",
-                        self.has_unknown_settings
-                            .then(|| remedy::unknown_settings(&self.command())),
-                    );
+                let failed = Diagnostic::error(format!("stopped at this step: {step}")).lines(
+                    "next",
+                    remedies
+                        .iter()
+                        .map(|it| remedy::describe(*it, self.plan, self.goal, &self.options.executor)),
+                );
                 self.with_commands(failed, "fix the problem, then run ", *can_roll_back)
             }
         };

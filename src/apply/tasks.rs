@@ -128,6 +128,7 @@ pub(super) fn exchange<'a>(
         console
             .findings
             .add(Some(exchange.node.id), response.findings.iter().cloned());
+        console.findings.remedies.extend(&response.remedies);
         responses.push((exchange.node, response));
     }
     // The requests contain copies of the capture.

@@ -30,7 +30,7 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_plan::sequencer::{Observation, Scope};
-use kraft_bridge_plan::{Manifest, Node, Plan, Stage};
+use kraft_bridge_plan::{Manifest, Node, Plan, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::runtime::{Builder, Runtime};
@@ -90,10 +90,16 @@ impl Observer {
     ///
     /// Same as [`Observer::new`].
     pub(crate) fn for_stage(plan: &Plan, stage: Stage) -> anyhow::Result<Observer> {
-        let controllers = endpoints(&plan.manifest, |node| &node.controller);
-        let config = ClientConfig::load(&plan.controller_client())?;
-        let quorum = Quorum::new(controllers.values().cloned().collect(), controllers, &config)?;
-        Observer::with(quorum, config, Some(Planned::new(plan, stage)?))
+        let create = || {
+            let controllers = endpoints(&plan.manifest, |node| &node.controller);
+            let config = ClientConfig::load(&plan.controller_client())?;
+            let quorum = Quorum::new(controllers.values().cloned().collect(), controllers, &config)?;
+            Observer::with(quorum, config, Some(Planned::new(plan, stage)?))
+        };
+        create().with_context(|| format!(
+            "cannot connect with the plan's files (if a password has changed, run `kraft-bridge plan --refresh {}`)",
+            quoted(&plan.path)
+        ))
     }
 
     /// Creates an observer that reads only from the controllers. It has no health while ZooKeeper is the source

@@ -102,7 +102,7 @@ fn plan_that_was_not_applied_cannot_be_finalized_or_verified() {
             "rollback",
             &["--hook", "/bin/true", "--timeout", "1s"],
             1,
-            "the live brokers are unknown",
+            "neither ZooKeeper nor a controller responds",
         ),
     ] {
         let (code, text) = run(command, &plan, options);

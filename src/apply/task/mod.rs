@@ -27,7 +27,7 @@ use base64::engine::general_purpose::STANDARD;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::write_new;
 use kraft_bridge_plan::restart::BrokerLogs;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::sequencer::{Remedy, Task};
 use kraft_bridge_plan::{Manifest, Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
@@ -93,6 +93,9 @@ pub(crate) struct Response {
     /// The findings that the run shows to the operator. A blocker fails the step.
     #[serde(default)]
     pub(crate) findings: Vec<Finding>,
+    /// The remedies for the blockers in `problem`.
+    #[serde(default)]
+    pub(crate) remedies: Vec<Remedy>,
     /// In a revert: the changes that `revert-broker` would make.
     #[serde(default)]
     pub(crate) directories: Vec<DirectoryChanges>,

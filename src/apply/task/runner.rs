@@ -12,7 +12,7 @@ use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_bl
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
 use kraft_bridge_plan::check::on_host;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::sequencer::{Remedy, Task};
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_raft::format::FormatError;
 
@@ -240,6 +240,9 @@ impl<'a> Runner<'a> {
     /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
     fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
         let text = FindingsText::for_run(&findings).to_string();
+        self.response
+            .remedies
+            .extend(findings.iter().filter_map(Remedy::for_finding));
         ensure!(count_blockers(&findings) == 0, "blockers were found:\n{text}");
         self.response.log += &text;
         // Preflight reports those that are not the principal of a node.

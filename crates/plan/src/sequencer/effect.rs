@@ -57,6 +57,8 @@ pub enum Input {
     Found(Result<Vec<NodeId>, String>),
     /// The result of [`Effect::Execute`] or [`Effect::Check`].
     Executed(Result<(), String>),
+    /// The result of an [`Effect::Execute`] that failed, and that no further attempt can change.
+    Blocked(String),
     /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
     Reordered(Vec<Vec<NodeId>>),
     /// The result of [`Effect::Confirm`].

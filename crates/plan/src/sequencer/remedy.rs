@@ -1,17 +1,18 @@
 //! The commands that a failed run recommends before it is repeated.
 
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_protocol::NodeId;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::history::Process;
 use super::situation::Situation;
 use crate::Node;
 
 /// A command that can resolve a failure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Remedy {
-    /// Refresh the plan, which lacks a live broker.
+    /// Refresh the plan, which lacks a live broker or a changed setting.
     Refresh,
     /// Remove a broker from the plan, if it is permanently gone.
     RemoveBroker(NodeId),
@@ -19,10 +20,29 @@ pub enum Remedy {
     MoveController(NodeId),
     /// Move the replicas of the removed brokers.
     Reassign,
+    /// Repeat the run with the files of the plan, although the settings of a node are unknown.
+    AcceptUnknownSettings,
     /// Run `apply`.
     Apply,
     /// Run the rollback.
     RollBack,
+}
+
+impl Remedy {
+    /// Returns the remedy for a finding, if it is a blocker that a command resolves.
+    pub fn for_finding(finding: &Finding) -> Option<Remedy> {
+        match finding.code {
+            _ if finding.severity != Severity::Blocker => None,
+            Code::SettingsNotChecked => Some(Remedy::AcceptUnknownSettings),
+            Code::RestartChangesSetting
+            | Code::RegistrationDiffers
+            | Code::PlanOutOfDate
+            | Code::BrokerConfigMissing
+            | Code::BrokerUnreachable
+            | Code::TlsStoreUnreadable => Some(Remedy::Refresh),
+            _ => None,
+        }
+    }
 }
 
 impl Situation<'_> {
@@ -55,6 +75,9 @@ impl Situation<'_> {
             None => seen.controllers.is_some(),
         };
         let has_failed = has_peers && self.history.process(node.id) == Process::Ready;
-        !seen.is_running(node.id) && (has_failed || seen.unreachable.contains(&node.id))
+        // If no host responds, the problem is on this one.
+        let is_cut_off =
+            seen.unreachable.contains(&node.id) && seen.unreachable.len() < self.manifest.nodes.len();
+        !seen.is_running(node.id) && (has_failed || is_cut_off)
     }
 }

@@ -219,7 +219,8 @@ impl Sequencer {
                 self.record(Event::Reordered { batches });
                 self.handle_success(action);
             }
-            (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem),
+            (Pending::Execute(_), Input::Executed(Err(problem))) => self.handle_failure(problem, true),
+            (Pending::Execute(_), Input::Blocked(problem)) => self.handle_failure(problem, false),
             (Pending::Check, Input::Executed(Ok(()))) => {
                 self.reverses_start = false;
                 self.note_progress();
@@ -509,11 +510,11 @@ impl Sequencer {
         self.observe(Scope::Nodes);
     }
 
-    fn handle_failure(&mut self, problem: String) {
+    fn handle_failure(&mut self, problem: String, may_be_transient: bool) {
         self.record(Event::Failed {
             problem: problem.clone(),
         });
-        if self.history.step().is_some_and(|step| step.row().is_retried) {
+        if may_be_transient && self.history.step().is_some_and(|step| step.row().is_retried) {
             self.sleep(Wait::new(problem), RETRY_INTERVAL);
         } else {
             self.fail(problem);
