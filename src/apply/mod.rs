@@ -21,6 +21,7 @@ mod process;
 mod programs;
 pub(crate) mod readiness;
 mod remedy;
+mod replacements;
 mod restart;
 mod revert;
 mod settings;

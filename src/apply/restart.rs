@@ -119,7 +119,7 @@ impl Driver<'_> {
         Ok(Topology::new(self.plan.manifest.release, health))
     }
 
-    fn observe_partitions(&mut self) -> anyhow::Result<ClusterHealth> {
+    pub(super) fn observe_partitions(&mut self) -> anyhow::Result<ClusterHealth> {
         let mut problems = Vec::new();
         for _ in 0..OBSERVATIONS_MAX {
             let observation = self.observer.observe(Scope::Partitions);

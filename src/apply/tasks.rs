@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_admin::describe_quorum;
 use kraft_bridge_files::atomic_file::{self, FileError};
 use kraft_bridge_log_dir::offsets_file;
-use kraft_bridge_plan::sequencer::{Capture, Progress, Task};
+use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
 
@@ -18,7 +17,6 @@ use super::verification::require_cluster;
 use super::{Driver, files, in_revert, operations};
 use crate::Source;
 use crate::apply::task::{Request, Response};
-use crate::workflows::quorum::Quorum;
 
 /// Creates a node's request.
 pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<Request>;
@@ -43,39 +41,6 @@ impl Driver<'_> {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Formats the controllers that have no metadata log. Without a leader, their votes could elect a controller
-    /// that lacks committed records, or all of them.
-    fn format_replacements(&mut self, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
-        let unformatted = responses.iter().filter(|(_, response)| !response.is_formatted);
-        let (plan, nodes) = (self.plan, unformatted.map(|(node, _)| *node).collect_vec());
-        let Some(first) = nodes.first() else {
-            return Ok(());
-        };
-        let quorum = Quorum::for_plan(plan)?;
-        if let Err(error) = describe_quorum(&quorum.uri, &quorum.config()?) {
-            bail!(
-                "controller {} on {} has no metadata log, and no leader was found to copy it from ({error}); mount \
-                 its disk, or start the other controllers. If most of them have lost their logs, see docs/serve.md",
-                first.id,
-                first.host
-            );
-        }
-        let request = |node: &Node| {
-            let mut request = Request::new(plan, Task::Join, node, None)?;
-            request.has_leader = true;
-            Ok(request)
-        };
-        exchange(plan, &self.executor, &nodes, &request, &mut self.console)?;
-        if plan.manifest.has_dynamic_quorum {
-            self.report(Progress::Warning(
-                "if the quorum is already dynamic, a formatted controller is only an observer; make it a voter as \
-                 \"Add or replace a controller\" in docs/serve.md describes"
-                    .to_owned(),
-            ))?;
-        }
-        Ok(())
     }
 
     /// Sends a task with the capture that it reads, and returns the responses.

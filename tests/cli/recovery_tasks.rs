@@ -46,7 +46,7 @@ impl Host {
 
     fn join(&self) -> Value {
         let mut request = self.request("join");
-        request["hasLeader"] = json!(true);
+        request["mayFormat"] = json!(true);
         request
     }
 

@@ -16,17 +16,25 @@ use kraft_bridge_raft::storage::file_names::{
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use rustix::fs::Access;
 
-/// Fails unless a controller's directories are absent or empty.
-pub(super) fn require_unused(config: &KafkaConfig) -> anyhow::Result<()> {
+/// Returns a log directory that is not empty, with the name of one of its entries.
+pub(super) fn first_entry(config: &KafkaConfig) -> Result<Option<(PathBuf, String)>, FileError> {
     for path in log_dir_paths(config) {
         let names = if_exists(list_names(&path)).map_err(FileError::at(&path, "list"))?;
         if let Some(name) = names.into_iter().flatten().find(|name| !is_ignored_entry(name)) {
-            bail!(
-                "{} is not empty (it contains {name}); move it, or plan with another --controller-log-dir. If \
-                 brokers have run with a metadata log in it, keep it: it is the cluster's metadata",
-                path.display()
-            );
+            return Ok(Some((path, name)));
         }
+    }
+    Ok(None)
+}
+
+/// Fails unless a controller's directories are absent or empty.
+pub(super) fn require_unused(config: &KafkaConfig) -> anyhow::Result<()> {
+    if let Some((path, name)) = first_entry(config)? {
+        bail!(
+            "{} is not empty (it contains {name}); move it, or plan with another --controller-log-dir. If \
+             brokers have run with a metadata log in it, keep it: it is the cluster's metadata",
+            path.display()
+        );
     }
     Ok(())
 }

@@ -7,8 +7,8 @@
 //!
 //! A request contains every file that its task needs, so the node needs nothing but the binary.
 
-mod controller;
 mod directories;
+mod format;
 mod inputs;
 mod process;
 pub(crate) mod revert;
@@ -52,9 +52,9 @@ pub(crate) struct Request {
     pub(crate) revert: Option<RevertInput>,
     /// [`Task::ReadSettings`]: the command line that a stopped node last had.
     pub(crate) last_command_line: Option<CommandLine>,
-    /// [`Task::Join`]: true if the quorum is known to have a leader.
+    /// [`Task::Join`]: true if the other nodes can restore the data of an empty one.
     #[serde(default)]
-    pub(crate) has_leader: bool,
+    pub(crate) may_format: bool,
     node: NodeId,
     /// The plan's directory on the host that runs `apply`, for messages.
     plan: PathBuf,
@@ -132,7 +132,7 @@ impl Request {
             task,
             revert: None,
             last_command_line: None,
-            has_leader: false,
+            may_format: false,
             node: node.id,
             plan: plan.path.clone(),
             manifest: plan.manifest.clone(),
@@ -192,7 +192,7 @@ impl Request {
             self.task,
             self.revert,
             self.last_command_line,
-            self.has_leader,
+            self.may_format,
         );
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());

@@ -43,7 +43,7 @@ impl<'a> Runner<'a> {
         task: Task,
         revert: Option<RevertInput>,
         last: Option<CommandLine>,
-        has_leader: bool,
+        may_format: bool,
     ) -> anyhow::Result<()> {
         match task {
             Task::Check => self.check().map(|()| self.defer_voter_check()),
@@ -58,7 +58,7 @@ impl<'a> Runner<'a> {
                 Ok(())
             }
             Task::Format => self.format(),
-            Task::Join => self.join(has_leader),
+            Task::Join => self.join(may_format),
             Task::CheckKraft => self.prepare_broker(Stage::Kraft, PrepareMode::Online),
             Task::Undo => self.undo(),
             Task::ReadSettings => {

@@ -10,7 +10,7 @@ macro_rules! config_files { ($($earlier:tt)*) => { codes! { $($earlier)*
             --remove-broker with its id if it is permanently gone",
         file_check: FileCheck::Cluster;
     OnlyCopyRemoved = "only-copy-removed", Blocker(ByCode),
-        summary: "a broker to remove is the only in-sync replica of partitions",
+        summary: "a lost broker is the only in-sync replica of partitions",
         impact: "the messages that no other replica has would be lost",
         fix: "start the broker with its log directories, on any host. If they are lost, accept this blocker, start \
             the reassignment, and run `kafka-leader-election.sh --election-type unclean` for these partitions",

@@ -21,7 +21,7 @@ impl Situation<'_> {
     pub(super) fn precondition(&self, action: &Action, run: &Preconditions) -> Option<Check> {
         match action {
             Action::Start(_) if matches!(self.history.goal(), Goal::Revert(_)) => Some(Check::RevertConfigs),
-            _ if self.manifest.method == Method::Online => None,
+            _ if self.manifest.method == Method::Online || self.history.is_repairing() => None,
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {
                 (run.has_paused && !self.history.is_past_rollback()).then_some(Check::Capture)
             }

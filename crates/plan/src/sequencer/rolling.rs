@@ -211,7 +211,16 @@ impl Situation<'_> {
         } else {
             Action::Start(brokers.iter().map(|&id| setup.launch(id)).collect())
         };
-        Ok(Decision::Execute(action, Vec::new()))
+        Ok(Decision::Execute(
+            self.join(brokers).unwrap_or(action),
+            Vec::new(),
+        ))
+    }
+
+    /// Returns the task that must precede the start of those `nodes` whose host or disk may have been replaced.
+    fn join(&self, nodes: &[NodeId]) -> Option<Action> {
+        let nodes = select(nodes, |node| !self.done.intact.contains(&node));
+        (!nodes.is_empty()).then_some(Action::Run(Task::Join, nodes))
     }
 
     pub(super) fn restart_controllers(&self, setup: Setup) -> Gate<Decision> {
@@ -234,12 +243,9 @@ impl Situation<'_> {
             }
             Part::Start => {
                 self.are_closed("controller", &[node])?;
-                // In a repair, it may be on a new host.
-                let action = if self.history.is_repairing() && !self.done.joined.contains(&node) {
-                    Action::Run(Task::Join, vec![node])
-                } else {
-                    Action::Start(vec![setup.launch(node)])
-                };
+                let action = self
+                    .join(&[node])
+                    .unwrap_or(Action::Start(vec![setup.launch(node)]));
                 Ok(Decision::Execute(action, Vec::new()))
             }
             Part::Await => {

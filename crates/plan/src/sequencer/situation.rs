@@ -42,8 +42,8 @@ pub(super) struct Done {
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
     /// The nodes whose settings were checked after their start.
     pub(super) checked: BTreeSet<NodeId>,
-    /// The controllers on which [`Task::Join`] has run.
-    pub(super) joined: BTreeSet<NodeId>,
+    /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
+    pub(super) intact: BTreeSet<NodeId>,
     pub(super) has_ordered: bool,
 }
 

@@ -59,9 +59,9 @@ steps! {
     /// Online, a controller: format its directory.
     Format = "format" => change("Format the controllers")
         .details("Their log directories must be empty."),
-    /// A stopped controller that is not a broker: format its directory if that is empty, so that it follows the
-    /// other voters. That fails unless they have a leader.
-    Join = "join" => change("Format the controllers that have lost their directories"),
+    /// A node that was found down: format its directories if they are empty. That fails unless the other nodes
+    /// have its data.
+    Join = "join" => change("Format the nodes that have lost their directories"),
     /// Online, a running broker during dual write: check that it can run in KRaft mode.
     CheckKraft = "check-kraft" => check("Check that the brokers can run in KRaft mode")
         .details("This changes nothing.")

@@ -358,6 +358,11 @@ impl Sequencer {
                 if let (Step::RestartBrokers(_), Action::Stop(brokers)) = (step, &action) {
                     self.report(Progress::Restarting(brokers.clone()));
                 }
+                if let Action::Stop(nodes) = &action {
+                    self.done
+                        .intact
+                        .extend(nodes.iter().filter(|node| observation.listening.contains(node)));
+                }
                 self.execute(action, warnings);
                 return ControlFlow::Break(());
             }
@@ -488,7 +493,7 @@ impl Sequencer {
                 .extend(launches.iter().map(|launch| launch.node)),
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
             Action::Run(Task::CheckPrepared, _) => self.preconditions.has_checked_brokers = true,
-            Action::Run(Task::Join, nodes) => self.done.joined.extend(nodes),
+            Action::Run(Task::Join, nodes) => self.done.intact.extend(nodes),
             Action::Run(..) | Action::Cluster(_) => {}
         }
         if matches!(self.history.step(), Some(Step::Run(..) | Step::Cluster(_))) {

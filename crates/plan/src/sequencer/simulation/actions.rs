@@ -216,6 +216,7 @@ impl Cluster {
                     self.phase = Phase::Zookeeper;
                 }
             }
+            Task::Join if self.is_broker(node) => return,
             Task::Join => {
                 self.check(
                     self.prepared.contains(&node) || self.leader.is_some(),

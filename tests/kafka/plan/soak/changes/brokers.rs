@@ -99,6 +99,23 @@ pub(super) fn lose_with_replicas(migration: &mut Migration) {
     );
 }
 
+/// Replaces a broker with one that has the same id, another port and an empty disk.
+pub(super) fn replace_host(migration: &mut Migration) {
+    let (old, port) = (migration.cluster.brokers[1].clone(), free_port().unwrap());
+    let properties =
+        deployed(migration, old.id).replace(&format!(":{}", old.internal_port), &format!(":{port}"));
+    lose_host(migration, old.id, &old.log_dir);
+    migration.cluster.hook.set_failing(old.id, &[]).unwrap();
+    migration.cluster.brokers[1].internal_port = port;
+    fs::write(migration.cluster.dir.join("new.properties"), properties).unwrap();
+    pause(FENCING_DELAY);
+
+    migration.run("plan --refresh plan --broker-config new.properties", 0);
+    recover(migration, None);
+
+    assert!(old.log_dir.join("events-0").is_dir());
+}
+
 /// Restarts a broker with its file from before the migration.
 pub(super) fn restore_old_file(migration: &Migration) {
     let broker = &migration.cluster.brokers[0];

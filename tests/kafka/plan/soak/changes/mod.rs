@@ -41,6 +41,7 @@ fn changed_cluster_rolls_back_without_its_plan() {
 
     brokers::add_in_kraft_mode(&mut migration);
     brokers::lose_and_unregister(&mut migration);
+    brokers::replace_host(&mut migration);
     plans::lose_state(&migration, "rollback");
     plans::lose_and_adopt(&migration, "");
 

@@ -1,9 +1,9 @@
-//! Formats a controller of an online migration, or one that replaces a lost voter.
+//! Formats a controller of an online migration, or a node that replaces a lost one.
 
 use anyhow::Context;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
-use kraft_bridge_plan::Stage;
+use kraft_bridge_plan::{Method, Stage};
 
 use super::directories;
 use super::inputs::migration_broker_config;
@@ -30,11 +30,14 @@ impl Runner<'_> {
         Ok(())
     }
 
-    /// Reports whether the directory is formatted, after formatting an empty one if the quorum has a leader.
-    pub(super) fn join(&mut self, has_leader: bool) -> anyhow::Result<()> {
+    /// Reports whether the directory is formatted, after formatting an empty one if that is allowed.
+    pub(super) fn join(&mut self, may_format: bool) -> anyhow::Result<()> {
         let (config, manifest) = (self.load(Stage::Final)?, &self.plan.manifest);
-        let is_formatted = directories::is_formatted(&config, &manifest.cluster_id)?;
-        if !is_formatted && has_leader {
+        let is_formatted = match self.node.broker {
+            Some(_) => directories::first_entry(&config)?.is_some(),
+            None => directories::is_formatted(&config, &manifest.cluster_id)?,
+        };
+        if !is_formatted && may_format {
             directories::check_access(&config)?;
             // A follower ignores its bootstrap records, so the final file, which needs no ZooKeeper, fits every phase.
             self.log(&format_node(&FormatOptions {
@@ -45,8 +48,13 @@ impl Runner<'_> {
                 no_initial_controllers: config.quorum.is_dynamic(),
                 ..FormatOptions::default()
             })?);
+            if manifest.method == Method::Online && self.node.broker.is_some() {
+                // Every mode accepts a directory that has only version 0 of meta.properties.
+                directories::remove_unused_metadata_log(&config, &manifest.cluster_id)?;
+                directories::restore_zookeeper_mode(&config, &manifest.cluster_id)?;
+            }
         }
-        self.response.is_formatted = is_formatted || has_leader;
+        self.response.is_formatted = is_formatted || may_format;
         Ok(())
     }
 }
