@@ -17,6 +17,10 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, executor: &Execu
         Remedy::MoveController(id) => {
             format!("if controller {id} needs another host, `{refresh} --controller {id}@HOST:PORT`")
         }
+        Remedy::StartControllers => format!(
+            "start each controller as it last ran: in dual write with `kraft-bridge serve --config \
+             {path}/nodes/ID/migration.properties`, and after the migration with its server file"
+        ),
         Remedy::Reassign => format!(
             "move the replicas of the removed brokers with `{}`",
             plan.reassignment_command()

@@ -70,8 +70,11 @@ pub(super) fn none_are(noun: &str, nodes: impl IntoIterator<Item = NodeId>, stat
 
 impl<'a> Situation<'a> {
     pub(super) fn phase(&self) -> Gate<Phase> {
-        let phase = self.observation.phase;
-        phase.ok_or_else(|| self.missing("neither ZooKeeper nor a controller responds"))
+        let reason = match self.observation.zookeeper_brokers {
+            Some(_) => "no active controller responds",
+            None => "neither ZooKeeper nor a controller responds",
+        };
+        self.observation.phase.ok_or_else(|| self.missing(reason))
     }
 
     pub(super) fn health(&self) -> Gate<&'a ClusterHealth> {

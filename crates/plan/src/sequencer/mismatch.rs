@@ -65,6 +65,7 @@ impl Situation<'_> {
             Method::Online => self.online_mismatch(),
         };
         self.other_phase()
+            .or_else(|| self.unknown_phase())
             .or_else(by_method)
             .or_else(|| self.other_brokers())
             .or_else(|| self.outdated_combined_nodes())
@@ -132,6 +133,20 @@ impl Situation<'_> {
                 .is_behind(self.manifest, phase)
                 .then(|| Mismatch::Other(problem(fix), None)),
         }
+    }
+
+    /// Returns a mismatch if ZooKeeper shows that the cluster has left it, but nothing shows how far it has come.
+    fn unknown_phase(&self) -> Option<Mismatch> {
+        let (seen, mut controllers) = (
+            self.observation,
+            Group::Controllers.nodes(self.manifest).peekable(),
+        );
+        let is_unknown =
+            seen.phase.is_none() && seen.cluster_id.is_some() && self.history.attempt.handled.is_empty();
+        let are_down = controllers.peek().is_some() && controllers.all(|node| !self.is_listening(node.id));
+        let problem = "the journal records no change, and only the controllers can show the progress";
+        (is_unknown && are_down)
+            .then(|| Mismatch::Other(self.missing(problem).reason, Some(Remedy::StartControllers)))
     }
 
     /// A rolling restart of the brokers does not protect the quorum.

@@ -18,6 +18,8 @@ pub enum Remedy {
     RemoveBroker(NodeId),
     /// Move a controller to another host, if its own is permanently gone.
     MoveController(NodeId),
+    /// Start the controllers by hand, because their program is unknown.
+    StartControllers,
     /// Move the replicas of the removed brokers.
     Reassign,
     /// Repeat the run with the files of the plan, although the settings of a node are unknown.

@@ -207,6 +207,21 @@ fn controllers_that_are_all_down_are_started_first() {
 }
 
 #[test]
+fn progress_is_not_guessed_without_a_journal_and_a_quorum() {
+    let mut driver = Driver::paused(&scenario(Method::Online));
+    driver.journal.clear();
+    for id in super::CONTROLLERS {
+        driver.cluster.kill(NodeId(id));
+    }
+    driver.advance(0);
+    for goal in [Goal::Migrate, Goal::RollBack] {
+        assert!(
+            matches!(driver.finish(goal), Ending::Failed { remedies, .. } if remedies == [Remedy::StartControllers])
+        );
+    }
+}
+
+#[test]
 fn rollback_that_has_changed_nothing_can_be_abandoned() {
     for (method, fault) in [
         (Method::Offline, Fault::FailBefore),

@@ -326,7 +326,7 @@ impl Cluster {
             .into_iter()
             .partition(is_unreachable);
         Observation {
-            cluster_id: phase.map(|_| self.manifest.cluster_id.clone()),
+            cluster_id: Some(self.manifest.cluster_id.clone()),
             phase,
             listening: reachable
                 .into_iter()
