@@ -254,6 +254,35 @@ impl RunningConfig {
             .map(|(label, _)| label)
     }
 
+    /// Reports the values that the file on the host of node `id` has, but neither the node nor the `planned` file.
+    /// `name` locates the host's file.
+    pub fn edits_on_host(
+        &self,
+        id: NodeId,
+        name: &Path,
+        file: &Properties,
+        planned: Option<&Properties>,
+    ) -> Vec<Finding> {
+        if Mode::new(file) != Mode::new(&self.properties()) {
+            let problem =
+                format!("the file on the host of node {id} is for another stage than the node runs in");
+            return vec![Code::FileNotInEffect.at_file(name, problem).with_advice(
+                "after a restart without the plan, the node would not serve clients until `apply` restarts it",
+                "pause your configuration management, or give it the node's current file from the plan",
+            )];
+        }
+        let changed = self.differing_keys(file).into_iter();
+        let lost = changed.filter(|key| planned.is_none_or(|planned| file.get(key) != planned.get(key)));
+        let finding = |key| {
+            let problem = format!("node {id} {}", self.describe(key, file));
+            key_finding(Code::FileNotInEffect, name, key, problem).with_advice(
+                "the plan keeps the running value, and its next restart replaces the file",
+                "to keep a broker's edit, run `kraft-bridge plan --refresh PLAN --broker-config FILE` with a copy of the file",
+            )
+        };
+        lost.map(finding).collect()
+    }
+
     /// Sets a static value, or removes it if `value` is `None`.
     pub(crate) fn assign(&mut self, key: &str, value: Option<&str>) {
         match value {
@@ -365,6 +394,24 @@ pub(crate) mod tests {
             running.statics,
             described("super.users=User:a\nlog.retention.hours=5").statics
         );
+    }
+
+    #[test]
+    fn file_of_another_stage_on_the_host_is_one_finding() {
+        let running = described("process.roles=broker\nlog.retention.hours=1");
+        for (text, expected) in [
+            (
+                "process.roles=broker\nlog.retention.hours=2",
+                "the file has log.retention.hours=2",
+            ),
+            ("zookeeper.connect=a:1", "for another stage"),
+        ] {
+            let findings = running.edits_on_host(NodeId(1), Path::new("f"), document(text).values(), None);
+            assert!(
+                findings.len() == 1 && findings[0].problem.contains(expected),
+                "{findings:?}"
+            );
+        }
     }
 
     #[test]

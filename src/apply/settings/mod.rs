@@ -110,15 +110,15 @@ impl Driver<'_> {
         let mut edits = Vec::new();
         // A revert keeps the running values for its undo.
         if !matches!(goal, Goal::Revert(_)) {
-            let file = self.file(reading.launch)?;
-            edits = node.ineffective_edits(file.path(), &file, None);
-            for edit in &mut edits {
-                edit.impact = "a restart with this file would undo the running value".into();
-            }
+            edits = node.ineffective_edits(&self.file(reading.launch)?);
         }
         if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
             let (path, file) = (&process.command_line.path, process.settings.properties());
-            edits.extend(node.ineffective_edits(path, &file, Some(&self.file(next)?)));
+            edits.extend(
+                reading
+                    .config
+                    .edits_on_host(node.id, path, &file, Some(&self.file(next)?)),
+            );
         }
         Ok(edits)
     }

@@ -79,7 +79,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "remove any --override from the command that starts the node with those files";
     FileNotInEffect = "file-not-in-effect", Warning,
         summary: "a file has another value than the running node",
-        impact: "the next file of the node does not have this value either",
+        impact: "a restart with this file would undo the running value",
         fix: "set the intended value in the node's files in the plan";
     RegistrationDiffers = "registration-differs", Blocker(ByCode),
         summary: "a broker has registered other listeners or another rack than its file has",

@@ -159,6 +159,15 @@ impl Reader<'_, '_> {
             let (config, problem) = match (described, seen.processes.remove(&id)) {
                 (Ok(mut config), Some(Ok(process))) => {
                     config.complete(&process);
+                    if !given.contains(&id) {
+                        let name = format!("host of node {id}");
+                        seen.findings.extend(config.edits_on_host(
+                            id,
+                            name.as_ref(),
+                            &process.properties(),
+                            None,
+                        ));
+                    }
                     (Some(config), "its file has changed since its start".to_owned())
                 }
                 (Ok(config), process) => {

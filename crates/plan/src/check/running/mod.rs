@@ -5,8 +5,6 @@
 #[cfg(test)]
 mod tests;
 
-use std::path::Path;
-
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{BROKER_ID, LOG_DIRS, NODE_ID};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
@@ -167,20 +165,17 @@ impl<'a> RunningNode<'a> {
         findings
     }
 
-    /// Reports the keys of `file` whose value the node neither runs with nor gets from `next`. `name` locates the file.
-    pub fn ineffective_edits(
-        &self,
-        name: &Path,
-        file: &Properties,
-        next: Option<&Properties>,
-    ) -> Vec<Finding> {
-        let changed = self.config.differing_keys(file).into_iter();
-        let lost = changed.filter(|key| next.is_none_or(|next| file.get(key) != next.get(key)));
+    /// Reports the keys of the node's `file` in the plan whose value it does not run with.
+    pub fn ineffective_edits(&self, file: &Properties) -> Vec<Finding> {
         let finding = |key| {
             let problem = format!("node {} {}", self.id, self.config.describe(key, file));
-            key_finding(Code::FileNotInEffect, name, key, problem)
+            key_finding(Code::FileNotInEffect, file.path(), key, problem)
         };
-        lost.map(finding).collect()
+        self.config
+            .differing_keys(file)
+            .into_iter()
+            .map(finding)
+            .collect()
     }
 
     fn changes(&self, old: &Properties, next: &Properties, release: ReleaseLine) -> Vec<Finding> {

@@ -1,3 +1,5 @@
+use std::path::Path;
+
 use itertools::Itertools;
 
 use super::*;
@@ -126,11 +128,11 @@ fn accepted_change_of_the_plan_does_not_cover_a_later_one() {
 fn edit_without_a_restart_is_reported_unless_the_next_file_has_it() {
     let (config, edited) = (described(""), file("log.retention.hours=-1"));
     assert_eq!(
-        node(&config).ineffective_edits(Path::new("f"), &edited, Some(&edited)),
+        config.edits_on_host(NodeId(1), Path::new("f"), &edited, Some(&edited)),
         []
     );
     assert_eq!(
-        node(&config).ineffective_edits(Path::new("f"), &edited, Some(&file("")))[0].code,
+        config.edits_on_host(NodeId(1), Path::new("f"), &edited, Some(&file("")))[0].code,
         Code::FileNotInEffect
     );
 }
@@ -248,9 +250,6 @@ fn metrics_address_is_never_compared() {
         );
         let config = described(running);
         assert!(config.is_complete());
-        assert_eq!(
-            node(&config).ineffective_edits(Path::new("f"), &file(next), None),
-            []
-        );
+        assert_eq!(node(&config).ineffective_edits(&file(next)), []);
     }
 }
