@@ -82,7 +82,9 @@ impl Subject {
     ) -> anyhow::Result<ClusterStatus> {
         let (seen, position) = self.observe(Scope::Partitions)?;
         let progress = match position.zip(self.plan.as_ref()) {
-            Some((position, plan)) => {
+            Some((mut position, plan)) => {
+                let nodes = plan.manifest.nodes.iter().map(|node| node.id);
+                position.down = nodes.filter(|&id| !seen.is_running(id)).collect();
                 let path = quoted(&plan.path);
                 Some(Progress::new(position, &path, &executor(plan)?))
             }

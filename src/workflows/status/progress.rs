@@ -19,7 +19,7 @@ pub(super) struct Progress {
     next_step: Option<String>,
     is_at_confirmation: bool,
     is_past_rollback: bool,
-    /// `None` if the migration or the revert is complete.
+    /// `None` if the revert is complete, or if the migration is and all nodes run.
     next_command: Option<String>,
 }
 
@@ -27,11 +27,12 @@ impl Progress {
     /// `plan` is the plan directory, quoted for a shell, and `executor` has the options of its last `apply`.
     pub(super) fn new(position: Position, plan: &str, executor: &str) -> Progress {
         let next_command = match (position.goal, &position.next) {
-            (Goal::Migrate | Goal::Revert(_), None) => None,
+            (Goal::Migrate, None) if position.down.is_empty() => None,
+            (Goal::Revert(_), None) => None,
             (Goal::Revert(_), Some(_)) => Some(format!("kraft-bridge revert {plan} --apply")),
             (Goal::UndoRevert, _) => Some(format!("kraft-bridge revert {plan} --undo")),
             (Goal::RollBack, Some(_)) => Some(format!("kraft-bridge rollback {plan} --apply")),
-            (Goal::Migrate, Some(_)) | (Goal::RollBack, None) => {
+            (Goal::Migrate, _) | (Goal::RollBack, None) => {
                 Some(format!("kraft-bridge apply {plan}{executor}"))
             }
         };
@@ -62,6 +63,7 @@ impl Progress {
         };
         let purpose = match self.next_step {
             Some(_) => "unless it is already running",
+            None if self.goal == Goal::Migrate => "to start the nodes that are down",
             None => "for another attempt",
         };
         let next = self
