@@ -84,7 +84,7 @@ impl Group {
 
 impl Setup {
     pub(crate) const ORIGINAL: Setup = Setup::new(Program::KafkaOld, Stage::Original);
-    pub(super) const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
+    pub(crate) const FINAL: Setup = Setup::new(Program::KafkaNew, Stage::Final);
     pub(super) const MIGRATION_CONTROLLER: Setup = Setup::new(Program::KraftBridge, Stage::Migration);
 
     const fn new(program: Program, stage: Stage) -> Setup {

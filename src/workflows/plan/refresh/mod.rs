@@ -77,9 +77,13 @@ pub(crate) fn refresh_plan(
     let mut result = Refreshed::new(&plan, position.clone(), &seen);
     result.needs_rollback = membership::needs_rollback(&plan, &new.manifest.voters(), &position, &seen);
     let mut findings = lost_partitions(request, &plan.manifest, &new.manifest, &seen.cluster);
+    findings.extend(new.shortened_retention(&old, &changes.running));
+    accept(&mut findings, &request.accepted);
     if count_blockers(&findings) > 0 {
         result.is_rejected = true;
-        result.report.prepend("removed brokers", findings, None, &[]);
+        result
+            .report
+            .prepend("changes in the cluster", findings, None, &[]);
         return Ok(result);
     }
     let lasting = request
@@ -119,9 +123,7 @@ fn lost_partitions(
         .removed
         .iter()
         .filter(|id| !old.removed_brokers.contains(id));
-    let mut findings = Vec::from_iter(removed.filter_map(|id| removal::only_copies(new, cluster, *id)));
-    accept(&mut findings, &request.accepted);
-    findings
+    Vec::from_iter(removed.filter_map(|id| removal::only_copies(new, cluster, *id)))
 }
 
 fn check(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<PlanReport> {

@@ -165,6 +165,13 @@ impl<'a> RunningNode<'a> {
         findings
     }
 
+    /// Reports the settings with which `next` would delete data that the node retains.
+    pub(crate) fn reduced_retention(&self, next: &Properties) -> Vec<Finding> {
+        let mut findings = self.changes(&self.config.properties_for(next), next, self.release);
+        findings.retain(|finding| finding.code == Code::RetentionReduced);
+        findings
+    }
+
     /// Reports the keys of the node's `file` in the plan whose value it does not run with.
     pub fn ineffective_edits(&self, file: &Properties) -> Vec<Finding> {
         let finding = |key| {

@@ -10,12 +10,13 @@ use kraft_bridge_protocol::NodeId;
 
 use super::{Draft, NodeFiles};
 use crate::check::definitions::is_listed;
-use crate::check::{Mode, key_finding};
+use crate::check::{Mode, RunningNode, key_finding};
 use crate::document::Document;
 use crate::generate::original::{STAGE_KEYS, is_quorum_key, reconstruct};
 use crate::generate::translate::ZOOKEEPER_ONLY;
 use crate::generate::{GenerateError, Generated, invalid};
 use crate::replaced::changed_keys;
+use crate::sequencer::step::Setup;
 use crate::{RunningConfig, Stage};
 
 /// A setting that differs from the one that is generated for the stage that fits best.
@@ -31,6 +32,40 @@ struct Difference {
 }
 
 impl Draft {
+    /// Reports each broker that would retain less than it does, or than the `old` plan has for it if it is down. A
+    /// restart cannot make that comparison for a broker that is down.
+    pub fn shortened_retention(
+        &self,
+        old: &Draft,
+        running: &BTreeMap<NodeId, RunningConfig>,
+    ) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for node in self
+            .manifest
+            .brokers()
+            .filter(|node| old.nodes.contains_key(&node.id))
+        {
+            let [before, after] =
+                [old, self].map(|draft| draft.nodes[&node.id].stages[&Stage::Final].values());
+            let launch = Setup::FINAL.launch(node.id);
+            let reduced = |config: &RunningConfig| {
+                RunningNode::new(&self.manifest, launch, config).reduced_retention(after)
+            };
+            if running
+                .get(&node.id)
+                .is_none_or(|config| !reduced(config).is_empty())
+            {
+                findings.extend(reduced(&RunningConfig::from_file(before)));
+            }
+        }
+        for finding in &mut findings {
+            // Its acceptance lasts for one run.
+            finding.code = Code::RestartChangesSetting;
+            finding.fix = "pass a --broker-config with the intended value, or accept this blocker if that is the new one".into();
+        }
+        findings
+    }
+
     /// Reports the values that nodes will only have after their next restart.
     pub fn pending(&self, running: &BTreeMap<NodeId, RunningConfig>) -> Vec<Finding> {
         let mut findings = Vec::new();

@@ -255,3 +255,25 @@ fn adoption_of_kraft_files_needs_complete_zookeeper_settings() {
     assert!(error(&[&hiding]).contains("needs password.encoder.secret"));
     assert!(adoption.zookeeper(&[], Some("z:1")).is_ok());
 }
+
+#[test]
+fn shorter_retention_is_a_blocker_unless_the_broker_runs_with_it() {
+    let setup = setup();
+    let generated = setup.generate();
+    let [shorter, longer] =
+        ["minutes=1", "hours=2"].map(|value| generated.text(1, Stage::Original).replace("hours=1", value));
+    for (changes, blockers) in [
+        (given(&shorter), 1),
+        (given(&longer), 0),
+        (running(1, &shorter), 0),
+    ] {
+        let findings = setup
+            .refresh(&generated, &changes)
+            .shortened_retention(&Draft::new(&generated, None), &changes.running);
+        assert_eq!(
+            kraft_bridge_diagnostics::count_blockers(&findings),
+            blockers,
+            "{findings:?}"
+        );
+    }
+}
