@@ -16,6 +16,7 @@ use kraft_bridge_plan::{Replaced, RunningConfig};
 pub(crate) use self::processes::process_settings;
 use self::read::Reading;
 use super::Driver;
+use super::task::ProcessConfig;
 use crate::observe::describe_nodes;
 
 impl Driver<'_> {
@@ -28,6 +29,9 @@ impl Driver<'_> {
                 .applied_to(&reading.config, &self.file(reading.launch)?);
             let mut findings = self.differences(goal, restart, &reading)?;
             findings.extend(reading.doubt.clone());
+            if reading.is_assumed {
+                findings.extend(self.reduced_since_stop(restart, reading.process.as_ref())?);
+            }
             accept(&mut findings, &self.plan.manifest.accepted);
             // `preflight` has reported the changes that the plan itself makes.
             findings.retain(|finding| {
@@ -87,6 +91,32 @@ impl Driver<'_> {
             .unwrap_or(launch))
     }
 
+    /// Reports a longer retention in the files that a stopped broker may have run with: the one on its host, and the
+    /// one that the plan last started it with. Accepting that its settings are unknown must not cover those.
+    fn reduced_since_stop(
+        &self,
+        restart: &Restart,
+        on_host: Option<&ProcessConfig>,
+    ) -> anyhow::Result<Vec<Finding>> {
+        let copy = self.plan.started_with(restart.running.node);
+        let started = copy.exists().then(|| Document::load(&copy)).transpose()?;
+        let started = started.map(|file| RunningConfig::from_file(file.values()));
+        let mut findings = Vec::new();
+        for config in started.iter().chain(on_host.map(|process| &process.settings)) {
+            let node = RunningNode::new(&self.plan.manifest, restart.running, config);
+            for &launch in restart.next.iter().filter(|launch| launch.node == node.id) {
+                findings.extend(node.reduced_retention(&self.file(launch)?));
+            }
+        }
+        for finding in &mut findings {
+            finding.fix =
+                "to keep the longer retention, run `kraft-bridge plan --refresh PLAN --broker-config FILE` \
+                           with a copy of the broker's file"
+                    .into();
+        }
+        Ok(findings)
+    }
+
     fn differences(&self, goal: Goal, restart: &Restart, reading: &Reading) -> anyhow::Result<Vec<Finding>> {
         let manifest = &self.plan.manifest;
         let node = RunningNode::new(manifest, reading.launch, &reading.config);
@@ -112,7 +142,11 @@ impl Driver<'_> {
         if !matches!(goal, Goal::Revert(_)) {
             edits = node.ineffective_edits(&self.file(reading.launch)?);
         }
-        if let Some(process) = reading.process.as_ref().filter(|process| process.is_modified) {
+        if let Some(process) = reading
+            .process
+            .as_ref()
+            .filter(|process| process.is_modified && !reading.is_assumed)
+        {
             let (path, file) = (&process.command_line.path, process.settings.properties());
             edits.extend(
                 reading

@@ -36,6 +36,9 @@ pub(super) struct Reading {
     /// The reason why `config` may be wrong.
     #[serde(skip)]
     pub(super) doubt: Option<Finding>,
+    /// True if the node is down although the plan has not stopped it, so that `config` is the plan's file.
+    #[serde(skip)]
+    pub(super) is_assumed: bool,
 }
 
 impl Reading {
@@ -47,6 +50,7 @@ impl Reading {
         process: Result<ProcessConfig, String>,
     ) -> Reading {
         let doubt = doubt(launch.node, file, &described, &process);
+        let is_assumed = described.is_err() && process.is_err();
         let process = process.ok();
         let config = match (described, &process) {
             (Ok(mut config), Some(process)) => {
@@ -62,6 +66,7 @@ impl Reading {
             config,
             process,
             doubt,
+            is_assumed,
         }
     }
 }
@@ -126,6 +131,9 @@ impl Driver<'_> {
         };
         let mut readings = restarts.iter().map(read).collect::<anyhow::Result<Vec<_>>>()?;
         self.add_edits(restarts, &mut readings)?;
+        for reading in readings.iter_mut().filter(|reading| reading.is_assumed) {
+            reading.process = self.last_file(reading.launch)?;
+        }
         for reading in &readings {
             let path = self.plan.last_settings(reading.launch.node);
             atomic_file::replace_with_mode(&path, &serde_json::to_vec(reading)?, FILE_MODE)?;
@@ -210,6 +218,18 @@ impl Driver<'_> {
         }))
     }
 
+    /// Reads the file in the last known command line of a node that is down; `None` if that fails.
+    fn last_file(&mut self, launch: Launch) -> anyhow::Result<Option<ProcessConfig>> {
+        let Some(process) = self.saved(launch)?.process else {
+            return Ok(None);
+        };
+        let mut read = self.read_processes(
+            &[self.node(launch.node)?],
+            &[(launch.node, process.command_line)].into(),
+        )?;
+        Ok(read.remove(&launch.node).and_then(Result::ok))
+    }
+
     /// Returns the last reading of a node, or its file if it has never been ready.
     fn saved(&self, launch: Launch) -> anyhow::Result<Reading> {
         match files::read_json(&self.plan.last_settings(launch.node))? {
@@ -219,6 +239,7 @@ impl Driver<'_> {
                 config: RunningConfig::from_file(&self.file(launch)?),
                 process: None,
                 doubt: None,
+                is_assumed: false,
             }),
         }
     }

@@ -166,7 +166,7 @@ impl<'a> RunningNode<'a> {
     }
 
     /// Reports the settings with which `next` would delete data that the node retains.
-    pub(crate) fn reduced_retention(&self, next: &Properties) -> Vec<Finding> {
+    pub fn reduced_retention(&self, next: &Properties) -> Vec<Finding> {
         let mut findings = self.changes(&self.config.properties_for(next), next, self.release);
         findings.retain(|finding| finding.code == Code::RetentionReduced);
         findings
