@@ -69,7 +69,8 @@ impl Drift<'_> {
             // Apache Kafka's controllers follow the brokers' upgrade. Earlier ones belong to its own migration.
             _ if self.has_apache_controller() => {
                 phase == Phase::Finalized
-                    && brokers.any(|broker| self.runs_target_release(broker) != Some(false))
+                    && (brokers.len() == 0
+                        || brokers.any(|broker| self.runs_target_release(broker) != Some(false)))
             }
             _ => true,
         };
@@ -89,6 +90,7 @@ impl Drift<'_> {
             // The remaining steps start it.
             (Method::Offline, _) if self.history.process(node.id) != Process::Ready => return None,
             (Method::Offline, _) => Setup::FINAL,
+            _ if self.has_apache_controller() => Setup::FINAL,
             // A rollback from this stage includes the steps for the earlier one.
             (_, Phase::DualWrite | Phase::Finalized) => Setup::online_broker(manifest, Stage::Kraft),
             _ if self.observation.is_running(node.id) => return None,

@@ -100,7 +100,7 @@ pub enum Rejection {
     RollbackInProgress,
     /// The cluster is not past the point of no return.
     #[error(
-        "there is nothing to revert, because the migration is not past the point of no return according to the journal and the controllers that respond; use `kraft-bridge rollback PLAN`, or start the controllers if they are down"
+        "neither the journal nor a running controller shows a migration that is past the point of no return; before that point, use `kraft-bridge rollback PLAN`. If PLAN/state was lost, start the controllers as they last ran, and run this command again"
     )]
     BeforeRevert,
     /// A revert has stopped a node.

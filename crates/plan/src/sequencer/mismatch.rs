@@ -135,16 +135,21 @@ impl Situation<'_> {
         }
     }
 
-    /// Returns a mismatch if ZooKeeper shows that the cluster has left it, but nothing shows how far it has come.
+    /// Returns a mismatch if the cluster may have left ZooKeeper, but nothing shows how far it has come.
     fn unknown_phase(&self) -> Option<Mismatch> {
         let (seen, mut controllers) = (
             self.observation,
             Group::Controllers.nodes(self.manifest).peekable(),
         );
-        let is_unknown =
-            seen.phase.is_none() && seen.cluster_id.is_some() && self.history.attempt.handled.is_empty();
+        // A revert writes ZooKeeper while all nodes are stopped.
+        let may_be_reverting = self.manifest.method == Method::Online
+            && self.health().is_ok_and(|health| health.brokers.is_empty());
+        let is_unknown = (seen.phase.is_none() || may_be_reverting)
+            && seen.cluster_id.is_some()
+            && self.history.attempt.handled.is_empty();
         let are_down = controllers.peek().is_some() && controllers.all(|node| !self.is_listening(node.id));
-        let problem = "the journal records no change, and only the controllers can show the progress";
+        let problem = "no broker is known to be live, and the journal records no change. Start the brokers if the migration \
+                       has not begun; otherwise, only the controllers can show the progress";
         (is_unknown && are_down)
             .then(|| Mismatch::Other(self.missing(problem).reason, Some(Remedy::StartControllers)))
     }

@@ -10,6 +10,7 @@ use super::situation::{Decision, Situation};
 use super::step::{Group, Setup};
 use super::{Action, Goal, Launch, Task};
 use crate::Stage;
+use crate::restart::recovery_order;
 
 /// The next part of a node's restart.
 enum Part {
@@ -36,7 +37,14 @@ impl Situation<'_> {
         };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();
         let pending = brokers.filter(|id| !self.is_restarted(*id, setup) || is_lost(id));
-        let pending: Vec<NodeId> = pending.collect();
+        let mut pending: Vec<NodeId> = pending.collect();
+        if select(&pending, |id| !live.contains_key(&id) && !self.done.includes(id)).len() > 1 {
+            // A replica that is out of sync must not be the first to return.
+            pending = select(
+                &recovery_order(self.manifest, self.partitions()?).concat(),
+                |id| pending.contains(&id),
+            );
+        }
         let is_controller = |id| self.observation.zookeeper_controller == Some(id);
         let Some(first) = self.next_node(
             pending.iter().copied(),

@@ -222,6 +222,18 @@ fn progress_is_not_guessed_without_a_journal_and_a_quorum() {
 }
 
 #[test]
+fn repair_first_starts_the_broker_that_failed_last() {
+    let mut driver = migrated(&Scenario::unclean(&super::CONTROLLERS, &[1, 2, 3]));
+    for id in 1..=3 {
+        driver.cluster.kill(NodeId(id));
+        driver.advance(10_000);
+    }
+    driver.effects.clear();
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    assert!(driver.transcript().starts_with("stop 3, Join, start 3"));
+}
+
+#[test]
 fn rollback_that_has_changed_nothing_can_be_abandoned() {
     for (method, fault) in [
         (Method::Offline, Fault::FailBefore),
