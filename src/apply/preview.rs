@@ -56,6 +56,9 @@ impl Preview {
         if goal == Goal::RollBack && result.problem.is_none() {
             rehearsal = rehearse_plan(plan)?;
             result.problem = rehearsal.as_ref().and_then(RehearsedChanges::problem);
+            result.next.extend(result.problem.iter().map(|_| {
+                format!("if a broker is down, `kraft-bridge {command}{arguments}` starts it first")
+            }));
         }
         Ok(Preview {
             result,

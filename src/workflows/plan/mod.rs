@@ -115,7 +115,8 @@ fn generate(
 ) -> anyhow::Result<Generated> {
     ensure!(
         request.has_method && !request.options.controllers.is_empty(),
-        "the files are in ZooKeeper mode, so a plan needs --controller and --method"
+        "the files are in ZooKeeper mode, so a plan needs --controller and --method; to adopt a migration that has \
+         begun, pass its controllers, or the files that the brokers run with"
     );
     for path in &request.broker_configs {
         ZkBrokerConfig::load(path)?;
