@@ -44,26 +44,26 @@ impl Preview {
         {
             return Ok(Preview::blocked(rejection.to_string()));
         }
-        let path = quoted(&plan.path);
         let command = match goal {
-            Goal::Migrate => format!("finalize {path} --apply"),
-            Goal::RollBack => format!("rollback {path} --apply"),
-            Goal::Revert(release) => format!("revert {path} --to {release} --apply"),
-            Goal::UndoRevert => format!("revert {path} --undo"),
+            Goal::Migrate => format!("kraft-bridge finalize {} --apply{arguments}", quoted(&plan.path)),
+            _ => plan.command(goal) + arguments,
         };
         let mut result = dry_run(plan, goal, &options()?, out)?;
         let mut rehearsal = None;
         if goal == Goal::RollBack && result.problem.is_none() {
             rehearsal = rehearse_plan(plan)?;
             result.problem = rehearsal.as_ref().and_then(RehearsedChanges::problem);
-            result.next.extend(result.problem.iter().map(|_| {
-                format!("if a broker is down, `kraft-bridge {command}{arguments}` starts it first")
-            }));
+            result.next.extend(
+                result
+                    .problem
+                    .iter()
+                    .map(|_| format!("if a broker is down, `{command}` starts it first")),
+            );
         }
         Ok(Preview {
             result,
             rehearsal,
-            command: format!("kraft-bridge {command}{arguments}"),
+            command,
         })
     }
 
