@@ -1,6 +1,8 @@
-//! Turns decisions into effects: journal entries, progress, polling and timeouts.
+//! Turns decisions into effects: journal entries, actions and progress.
 
+mod checks;
 mod reconcile;
+mod waits;
 
 use std::mem;
 use std::ops::ControlFlow;
@@ -10,6 +12,7 @@ use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::reconcile::Reconciled;
+use self::waits::RETRY_INTERVAL;
 use super::comparisons::Compared;
 use super::gates::{Gate, Wait};
 use super::header::Header;
@@ -26,18 +29,6 @@ use super::{
 };
 use crate::{Manifest, Method};
 
-/// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
-const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
-const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The shortest interval between the attempts of an operation.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// The shortest interval between reports of one wait, whose reason changes with every partition that catches up.
-const REPORT_INTERVAL: Duration = Duration::from_secs(5);
-/// The interval at which an unchanged reason is repeated, so that a long wait does not look like a hang.
-const REMINDER_INTERVAL: Duration = Duration::from_mins(2);
-/// The time that a wait lasts before processes are looked up, so that a slow connection costs no node task.
-const LOOKUP_DELAY: Duration = Duration::from_secs(2);
-const INTERVAL_MAX: Duration = Duration::from_secs(10);
 /// The longest time that a dry run waits at a gate, which is enough for an election or a new connection.
 const DRY_RUN_TIMEOUT: Duration = Duration::from_secs(20);
 /// A faster confirmation comes from `--yes`, and follows its checks immediately.
@@ -274,83 +265,6 @@ impl Sequencer {
         Ok(())
     }
 
-    /// Breaks if the run pauses here, or waits for the interval between two restarts.
-    fn keep_pace(&mut self, observation: &Observation) -> ControlFlow<()> {
-        let situation = self.situation(observation);
-        if self.pacer.is_pause_due(&situation) {
-            self.effects.push(Effect::Exit(Ending::Paused));
-        } else if let Some(rest) = self.pacer.remaining_interval(&situation) {
-            (self.progress_at, self.are_transactions_stale) = (self.now, true);
-            self.report_wait("the interval between two restarts has not passed".to_owned());
-            self.pending = Pending::Sleep(Scope::Nodes);
-            self.effects.push(Effect::Sleep(rest.min(RETRY_INTERVAL)));
-        } else {
-            return ControlFlow::Continue(());
-        }
-        ControlFlow::Break(())
-    }
-
-    /// Returns the next check that must pass before a decision is carried out.
-    fn due_check(&mut self, observation: &Observation, decision: &Decision) -> Gate<Option<Check>> {
-        match decision {
-            Decision::Execute(action, _) if action.is_check() => {
-                Ok(self.due_precondition(observation, action))
-            }
-            Decision::Execute(action, _) => {
-                if let Some(point) = self.history.exposes_transactions(action)
-                    && mem::take(&mut self.are_transactions_stale)
-                {
-                    return Ok(Some(Check::Transactions(point)));
-                }
-                let comparison = self.due_comparison(observation, Some(action));
-                let check = comparison.or_else(|| self.due_precondition(observation, action));
-                if check.is_none() && self.is_dry_run {
-                    self.situation(observation).are_hosts_reachable()?;
-                    self.warn(self.situation(observation).later_gates()?);
-                }
-                Ok(check)
-            }
-            Decision::Confirm(_) => {
-                let warnings = self.situation(observation).later_gates()?;
-                let comparison = self.due_comparison(observation, None);
-                if comparison.is_none() {
-                    self.warn(warnings);
-                }
-                Ok(comparison)
-            }
-            Decision::Record(Event::Ready { nodes }) => {
-                let launches = self.situation(observation).unchecked_starts(nodes);
-                self.done
-                    .checked
-                    .extend(launches.iter().map(|launch| launch.node));
-                Ok((!launches.is_empty()).then_some(Check::Started(launches)))
-            }
-            _ => Ok(None),
-        }
-    }
-
-    fn due_precondition(&mut self, observation: &Observation, action: &Action) -> Option<Check> {
-        let check = self
-            .situation(observation)
-            .precondition(action, &self.preconditions)?;
-        let previous = self.preconditions.recent.replace(check.clone());
-        (previous.as_ref() != Some(&check)).then_some(check)
-    }
-
-    /// Returns the comparison of settings that must precede `action`, or the confirmation if that is `None`.
-    fn due_comparison(&mut self, observation: &Observation, action: Option<&Action>) -> Option<Check> {
-        let restarts = self
-            .situation(observation)
-            .due_comparisons(action, &self.compared);
-        let is_repeated = mem::replace(&mut self.compared.has_all, true);
-        if restarts.is_empty() || self.is_dry_run && is_repeated {
-            return None;
-        }
-        let nodes = restarts.iter().map(|restart| restart.running.node);
-        self.compared.recent.extend(nodes);
-        Some(Check::Settings(restarts))
-    }
-
     /// Breaks if the decision ends the run or needs an input.
     fn carry_out(&mut self, step: Step, decision: Decision, observation: &Observation) -> ControlFlow<()> {
         match decision {
@@ -544,60 +458,6 @@ impl Sequencer {
     fn note_progress(&mut self) {
         self.progress_at = self.now;
         self.reason = None;
-    }
-
-    fn wait(&mut self, wait: Wait, observed: Scope) {
-        if observed == Scope::Nodes && wait.scope == Scope::Partitions {
-            return self.observe(Scope::Partitions);
-        }
-        let interval = match self.manifest.method {
-            Method::Online if self.history.revert.is_none() => ONLINE_POLL_INTERVAL,
-            Method::Online | Method::Offline => OFFLINE_POLL_INTERVAL,
-        };
-        self.sleep(wait, interval);
-    }
-
-    fn sleep(
-        &mut self,
-        Wait {
-            reason,
-            scope,
-            lookups,
-        }: Wait,
-        interval_min: Duration,
-    ) {
-        let waited = elapsed(self.progress_at, self.now);
-        if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
-            let waited = span(self.now.0.saturating_sub(self.progress_at.0));
-            return self.fail(format!("timed out after {waited}: {reason}"));
-        }
-        self.report_wait(reason);
-        if !lookups.is_empty() && waited >= LOOKUP_DELAY {
-            self.pending = Pending::FindProcesses(lookups.clone());
-            return self.effects.push(Effect::FindProcesses(lookups));
-        }
-        // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
-        let request = elapsed(self.pending_since, self.now);
-        let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
-        self.pending = Pending::Sleep(scope);
-        self.effects.push(Effect::Sleep(interval));
-    }
-
-    fn report_wait(&mut self, reason: String) {
-        // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
-        let is_due = |(last, at): &(String, Timestamp)| {
-            let is_new = last.lines().next() != reason.lines().next();
-            elapsed(*at, self.now)
-                >= if is_new {
-                    REPORT_INTERVAL
-                } else {
-                    REMINDER_INTERVAL
-                }
-        };
-        if self.reason.as_ref().is_none_or(is_due) {
-            self.reason = Some((reason.clone(), self.now));
-            self.report(Progress::Waiting(reason));
-        }
     }
 
     fn observe(&mut self, mut scope: Scope) {

@@ -1,0 +1,76 @@
+//! Chooses the checks that must pass between a decision and its effect.
+
+use std::mem;
+
+use super::Sequencer;
+use crate::sequencer::gates::Gate;
+use crate::sequencer::journal::Event;
+use crate::sequencer::situation::Decision;
+use crate::sequencer::{Action, Check, Observation};
+
+impl Sequencer {
+    /// Returns the next check that must pass before a decision is carried out.
+    pub(super) fn due_check(
+        &mut self,
+        observation: &Observation,
+        decision: &Decision,
+    ) -> Gate<Option<Check>> {
+        match decision {
+            Decision::Execute(action, _) if action.is_check() => {
+                Ok(self.due_precondition(observation, action))
+            }
+            Decision::Execute(action, _) => {
+                if let Some(point) = self.history.exposes_transactions(action)
+                    && mem::take(&mut self.are_transactions_stale)
+                {
+                    return Ok(Some(Check::Transactions(point)));
+                }
+                let comparison = self.due_comparison(observation, Some(action));
+                let check = comparison.or_else(|| self.due_precondition(observation, action));
+                if check.is_none() && self.is_dry_run {
+                    self.situation(observation).are_hosts_reachable()?;
+                    self.warn(self.situation(observation).later_gates()?);
+                }
+                Ok(check)
+            }
+            Decision::Confirm(_) => {
+                let warnings = self.situation(observation).later_gates()?;
+                let comparison = self.due_comparison(observation, None);
+                if comparison.is_none() {
+                    self.warn(warnings);
+                }
+                Ok(comparison)
+            }
+            Decision::Record(Event::Ready { nodes }) => {
+                let launches = self.situation(observation).unchecked_starts(nodes);
+                self.done
+                    .checked
+                    .extend(launches.iter().map(|launch| launch.node));
+                Ok((!launches.is_empty()).then_some(Check::Started(launches)))
+            }
+            _ => Ok(None),
+        }
+    }
+
+    fn due_precondition(&mut self, observation: &Observation, action: &Action) -> Option<Check> {
+        let check = self
+            .situation(observation)
+            .precondition(action, &self.preconditions)?;
+        let previous = self.preconditions.recent.replace(check.clone());
+        (previous.as_ref() != Some(&check)).then_some(check)
+    }
+
+    /// Returns the comparison of settings that must precede `action`, or the confirmation if that is `None`.
+    fn due_comparison(&mut self, observation: &Observation, action: Option<&Action>) -> Option<Check> {
+        let restarts = self
+            .situation(observation)
+            .due_comparisons(action, &self.compared);
+        let is_repeated = mem::replace(&mut self.compared.has_all, true);
+        if restarts.is_empty() || self.is_dry_run && is_repeated {
+            return None;
+        }
+        let nodes = restarts.iter().map(|restart| restart.running.node);
+        self.compared.recent.extend(nodes);
+        Some(Check::Settings(restarts))
+    }
+}

@@ -1,0 +1,98 @@
+//! Pauses, polling and timeouts.
+
+use std::ops::ControlFlow;
+use std::time::Duration;
+
+use kraft_bridge_protocol::Timestamp;
+use kraft_bridge_protocol::text::span;
+
+use super::{Pending, Sequencer};
+use crate::Method;
+use crate::sequencer::gates::Wait;
+use crate::sequencer::situation::elapsed;
+use crate::sequencer::{Effect, Ending, Observation, Progress, Scope};
+
+/// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
+const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+const ONLINE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The shortest interval between the attempts of an operation.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The shortest interval between reports of one wait, whose reason changes with every partition that catches up.
+const REPORT_INTERVAL: Duration = Duration::from_secs(5);
+/// The interval at which an unchanged reason is repeated, so that a long wait does not look like a hang.
+const REMINDER_INTERVAL: Duration = Duration::from_mins(2);
+/// The time that a wait lasts before processes are looked up, so that a slow connection costs no node task.
+const LOOKUP_DELAY: Duration = Duration::from_secs(2);
+const INTERVAL_MAX: Duration = Duration::from_secs(10);
+
+impl Sequencer {
+    /// Breaks if the run pauses here, or waits for the interval between two restarts.
+    pub(super) fn keep_pace(&mut self, observation: &Observation) -> ControlFlow<()> {
+        let situation = self.situation(observation);
+        if self.pacer.is_pause_due(&situation) {
+            self.effects.push(Effect::Exit(Ending::Paused));
+        } else if let Some(rest) = self.pacer.remaining_interval(&situation) {
+            (self.progress_at, self.are_transactions_stale) = (self.now, true);
+            self.report_wait("the interval between two restarts has not passed".to_owned());
+            self.pending = Pending::Sleep(Scope::Nodes);
+            self.effects.push(Effect::Sleep(rest.min(RETRY_INTERVAL)));
+        } else {
+            return ControlFlow::Continue(());
+        }
+        ControlFlow::Break(())
+    }
+
+    pub(super) fn wait(&mut self, wait: Wait, observed: Scope) {
+        if observed == Scope::Nodes && wait.scope == Scope::Partitions {
+            return self.observe(Scope::Partitions);
+        }
+        let interval = match self.manifest.method {
+            Method::Online if self.history.revert.is_none() => ONLINE_POLL_INTERVAL,
+            Method::Online | Method::Offline => OFFLINE_POLL_INTERVAL,
+        };
+        self.sleep(wait, interval);
+    }
+
+    pub(super) fn sleep(
+        &mut self,
+        Wait {
+            reason,
+            scope,
+            lookups,
+        }: Wait,
+        interval_min: Duration,
+    ) {
+        let waited = elapsed(self.progress_at, self.now);
+        if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
+            let waited = span(self.now.0.saturating_sub(self.progress_at.0));
+            return self.fail(format!("timed out after {waited}: {reason}"));
+        }
+        self.report_wait(reason);
+        if !lookups.is_empty() && waited >= LOOKUP_DELAY {
+            self.pending = Pending::FindProcesses(lookups.clone());
+            return self.effects.push(Effect::FindProcesses(lookups));
+        }
+        // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
+        let request = elapsed(self.pending_since, self.now);
+        let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
+        self.pending = Pending::Sleep(scope);
+        self.effects.push(Effect::Sleep(interval));
+    }
+
+    fn report_wait(&mut self, reason: String) {
+        // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
+        let is_due = |(last, at): &(String, Timestamp)| {
+            let is_new = last.lines().next() != reason.lines().next();
+            elapsed(*at, self.now)
+                >= if is_new {
+                    REPORT_INTERVAL
+                } else {
+                    REMINDER_INTERVAL
+                }
+        };
+        if self.reason.as_ref().is_none_or(is_due) {
+            self.reason = Some((reason.clone(), self.now));
+            self.report(Progress::Waiting(reason));
+        }
+    }
+}
