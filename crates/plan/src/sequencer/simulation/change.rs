@@ -25,6 +25,7 @@ pub(super) enum Change {
     },
     /// Configuration management restarts a broker with its original file.
     FileRestored,
+    PasswordChanges,
     NodeCrashes,
     ControllerDies,
     /// A replica takes longer than the timeout to catch up.
@@ -175,6 +176,7 @@ impl Cluster {
                 self.kill(broker)
             }
             Change::NodeCrashes | Change::ControllerDies => return self.lose_controller(change),
+            Change::PasswordChanges => *self.settings.running.entry(broker).or_default() += 1,
             Change::Throttle => self.throttle(broker),
             _ => return false,
         }

@@ -13,7 +13,7 @@ use crate::sequencer::testing::manifest;
 use crate::sequencer::{Action, Effect, Ending, Goal, Rejection, Remedy};
 use crate::{Method, Stage};
 
-const CHANGES: [Change; 11] = [
+const CHANGES: [Change; 12] = [
     Change::BrokerDies {
         is_decommissioned: true,
     },
@@ -23,6 +23,7 @@ const CHANGES: [Change; 11] = [
     Change::BrokerJoins { has_old_file: true },
     Change::BrokerJoins { has_old_file: false },
     Change::FileRestored,
+    Change::PasswordChanges,
     Change::NodeCrashes,
     Change::ControllerDies,
     Change::Throttle,

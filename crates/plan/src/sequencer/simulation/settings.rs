@@ -16,7 +16,7 @@ const DIFFERENCE: &str = "a setting differs";
 #[derive(Clone, Debug, Default)]
 pub(super) struct SettingsModel {
     /// The value that each node runs with, or last ran with.
-    running: BTreeMap<NodeId, u32>,
+    pub(super) running: BTreeMap<NodeId, u32>,
     files: BTreeMap<(NodeId, Stage), u32>,
     /// One in this many waits and actions is followed by a change; 0 for none.
     pub(super) change_interval: u32,
