@@ -90,6 +90,15 @@ impl Drift<'_> {
             // The remaining steps start it.
             (Method::Offline, _) if self.history.process(node.id) != Process::Ready => return None,
             (Method::Offline, _) => Setup::FINAL,
+            // It was added with its ZooKeeper-mode file, or is gone.
+            _ if self
+                .observation
+                .registered_brokers
+                .iter()
+                .any(|all| !all.contains(&node.id)) =>
+            {
+                return None;
+            }
             _ if self.has_apache_controller() => Setup::FINAL,
             // A rollback from this stage includes the steps for the earlier one.
             (_, Phase::DualWrite | Phase::Finalized) => Setup::online_broker(manifest, Stage::Kraft),

@@ -181,6 +181,12 @@ impl Situation<'_> {
                 "no broker is live, but the journal records no outage; the rollback starts them again";
             return Some(Mismatch::Other(problem.to_owned(), Some(Remedy::RollBack)));
         }
+        let has_started = attempt.is_past_rollback || attempt.has_handled(self.manifest, Group::Controllers);
+        if !has_started && self.observation.controllers.is_some() {
+            let problem =
+                "the controllers run, but the journal does not record their start; the rollback stops them";
+            return Some(Mismatch::Other(problem.to_owned(), Some(Remedy::RollBack)));
+        }
         let mut running: Vec<NodeId> = self.brokers_in_zookeeper().collect();
         if running.is_empty() && !attempt.is_past_rollback {
             running = Group::Brokers.ids(self.manifest);

@@ -32,6 +32,9 @@ const CHANGES: [Change; 12] = [
     Change::JournalLost { has_backup: false },
 ];
 
+/// Seeds that lose the journal at a point that few others reach.
+const RARE_SEEDS: [u64; 3] = [904, 1811, 2336];
+
 fn scenario(method: Method) -> Scenario {
     Scenario {
         manifest: manifest(method, 4, &super::CONTROLLERS),
@@ -170,7 +173,7 @@ fn printed_commands_reach_the_goal_after_several_changes() {
             .map_err(|error| format!("seed {seed}, {method}, {changes:?}: {error}"))
     };
 
-    let (endings, errors): (Vec<_>, Vec<_>) = (0..seeds).map(run).partition_result();
+    let (endings, errors): (Vec<_>, Vec<_>) = (0..seeds).chain(RARE_SEEDS).map(run).partition_result();
 
     assert!(
         errors.is_empty(),
