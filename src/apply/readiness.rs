@@ -1,12 +1,14 @@
 //! Decides from a plan's journal whether `finalize`, `revert` and `verify` can run.
 
 use anyhow::ensure;
+use kraft_bridge_diagnostics::name_brokers;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position, require_no_revert};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
 
 use super::operations::{check_capture, verify_inputs};
 use crate::observe::current_journal;
+use crate::observe::once::is_open;
 use crate::{Source, VerifyOptions};
 
 /// Returns a problem unless `apply` has reached the confirmation.
@@ -77,4 +79,22 @@ pub(crate) fn revert_goal(
         _ => None,
     };
     Ok(Ok(Goal::Revert(plan.manifest.revert_release(to.or(recorded))?)))
+}
+
+/// Returns a problem if brokers are down although the journal has no revert to undo, because it may have been lost.
+pub(crate) fn unrecorded_revert(plan: &Plan) -> Option<String> {
+    let down = plan
+        .manifest
+        .brokers()
+        .filter(|node| !node.broker.as_ref().is_some_and(is_open));
+    let down = Vec::from_iter(down.map(|node| node.id));
+    (!down.is_empty()).then(|| {
+        format!(
+            "the journal records no revert, but there is no response from {}\nif PLAN/state was lost during a revert, \
+             run `kraft-bridge step revert-broker --undo --config FILE` on each broker, with its KRaft-mode file\n\
+             `{}` then starts the brokers in KRaft mode",
+            name_brokers(&down),
+            plan.command(Goal::Migrate)
+        )
+    })
 }

@@ -9,7 +9,7 @@ use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::plan_args::PlanArgs;
 use crate::apply::Preview;
-use crate::apply::readiness::revert_goal;
+use crate::apply::readiness::{revert_goal, unrecorded_revert};
 use crate::output::Output;
 
 /// Return to ZooKeeper after the point of no return.
@@ -54,7 +54,9 @@ impl Revert {
         match revert_goal(&plan, self.to, self.undo)? {
             Ok(goal) if self.apply || self.undo => self.executor.resume(&plan, goal, self.yes, out),
             Ok(goal) => self.executor.preview(&plan, goal, accept, out),
-            Err(Rejection::NothingToUndo) => Preview::default().print(out),
+            Err(Rejection::NothingToUndo) => unrecorded_revert(&plan)
+                .map_or_else(Preview::default, Preview::blocked)
+                .print(out),
             Err(rejection) if self.apply => Err(rejection.into()),
             Err(rejection) => Preview::blocked(rejection.to_string()).print(out),
         }

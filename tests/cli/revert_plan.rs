@@ -67,7 +67,7 @@ fn revert_requires_an_attempt_to_start_the_brokers() {
         1,
         "run-task` failed",
     );
-    assert_run(&plan, "revert --undo", 0, "nothing to do");
+    assert_run(&plan, "revert --undo", 1, "no response from brokers 1, 2, 3");
     assert_run(&plan, "revert --to 2.7", 2, "older than Kafka 2.8");
 }
 

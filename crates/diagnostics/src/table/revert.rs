@@ -144,7 +144,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     RevertOtherRun = "revert-other-run", Blocker(Never("the directories would mix two reverts")),
         summary: "an earlier --apply had another release, export or set of log directories",
         impact: "it cannot be finished with these arguments",
-        fix: "repeat the earlier arguments, with every disk mounted. To change them, run --undo first";
+        fix: "repeat the earlier arguments, with every disk mounted. To change them, first run \
+            `kraft-bridge step revert-broker --undo --config FILE` on each broker";
     RevertDiskSpace = "revert-disk-space", Blocker(ByCode),
         summary: "a file system has too little free space for the converted segments",
         impact: "--apply would fail, and the broker could not start until it is repeated or undone",
