@@ -6,7 +6,7 @@ use kraft_bridge_admin::describe_quorum;
 use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
 use kraft_bridge_health::ClusterHealth;
 use kraft_bridge_plan::Node;
-use kraft_bridge_plan::sequencer::{Progress, Task};
+use kraft_bridge_plan::sequencer::{Progress, Task, position};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
@@ -18,6 +18,16 @@ impl Driver<'_> {
     /// Formats the nodes whose responses to [`Task::Join`] report empty directories.
     pub(super) fn format_replacements(&mut self, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
         let plan = self.plan;
+        if let Some((node, _)) = responses.iter().find(|(_, response)| response.is_reverted) {
+            ensure!(
+                !position(&plan.manifest, self.journal.entries())?.is_past_rollback,
+                "a revert that the journal does not record has converted the directories of broker {}; run \
+                 `kraft-bridge step revert-broker --undo --config FILE` on each broker, with its KRaft-mode file. If \
+                 a broker has run in ZooKeeper mode since, that fails, and the quorum's metadata is out of date: \
+                 stop the controllers, and start the brokers in ZooKeeper mode",
+                node.id
+            );
+        }
         let request = |node: &Node| {
             let mut request = Request::new(plan, Task::Join, node, None)?;
             request.may_format = true;

@@ -3,6 +3,8 @@
 use anyhow::Context;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
+use kraft_bridge_log_dir::revert::is_reverted;
+use kraft_bridge_log_dir::{LogDir, log_dirs};
 use kraft_bridge_plan::{Method, Stage};
 
 use super::directories;
@@ -53,6 +55,11 @@ impl Runner<'_> {
                 directories::remove_unused_metadata_log(&config, &manifest.cluster_id)?;
                 directories::restore_zookeeper_mode(&config, &manifest.cluster_id)?;
             }
+        }
+        if is_formatted && self.node.broker.is_some() {
+            let mut directories = log_dirs(&config)?;
+            directories.iter_mut().try_for_each(LogDir::scan)?;
+            self.response.is_reverted = is_reverted(&directories)?;
         }
         self.response.is_formatted = is_formatted || may_format;
         Ok(())

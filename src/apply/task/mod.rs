@@ -78,6 +78,9 @@ pub(crate) struct Response {
     /// [`Task::Check`] and [`Task::Join`]: true if a controller's directory is formatted for it.
     #[serde(default)]
     pub(crate) is_formatted: bool,
+    /// [`Task::Join`]: true if a revert has converted the directories of the broker.
+    #[serde(default)]
+    pub(crate) is_reverted: bool,
     /// [`Task::FindProcess`]: whether the node's process runs.
     pub(crate) is_running: Option<bool>,
     /// [`Task::ReadSettings`]: the configuration of the node's process, or why it is unknown.

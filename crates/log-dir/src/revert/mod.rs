@@ -41,7 +41,7 @@ use kraft_bridge_protocol::OffsetAndEpoch;
 
 pub use self::plan::{DirectorySummary, RevertPlan};
 pub use self::space::{Backups, size_text};
-pub use self::state::{Stage, is_unfinished};
+pub use self::state::{Stage, is_reverted, is_unfinished};
 pub use self::undo::RevertUndo;
 use super::BrokerNode;
 use super::coordinator::Conversion;

@@ -169,6 +169,20 @@ pub fn is_unfinished(directories: &[LogDir]) -> Result<bool, BrokerDirError> {
     Ok(has(Stage::InProgress) || (has(Stage::Reverted) && !is_used))
 }
 
+/// Returns true if a revert has changed the directories, and the broker has not followed a quorum since.
+///
+/// # Errors
+///
+/// Same as [`is_unfinished`].
+pub fn is_reverted(directories: &[LogDir]) -> Result<bool, BrokerDirError> {
+    let states = DirectoryState::read_all(directories)?;
+    let has = |stage| states.iter().any(|state| state.stage == stage);
+    let has_log = directories
+        .iter()
+        .any(|directory| directory.metadata_partition.is_some());
+    Ok(has(Stage::InProgress) || (has(Stage::Reverted) && !has_log))
+}
+
 /// Returns a blocker for each directory of a started revert that is absent or has no journal of it.
 pub(super) fn check_complete(states: &[DirectoryState<'_>]) -> Vec<Finding> {
     let Some(RevertJournal { run, .. }) = states.iter().find_map(DirectoryState::started) else {

@@ -64,6 +64,7 @@ impl Drift<'_> {
         let is_possible = match (self.manifest.method, phase) {
             _ if self.history.is_past_rollback() && phase != Phase::Finalized => false,
             (_, Phase::Zookeeper) => true,
+            (_, Phase::Finalized) if seen.zookeeper_controller.is_some() => false,
             (Method::Offline, Phase::Finalized) => seen.zookeeper_brokers.iter().flatten().next().is_none(),
             (Method::Offline, _) => false,
             // Apache Kafka's controllers follow the brokers' upgrade. Earlier ones belong to its own migration.

@@ -100,7 +100,7 @@ pub enum Rejection {
     RollbackInProgress,
     /// The cluster is not past the point of no return.
     #[error(
-        "neither the journal nor a running controller shows a migration that is past the point of no return; before that point, use `kraft-bridge rollback PLAN`. If PLAN/state was lost, start the controllers as they last ran, and run this command again"
+        "neither the journal nor a running controller shows a migration that is past the point of no return; before that point, use `kraft-bridge rollback PLAN`. If PLAN/state was lost and no broker runs in ZooKeeper mode, start the controllers as they last ran, and run this command again"
     )]
     BeforeRevert,
     /// A revert has stopped a node.

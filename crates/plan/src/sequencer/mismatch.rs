@@ -11,6 +11,10 @@ use super::step::Group;
 use super::{Goal, Remedy};
 use crate::Method;
 
+const TWO_CONTROLLERS: &str = "a broker is the controller in ZooKeeper, although the quorum is finalized. If the \
+    cluster was reverted, the quorum's metadata is out of date: stop the controllers, and run `kraft-bridge plan` with \
+    a new --output to migrate again. Otherwise, stop the brokers that run in ZooKeeper mode immediately";
+
 /// A contradiction between the cluster and the plan or the journal.
 pub(super) enum Mismatch {
     /// These brokers ran during the outage of an offline migration.
@@ -113,6 +117,9 @@ impl Situation<'_> {
                    with another method or with Apache Kafka's controllers: complete it as it was started. Once it is \
                    finalized, `kraft-bridge plan` adopts it with the brokers' release as --release-version";
         match phase {
+            Phase::Finalized if self.observation.zookeeper_controller.is_some() && !attempt.is_in_outage => {
+                Some(Mismatch::Other(TWO_CONTROLLERS.to_owned(), None))
+            }
             Phase::Zookeeper if attempt.is_past_rollback && !attempt.is_in_outage => {
                 let fix = "if the cluster was reverted, run `kraft-bridge plan` with a new --output. Otherwise, \
                            stop the brokers that run in ZooKeeper mode immediately";

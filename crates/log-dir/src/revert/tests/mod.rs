@@ -437,4 +437,6 @@ fn revert_is_unfinished_until_the_broker_has_run() {
 
     broker.write("a/replication-offset-checkpoint", "rewritten");
     assert!(!is_unfinished(&broker));
+    let is_reverted = |broker: &Broker| super::is_reverted(&broker.scan()).unwrap();
+    assert!(is_reverted(&broker) && !is_reverted(&Broker::new()));
 }

@@ -164,6 +164,21 @@ fn rollback_without_a_journal_first_starts_the_replica_that_stopped_last() {
 }
 
 #[test]
+fn reverted_brokers_are_not_restarted_with_an_outdated_quorum() {
+    for keeps_journal in [false, true] {
+        let mut driver = migrated(&Scenario::standard(Method::Online));
+        driver.journal.retain(|_| keeps_journal);
+        for node in [1, 2, 3].map(NodeId) {
+            driver.cluster.kill(node);
+            driver.cluster.boot(Setup::ORIGINAL.launch(node));
+        }
+        driver.advance(60_000);
+        driver.mutant.observations = Some(|observation| observation.zookeeper_controller = Some(NodeId(1)));
+        assert_rejected(&mut driver, Goal::Migrate, "the quorum's metadata is out of date");
+    }
+}
+
+#[test]
 fn complete_journal_is_no_proof_of_success() {
     let mut driver = migrated(&Scenario::standard(Method::Online));
     let journal = driver.journal.clone();
