@@ -113,7 +113,7 @@ fn advice_for_a_started_migration_covers_a_finalized_one() {
     given.znodes.push(("/controller", controller.to_owned()));
     let action = given.report().findings.remove(0).action();
     assert!(
-        action.contains("if the migration is finalized") && action.contains("`kraft-bridge status`"),
+        action.contains("adopts the migration") && action.contains("`kraft-bridge status`"),
         "{action}"
     );
 }
