@@ -30,6 +30,10 @@ pub struct Manifest {
     pub is_source_release_exact: bool,
     /// True if an online migration first restarts the brokers with Kafka 3.9.
     pub upgrades_brokers: bool,
+    /// True if the brokers restart from migration mode directly with the target release, so that it runs before the
+    /// point of no return. Otherwise, they first restart in KRaft mode, as in Apache Kafka's procedure.
+    #[serde(default)]
+    pub upgrades_in_dual_write: bool,
     /// True if the cluster ends on kraft-bridge controllers instead of Apache Kafka's.
     pub keeps_controllers: bool,
     /// True if the cluster ends with its voters in the metadata log (KIP-853).

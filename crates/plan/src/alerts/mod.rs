@@ -113,6 +113,7 @@ mod tests {
             source_release: "3.9".to_owned(),
             is_source_release_exact: true,
             upgrades_brokers: false,
+            upgrades_in_dual_write: false,
             keeps_controllers,
             has_dynamic_quorum: false,
             node_principals: Vec::new(),

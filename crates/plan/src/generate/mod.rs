@@ -332,6 +332,7 @@ impl<'a> Generator<'a> {
             source_release: releases.oldest().to_string(),
             is_source_release_exact: releases.is_exact(),
             upgrades_brokers: releases.upgrades_brokers,
+            upgrades_in_dual_write: false,
             keeps_controllers: options.keeps_controllers,
             has_dynamic_quorum: options.has_dynamic_quorum,
             node_principals: quorum.added_principals(&self.brokers),

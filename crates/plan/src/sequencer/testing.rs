@@ -34,6 +34,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         source_release: "3.9".to_owned(),
         is_source_release_exact: true,
         upgrades_brokers: false,
+        upgrades_in_dual_write: false,
         keeps_controllers: false,
         has_dynamic_quorum: false,
         node_principals: Vec::new(),
