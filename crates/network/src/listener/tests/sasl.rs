@@ -332,7 +332,8 @@ async fn authenticate_with_token(token_expires: Timestamp) -> (SocketServer, Tes
 
 #[tokio::test]
 async fn token_acts_for_its_owner_until_expiry() {
-    const LIFETIME_MS: i64 = 1500;
+    // On a busy host, the key derivations alone take seconds.
+    const LIFETIME_MS: i64 = 10_000;
     let (_server, mut client, error_code) = authenticate_with_token(Timestamp(wall().0 + LIFETIME_MS)).await;
     assert_eq!(error_code, ErrorCode::None);
     assert_eq!(client.principal().await.unwrap(), TOKEN_OWNER);
