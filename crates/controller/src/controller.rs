@@ -144,8 +144,10 @@ impl Controller {
         let (sessions, dirs, random) = (&mut self.sessions, &mut self.dirs, &mut self.random);
         let rejected = |error_code| error_response(request, error_code);
         let response = match request {
-            Q::BrokerRegistration(body) => brokers::register(&mut draft, (sessions, dirs), now.elapsed, body)
-                .map_or_else(rejected, A::BrokerRegistration),
+            Q::BrokerRegistration(body) => {
+                brokers::register(&mut draft, (sessions, dirs), now.elapsed, version, body)
+                    .map_or_else(rejected, A::BrokerRegistration)
+            }
             Q::BrokerHeartbeat(body) => brokers::heartbeat(&mut draft, sessions, now.elapsed, body)
                 .map_or_else(rejected, A::BrokerHeartbeat),
             Q::UnregisterBroker(body) => A::UnregisterBroker(brokers::unregister(&mut draft, sessions, body)),

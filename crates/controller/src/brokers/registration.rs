@@ -7,9 +7,7 @@ use std::time::Duration;
 use kraft_bridge_metadata::image::{BrokerRegistration, METADATA_VERSION};
 use kraft_bridge_metadata::records::{ListenerRecord, RegisterBrokerRecord};
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_protocol::rpc::{
-    BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode, SupportedFeature,
-};
+use kraft_bridge_protocol::rpc::{BrokerRegistrationRequest, BrokerRegistrationResponse, ErrorCode};
 use kraft_bridge_protocol::{BrokerEpoch, Offset};
 
 use super::{Sessions, fence};
@@ -17,11 +15,15 @@ use crate::draft::Draft;
 use crate::partitions::DirectoryTracker;
 use crate::{migration, partitions, registrations};
 
+/// The version of BrokerRegistration that Kafka 3.9 introduced (KAFKA-17011).
+const VERSION_OF_3_9: i16 = 4;
+
 /// Handles BrokerRegistration.
 pub(crate) fn register(
     draft: &mut Draft<'_>,
     (sessions, dirs): (&mut Sessions, &mut DirectoryTracker),
     now: Duration,
+    version: i16,
     request: &BrokerRegistrationRequest,
 ) -> Result<BrokerRegistrationResponse, ErrorCode> {
     let registered = |broker_epoch| BrokerRegistrationResponse {
@@ -33,7 +35,7 @@ pub(crate) fn register(
     }
     migration::check_broker(draft, request)?;
     check_directories(draft, request)?;
-    check_features(draft, &request.features)?;
+    check_features(draft, version, request)?;
     let end_points =
         registrations::listeners(&request.listeners).map_err(|_| ErrorCode::InvalidRegistration)?;
     let id = request.broker_id;
@@ -140,10 +142,23 @@ fn check_directories(draft: &Draft<'_>, request: &BrokerRegistrationRequest) -> 
 }
 
 /// Checks that the broker supports every finalized feature level. An omitted feature supports only level 0.
-fn check_features(draft: &Draft<'_>, features: &[SupportedFeature]) -> Result<(), ErrorCode> {
+fn check_features(
+    draft: &Draft<'_>,
+    version: i16,
+    request: &BrokerRegistrationRequest,
+) -> Result<(), ErrorCode> {
     let range = |name: &str| {
-        let supported = features.iter().find(|feature| feature.name == name);
-        supported.map(|feature| feature.min_version..=feature.max_version)
+        let supported = request.features.iter().find(|feature| feature.name == name)?;
+        // In migration mode, a broker reports its protocol version instead of the levels of its release. Unlike Kafka's
+        // controller, this one accepts an older protocol from Kafka 3.9, so that one restart can also upgrade a broker.
+        let is_bridge =
+            name == METADATA_VERSION && request.is_migrating_zk_broker && version >= VERSION_OF_3_9;
+        let highest = if is_bridge {
+            MetadataVersion::LAST_WITH_ZOOKEEPER.0
+        } else {
+            supported.max_version
+        };
+        Some(supported.min_version..=highest)
     };
     if range(METADATA_VERSION).is_none() {
         return Err(ErrorCode::InvalidRegistration);

@@ -1,9 +1,10 @@
 //! Brokers that are restarted from ZooKeeper mode into KRaft mode during a migration.
 
-use kraft_bridge_protocol::rpc::{ErrorCode, SupportedFeature};
+use kraft_bridge_metadata::release::MetadataVersion;
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ErrorCode, SupportedFeature};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Uuid};
 
-use crate::fixture::{ControllerFixture, LEVEL, registration, topic};
+use crate::fixture::{ControllerFixture, LEVEL, Permissions, registration, topic};
 use crate::migration::{zk_registration, zk_topic};
 
 #[test]
@@ -20,7 +21,7 @@ fn broker_mode_must_match_the_migration_state() {
         "KRaft brokers cannot register before the copy"
     );
     let mut other_level = zk_registration(2, 1);
-    other_level.features = vec![SupportedFeature::new("metadata.version", LEVEL - 1, LEVEL - 1)];
+    other_level.features = vec![SupportedFeature::new("metadata.version", LEVEL + 1, LEVEL + 1)];
     assert_eq!(fixture.register(other_level), Err(ErrorCode::UnsupportedVersion));
     let mut unreachable = zk_registration(2, 1);
     unreachable.listeners[0].name = "EXTERNAL".to_owned();
@@ -37,6 +38,23 @@ fn broker_mode_must_match_the_migration_state() {
         rejected,
         "the migration is finalized"
     );
+}
+
+#[test]
+fn only_kafka_3_9_can_have_an_older_protocol_version() {
+    let (mut request, level) = (zk_registration(2, 1), MetadataVersion::ZOOKEEPER_BROKERS.0);
+    request.features = vec![SupportedFeature::new("metadata.version", level, level)];
+    let request = AnyRequest::BrokerRegistration(request);
+    for (version, expected) in [(3, ErrorCode::UnsupportedVersion), (4, ErrorCode::None)] {
+        let mut fixture = ControllerFixture::pre_migration(&[1]);
+        let decision = fixture
+            .controller
+            .handle(fixture.time(), &Permissions::All, version, &request)
+            .unwrap();
+        assert!(
+            matches!(decision.response, AnyResponse::BrokerRegistration(it) if it.error_code == expected)
+        );
+    }
 }
 
 #[test]
