@@ -94,7 +94,7 @@ pub use draft::InvalidRecordError;
 pub use features::QuorumMembers;
 pub use migration::{
     CopyError, FinalizeError, MigrationConfigError, MissingHeartbeatsError, ReadinessError, RollbackError,
-    check_readiness, is_zk_authoritative,
+    check_readiness, is_in_progress as is_migration_in_progress, is_zk_authoritative,
 };
 pub use partitions::list_reassignments;
 pub use request_limits::{RequestTooLargeError, check_length};

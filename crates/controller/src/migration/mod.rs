@@ -227,7 +227,7 @@ fn is_pre_migration(image: &MetadataImage) -> bool {
 }
 
 /// Returns true if a migration has started, and is neither finalized nor completely rolled back.
-pub(crate) fn is_in_progress(image: &MetadataImage) -> bool {
+pub fn is_in_progress(image: &MetadataImage) -> bool {
     [ZkMigrationState::PreMigration, ZkMigrationState::Migration].contains(&state(image))
 }
 

@@ -9,6 +9,7 @@
 //!
 //! Source: KIP-584, KIP-853; Kafka 4.1, which upgrades both in one request.
 
+use kraft_bridge_controller::is_migration_in_progress;
 use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage, supported_levels};
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_network::listener::RequestContext;
@@ -54,6 +55,12 @@ impl ControllerApis {
             return self.update_metadata_features(context, version, request).await;
         };
         let level = update.max_version_level;
+        if level > status.kraft_version && is_migration_in_progress(self.loaded().replay.image()) {
+            return Some(rejected(format!(
+                "{KRAFT_VERSION} cannot be upgraded while brokers may return to ZooKeeper mode; finalize the \
+                 migration first"
+            )));
+        }
         if let Some(broker) = incompatible_broker(self.loaded().replay.image(), level) {
             return Some(rejected(format!(
                 "broker {broker} does not support {KRAFT_VERSION} {level}; upgrade it, or unregister it if \
@@ -190,7 +197,10 @@ fn admits_older_brokers(image: &MetadataImage, kraft_version: i16, updates: &[Fe
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_metadata::records::{FeatureLevelRecord, FeatureRangeRecord, RegisterBrokerRecord};
+    use kraft_bridge_metadata::records::{
+        FeatureLevelRecord, FeatureRangeRecord, RegisterBrokerRecord, ZkMigrationState,
+        ZkMigrationStateRecord,
+    };
     use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::OffsetAndEpoch;
     use kraft_bridge_raft::quorum::LeaderAndEpoch;
@@ -265,6 +275,23 @@ mod tests {
         }
     }
 
+    async fn send(apis: &ControllerApis, updates: &[(&str, i16)]) -> ErrorCode {
+        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let updates = updates.iter().map(|(feature, level)| FeatureUpdate {
+            feature: (*feature).to_owned(),
+            max_version_level: *level,
+            ..Default::default()
+        });
+        let request = UpdateFeaturesRequest {
+            feature_updates: updates.collect(),
+            ..Default::default()
+        };
+        match apis.update_features(&context, 1, request).await {
+            Some(ControllerReply::Committed(AnyResponse::UpdateFeatures(response))) => response.error_code,
+            other => panic!("{other:?}"),
+        }
+    }
+
     /// Sends two requests concurrently to a cluster at `metadata_version`. Returns their error codes and the
     /// applied updates.
     async fn run_concurrently(
@@ -275,28 +302,10 @@ mod tests {
         let (status_tx, status) = watch::channel(LEADER_STATUS);
         let (apis, controller_events, raft_events) = test_apis(status);
         set_metadata_version(&apis.image, metadata_version);
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
-        let send = async |updates: &[(&str, i16)]| {
-            let updates = updates.iter().map(|(feature, level)| FeatureUpdate {
-                feature: (*feature).to_owned(),
-                max_version_level: *level,
-                ..Default::default()
-            });
-            let request = UpdateFeaturesRequest {
-                feature_updates: updates.collect(),
-                ..Default::default()
-            };
-            match apis.update_features(&context, 1, request).await {
-                Some(ControllerReply::Committed(AnyResponse::UpdateFeatures(response))) => {
-                    response.error_code
-                }
-                other => panic!("{other:?}"),
-            }
-        };
         let applied = Default::default();
         let [one, other] = requests;
         let errors = tokio::select! {
-            (one, other) = async { tokio::join!(send(one), send(other)) } => [one, other],
+            (one, other) = async { tokio::join!(send(&apis, one), send(&apis, other)) } => [one, other],
             () = mock((controller_events, raft_events), status_tx, apis.image.clone(), can_upgrade, &applied) => unreachable!(),
         };
         (errors, applied.into_inner())
@@ -330,6 +339,16 @@ mod tests {
             run_concurrently(21, true, [&raise, &lower]).await.0,
             [OK, REJECTED]
         );
+    }
+
+    #[tokio::test]
+    async fn kraft_version_is_not_upgraded_during_dual_write() {
+        let (apis, ..) = test_apis(watch::channel(LEADER_STATUS).1);
+        let end = set_metadata_version(&apis.image, 21);
+        let state = ZkMigrationStateRecord::new(ZkMigrationState::Migration);
+        apis.image.write().replay.push(end, state.into()).unwrap();
+
+        assert_eq!(send(&apis, &[(KRAFT_VERSION, 1)]).await, REJECTED);
     }
 
     #[test]
