@@ -52,6 +52,8 @@ pub(crate) struct Status {
     ///
     /// broker=ID: this broker is live, and its replicas are in sync.
     ///
+    /// fenced=ID: this broker is not live, so that a new process can register with its id.
+    ///
     /// safe-to-restart=ID: all other brokers are live, and their replicas are in sync.
     ///
     /// parity: during dual write, ZooKeeper is being written and the latest parity check has passed.

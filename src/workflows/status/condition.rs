@@ -20,6 +20,7 @@ pub(crate) enum Condition {
     Quorum,
     InSync,
     Broker(NodeId),
+    Fenced(NodeId),
     SafeToRestart(NodeId),
     Parity,
 }
@@ -29,7 +30,9 @@ impl Condition {
     pub(super) fn scope(self) -> Scope {
         match self {
             Condition::Phase(_) | Condition::Quorum | Condition::Parity => Scope::Nodes,
-            Condition::InSync | Condition::Broker(_) | Condition::SafeToRestart(_) => Scope::Partitions,
+            Condition::InSync | Condition::Broker(_) | Condition::Fenced(_) | Condition::SafeToRestart(_) => {
+                Scope::Partitions
+            }
         }
     }
 
@@ -50,6 +53,10 @@ impl Condition {
             }
             Condition::InSync => check_brokers(health()?, planned, |_| true),
             Condition::Broker(id) => check_brokers(health()?, [id], |other| other == id),
+            Condition::Fenced(id) if health()?.brokers.contains_key(&id) => {
+                Err(format!("broker {id} is still live"))
+            }
+            Condition::Fenced(_) => Ok(()),
             Condition::SafeToRestart(id) => {
                 let has_replicas = health()?
                     .replica_counts()
@@ -98,16 +105,25 @@ impl FromStr for Condition {
 
     fn from_str(text: &str) -> Result<Condition, String> {
         let id = text.split_once('=').and_then(|(_, id)| id.parse().ok());
-        let with_id = id
-            .into_iter()
-            .flat_map(|id| [Condition::Broker(id), Condition::SafeToRestart(id)]);
+        let with_id = id.into_iter().flat_map(|id| {
+            [
+                Condition::Broker(id),
+                Condition::Fenced(id),
+                Condition::SafeToRestart(id),
+            ]
+        });
         let phases = Phase::ALL.into_iter().map(Condition::Phase);
         let plain = phases.chain([Condition::Quorum, Condition::InSync, Condition::Parity]);
         let found = plain
             .clone()
             .chain(with_id)
             .find(|condition| condition.to_string() == text);
-        found.ok_or_else(|| format!("expected {}, broker=ID or safe-to-restart=ID", plain.format(", ")))
+        found.ok_or_else(|| {
+            format!(
+                "expected {}, broker=ID, fenced=ID or safe-to-restart=ID",
+                plain.format(", ")
+            )
+        })
     }
 }
 
@@ -118,6 +134,7 @@ impl fmt::Display for Condition {
             Condition::Quorum => f.write_str("quorum"),
             Condition::InSync => f.write_str("in-sync"),
             Condition::Broker(id) => write!(f, "broker={id}"),
+            Condition::Fenced(id) => write!(f, "fenced={id}"),
             Condition::SafeToRestart(id) => write!(f, "safe-to-restart={id}"),
             Condition::Parity => f.write_str("parity"),
         }
@@ -181,12 +198,14 @@ mod tests {
             "quorum",
             "in-sync",
             "broker=1",
+            "fenced=4",
             "safe-to-restart=1",
             "parity",
         ] {
             assert_eq!(check(condition, &healthy), Ok(()), "{condition}");
             assert!(check(condition, &Observation::default()).is_err(), "{condition}");
         }
+        assert_eq!(check("fenced=1", &healthy).unwrap_err(), "broker 1 is still live");
         assert_eq!(check("shadow", &healthy).unwrap_err(), "the phase is dual-write");
         assert_eq!(check("broker=9", &healthy).unwrap_err(), "broker 9 is down");
         assert_eq!(
