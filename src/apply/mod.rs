@@ -265,6 +265,7 @@ impl<'a> Driver<'a> {
             Check::Programs(programs) => self.check_programs(&programs),
             Check::Settings(restarts) => self.compare_settings(goal, &restarts),
             Check::Started(launches) => self.check_started(&launches),
+            Check::TopicConfigs => operations::check_topic_configs(self.plan, &mut self.console.findings),
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),

@@ -7,7 +7,7 @@ use anstream::adapter::strip_str;
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{unregister_brokers, upgrade_features};
-use kraft_bridge_diagnostics::{Blocker, Finding};
+use kraft_bridge_diagnostics::{Blocker, Code, Finding};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names};
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
@@ -37,7 +37,7 @@ pub(super) fn run(
     match operation {
         Operation::VerifyMetadata => return verify(plan, false, findings),
         Operation::VerifyData => return verify(plan, true, findings),
-        Operation::Preflight => preflight(plan, findings)?,
+        Operation::Preflight | Operation::CheckTarget => preflight(plan, findings)?,
         Operation::Capture => {
             files::recreate(&files::offsets(plan))?;
             capture(plan, &plan.capture())?;
@@ -80,6 +80,18 @@ pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<
         &files::checked_digest(plan),
         digest.as_bytes(),
     )?)
+}
+
+/// Reports the topic configs with which a broker of the target release cannot start.
+///
+/// # Errors
+///
+/// Fails if ZooKeeper cannot be read.
+pub(super) fn check_topic_configs(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
+    let mut rejected = check_plan(plan)?.findings;
+    rejected.retain(|finding| finding.code == Code::TopicConfigRejected);
+    findings.replace("topic configs", rejected);
+    Ok(())
 }
 
 /// Captures the live ensemble to `file`, replacing an earlier capture.

@@ -77,6 +77,10 @@ pub(crate) struct Plan {
     /// End on kraft-bridge controllers instead of Apache Kafka's.
     #[arg(long)]
     keep_controllers: bool,
+    /// Online: restart the brokers in KRaft mode with Kafka 3.x, and with the target release only after the point of
+    /// no return, as in Apache Kafka's procedure. This takes one more restart. Also valid with --refresh.
+    #[arg(long)]
+    upgrade_after_finalize: bool,
     /// Address of each kraft-bridge controller's status page and metrics, which have no authentication. If another
     /// node has the port, the controller gets the next one.
     #[arg(long, value_name = "ADDRESS:PORT", default_value_t = DEFAULT_METRICS)]
@@ -89,7 +93,7 @@ pub(crate) struct Plan {
     /// not connect to the brokers. To adopt a finalized migration, the zk:// address for a revert.
     #[arg(long, value_name = "SOURCE")]
     from: Option<String>,
-    /// Kafka release that the brokers run, such as 3.6.2, if they cannot report it.
+    /// Kafka release that the brokers run, such as 3.6.2. They report only its first two numbers.
     #[arg(long, value_name = "VERSION")]
     source_release: Option<KafkaVersion>,
 }
@@ -105,6 +109,7 @@ impl Plan {
                 controller_log_dir: log_dir,
                 accepted: self.accept,
                 from: self.from,
+                upgrades_after_finalize: self.upgrade_after_finalize,
             };
             return refresh(&request, directory, out);
         }
@@ -116,6 +121,7 @@ impl Plan {
                 release: self.release_version,
                 has_dynamic_quorum: self.dynamic_quorum,
                 keeps_controllers: self.keep_controllers,
+                upgrades_after_finalize: self.upgrade_after_finalize,
                 metrics: self.metrics,
                 has_command_config: self.command_config.is_some(),
                 accepted: self.accept,

@@ -35,10 +35,11 @@ pub enum Phase {
 }
 
 /// The source of a broker's metadata, in the order of a migration.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BrokerMode {
     /// ZooKeeper only.
+    #[default]
     Zookeeper,
     /// ZooKeeper, and it is also registered with the controllers (KIP-866).
     Migration,

@@ -73,17 +73,21 @@ fn unavailable_topics(mut partitions: Vec<PartitionHealth>) -> BTreeSet<String> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Upgrade;
     use crate::sequencer::testing::manifest;
 
     #[test]
     fn restarts_follow_the_steps() {
-        for (method, upgrades_brokers, expected) in [
-            (Method::Offline, false, (5, 0)),
-            (Method::Online, false, (15, 3)),
-            (Method::Online, true, (20, 3)),
+        for (method, upgrade, is_direct, expected) in [
+            (Method::Offline, Upgrade::None, false, (5, 0)),
+            (Method::Online, Upgrade::None, true, (10, 3)),
+            (Method::Online, Upgrade::Reversible, true, (10, 3)),
+            (Method::Online, Upgrade::Separate, true, (15, 3)),
+            (Method::Online, Upgrade::None, false, (15, 3)),
+            (Method::Online, Upgrade::Separate, false, (20, 3)),
         ] {
             let mut manifest = manifest(method, 5, &[3000, 3001, 3002]);
-            manifest.upgrades_brokers = upgrades_brokers;
+            (manifest.upgrade, manifest.upgrades_in_dual_write) = (upgrade, is_direct);
             let cost = Cost::new(&manifest, ClusterHealth::default);
             assert_eq!((cost.broker_restarts, cost.controller_restarts), expected);
         }

@@ -9,7 +9,10 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
+use serde_json::Value;
+
+use crate::sequencer::step::included;
 
 /// The cluster and the method of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,8 +31,12 @@ pub struct Manifest {
     /// True if every broker is known to run that release line.
     #[serde(default)]
     pub is_source_release_exact: bool,
-    /// True if an online migration first restarts the brokers with Kafka 3.9.
-    pub upgrades_brokers: bool,
+    /// The upgrade to Kafka 3.9 that migration mode requires.
+    #[serde(alias = "upgradesBrokers", deserialize_with = "upgrade_or_flag")]
+    pub upgrade: Upgrade,
+    /// True if migration mode has a higher `inter.broker.protocol.version` than a broker had before.
+    #[serde(default)]
+    pub raises_protocol: bool,
     /// True if the brokers restart from migration mode directly with the target release, so that it runs before the
     /// point of no return. Otherwise, they first restart in KRaft mode, as in Apache Kafka's procedure.
     #[serde(default)]
@@ -58,6 +65,31 @@ pub enum Method {
     Offline,
     /// Rolling restarts, with dual write.
     Online,
+}
+
+/// The upgrade to Kafka 3.9 of brokers whose own release has no usable migration mode.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Upgrade {
+    /// No upgrade.
+    None,
+    /// Part of the restart in migration mode. A rollback returns to the old release.
+    Reversible,
+    /// Part of the restart in migration mode. Once a broker has run in KRaft mode, a rollback stays on Kafka 3.9,
+    /// because the old release may be 3.4.0, which cannot read the coordinator records of newer ones (KIP-915).
+    Permanent,
+    /// A restart of its own, because the old release lacks the protocol version of migration mode. Once a broker has
+    /// run in migration mode, a rollback stays on Kafka 3.9.
+    Separate,
+}
+
+/// Also reads the flag of the plans from before there were several kinds of upgrade.
+fn upgrade_or_flag<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Upgrade, D::Error> {
+    match Value::deserialize(deserializer)? {
+        Value::Bool(false) => Ok(Upgrade::None),
+        Value::Bool(true) => Ok(Upgrade::Separate),
+        name => Upgrade::deserialize(name).map_err(de::Error::custom),
+    }
 }
 
 /// A broker, a controller, or a process that is both.
@@ -96,15 +128,15 @@ pub enum Form {
 pub enum Stage {
     /// A broker's own file, with the values that the broker ran with when the plan was created.
     Original,
-    /// Online, if [`Manifest::upgrades_brokers`]: a broker on Kafka 3.9 in ZooKeeper mode, with
+    /// Online, with [`Upgrade::Separate`]: a broker on Kafka 3.9 in ZooKeeper mode, with
     /// `inter.broker.protocol.version` set to the source release.
     Upgrade,
     /// Online: a broker in migration mode, or a controller that connects to ZooKeeper.
     Migration,
-    /// Online: a broker in KRaft mode on Kafka 3.x.
+    /// Online: a broker in KRaft mode on Kafka 3.x. [`Manifest::upgrades_in_dual_write`] skips it.
     Kraft,
-    /// Online, if [`Manifest::upgrades_brokers`]: a broker on Kafka 3.9 in ZooKeeper mode, after it has run in
-    /// migration mode. Its `inter.broker.protocol.version` cannot be lowered again.
+    /// Online: a broker in ZooKeeper mode after a rollback, if it has to keep the release or the
+    /// `inter.broker.protocol.version` of migration mode.
     Rollback,
     /// The configuration that the node keeps.
     Final,
@@ -173,15 +205,37 @@ impl Manifest {
 
     /// Returns the stages for which a node has a file.
     pub fn stages(&self, node: &Node) -> Vec<Stage> {
-        use Stage::{Final, Kraft, Migration, Original, Rollback, Upgrade};
-        match (self.method, node.broker.is_some()) {
-            (Method::Offline, true) => vec![Original, Final],
-            (Method::Offline, false) => vec![Final],
-            (Method::Online, true) if self.upgrades_brokers => {
-                vec![Original, Upgrade, Migration, Kraft, Rollback, Final]
+        let (is_online, is_broker) = (self.method == Method::Online, node.broker.is_some());
+        let is_lasting =
+            self.raises_protocol || matches!(self.upgrade, Upgrade::Permanent | Upgrade::Separate);
+        included([
+            (is_broker, Stage::Original),
+            (is_broker && self.upgrade == Upgrade::Separate, Stage::Upgrade),
+            (is_online, Stage::Migration),
+            (is_broker && is_online, Stage::Kraft),
+            (is_broker && is_lasting, Stage::Rollback),
+            (true, Stage::Final),
+        ])
+    }
+
+    /// Returns the program with which a broker runs the file of `stage`.
+    pub fn broker_program(&self, stage: Stage) -> Program {
+        match (stage, self.upgrade) {
+            (Stage::Final, _) => Program::KafkaNew,
+            (Stage::Revert(release), _) => self.revert_program(release),
+            (Stage::Original, _) | (_, Upgrade::None) | (Stage::Rollback, Upgrade::Reversible) => {
+                Program::KafkaOld
             }
-            (Method::Online, true) => vec![Original, Migration, Kraft, Final],
-            (Method::Online, false) => vec![Migration, Final],
+            _ => Program::KafkaBridge,
+        }
+    }
+
+    /// Returns the stage in which the brokers first run in KRaft mode.
+    pub fn kraft_stage(&self) -> Stage {
+        if self.method == Method::Offline || self.upgrades_in_dual_write {
+            Stage::Final
+        } else {
+            Stage::Kraft
         }
     }
 }

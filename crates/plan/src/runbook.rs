@@ -1,11 +1,12 @@
 //! `runbook.md`: the steps that `apply` takes for one cluster, from the sequencer's own lists.
 
 use itertools::Itertools;
+use kraft_bridge_health::BrokerMode;
 
 use crate::sequencer::step::{
     Changes, Group, Setup, Step, combined_nodes_needed, migration_steps, rollback_steps,
 };
-use crate::{Manifest, Method, Node, Plan, Program, Stage, quoted};
+use crate::{Manifest, Method, Node, Plan, Program, Stage, Upgrade, quoted};
 
 const ROLLING_RESTARTS: &str = "\
 ## Gates of a rolling restart
@@ -72,12 +73,16 @@ fn rollback(manifest: &Manifest, path: &str) -> String {
         has_kraft_brokers: true,
         has_controllers: Group::Controllers.nodes(manifest).next().is_some(),
         has_written: true,
-        has_raised_protocol: manifest.upgrades_brokers,
+        furthest: BrokerMode::Kraft,
     };
-    let note = if manifest.upgrades_brokers {
-        "\nUntil a broker has started in migration mode, the brokers return to `kafka-old` and their original files instead.\n"
-    } else {
-        ""
+    let note = match manifest.upgrade {
+        _ if Setup::rolled_back(manifest, everything.furthest) == Setup::ORIGINAL => "",
+        Upgrade::Permanent => {
+            "\nUntil a broker has started in KRaft mode, the brokers return to `kafka-old` instead.\n"
+        }
+        _ => {
+            "\nUntil a broker has started in migration mode, the brokers return to `kafka-old` and their original files instead.\n"
+        }
     };
     format!(
         "## Roll back
@@ -251,7 +256,7 @@ mod tests {
         assert!(plain.contains("`kafka-old` and `nodes/ID/original.properties`"));
         assert!(!plain.contains("kafka-bridge") && !plain.contains("outage"));
 
-        manifest.upgrades_brokers = true;
+        manifest.upgrade = Upgrade::Separate;
         manifest
             .nodes
             .iter_mut()

@@ -19,13 +19,12 @@ impl Runner<'_> {
         let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
         let release = Properties::load(&broker)?
             .non_empty(INTER_BROKER_PROTOCOL_VERSION)
-            .map(str::parse::<Release>)
-            .transpose();
+            // Only Kafka 3.9 runs in migration mode with an older protocol version than any release has.
+            .map(|protocol| protocol.parse().unwrap_or(Release::V3_9));
         self.log(&format_node(&FormatOptions {
             config: self.config(Stage::Migration),
             cluster_id: Some(self.plan.manifest.cluster_id.clone()),
-            release_version: release
-                .with_context(|| format!("{}: inter.broker.protocol.version", broker.display()))?,
+            release_version: release,
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),
             ..FormatOptions::default()
         })?);

@@ -64,7 +64,7 @@ pub(super) fn identify(
 
 /// Returns the release that the brokers can register with.
 ///
-/// Versions before 3.6 are ignored: the operator raises them when the broker is restarted in migration mode.
+/// Versions before 3.6 are ignored: the restart in migration mode raises them, or upgrades the broker to 3.9.
 fn choose_release(versions: &ConfigValues, given: Option<Release>) -> anyhow::Result<Release> {
     let responses = versions.values().flatten();
     let releases: Vec<Release> = responses.filter_map(|version| version.parse().ok()).collect();

@@ -19,13 +19,13 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::SCHEME;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
-    Adoption, BrokerFile, Changes, Draft, Generated, Options, Origin, log_dir_pattern,
+    Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Origin, log_dir_pattern,
 };
 use kraft_bridge_plan::{Method, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use super::{PlanRequest, client, known};
+use super::{PlanRequest, client, known, versions};
 use crate::observe::once::{QuorumState, is_open, voter_address};
 use crate::workflows::Source;
 
@@ -92,17 +92,31 @@ pub(super) fn adopt(
 
     let mut options = options(request, &quorum, voters, &running)?;
     options.has_dynamic_quorum |= configured.iter().any(|(id, _)| id.is_none());
-    let origin = origin(request, &quorum, zookeeper);
+    let mut origin = origin(request, &quorum, zookeeper);
     let mut generated = adoption.generate(&cluster, &options, &origin)?;
     let for_brokers = match &request.command_config {
-        Some(file) => ClientConfig::load(file),
-        None => client(&generated.broker_client),
+        Some(file) => Properties::load(file)?,
+        None => generated.broker_client.values().clone().resolved(),
     };
     let brokers = generated
         .manifest
         .brokers()
-        .filter_map(|node| Some((node.id, node.broker.as_ref()?)));
-    running.extend(known(running_configs(brokers, for_brokers)));
+        .filter_map(|node| Some((node.id, node.broker.as_ref()?)))
+        .collect_vec();
+    running.extend(known(running_configs(
+        brokers.iter().copied(),
+        ClientConfig::decode(&for_brokers),
+    )));
+    // Until its restart in migration mode, a broker can be older than the metadata version.
+    let oldest = versions::query(brokers, &cluster, &for_brokers)
+        .into_values()
+        .min();
+    if let Some(oldest) =
+        oldest.filter(|oldest| *oldest < origin.protocol && quorum.phase != Phase::DualWrite)
+    {
+        (origin.release, origin.protocol) = (request.source_release.unwrap_or(oldest), oldest);
+        generated = adoption.generate(&cluster, &options, &origin)?;
+    }
     report_gaps(&mut generated, request, &origin, &running);
 
     let changes = Changes {
@@ -214,7 +228,9 @@ fn options(
     );
     if let Some(release) = oldest_release(quorum) {
         check_release(release, options.release, options.method)?;
+        options.upgrades_after_finalize |= release.line() < target;
     }
+    options.upgrades_after_finalize |= quorum.phase == Phase::Finalized;
     options.has_dynamic_quorum |= quorum.is_dynamic;
     // For the controllers that are down. The others get the directory that they report.
     let mut dedicated = running
@@ -248,10 +264,12 @@ fn origin(request: &PlanRequest, quorum: &QuorumState, zookeeper: Document) -> O
     let running = oldest_release(quorum).filter(|release| release.line() <= Release::V3_9.line());
     Origin {
         zookeeper,
-        release: request.source_release.or(running).unwrap_or(protocol.into()),
+        release: request
+            .source_release
+            .unwrap_or(running.unwrap_or(protocol.into()).max(MIGRATION_MIN)),
         is_exact: request.source_release.is_some()
             || !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized),
-        protocol,
+        protocol: protocol.into(),
     }
 }
 

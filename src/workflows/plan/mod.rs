@@ -70,6 +70,7 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
         changes,
         cost: generated.cost,
         status_pages,
+        order: generated.order.map(|order| order.to_string()),
         report,
         path: plan.path,
         manifest: plan.manifest,
@@ -140,7 +141,7 @@ fn generate(
                 .filter(|(id, endpoint)| cluster.brokers.contains_key(id) || is_open(endpoint));
             let running = running_configs(registered, ClientConfig::decode(&client));
             (
-                versions::query(&generator, &cluster, &client),
+                versions::query(generator.endpoints(), &cluster, &client),
                 running,
                 "it is not running",
             )

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
 use kraft_bridge_plan::generate::Generated;
-use kraft_bridge_plan::{Cost, Manifest, Method, quoted};
+use kraft_bridge_plan::{Cost, Manifest, Method, Upgrade, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
@@ -31,6 +31,8 @@ pub(crate) struct Summary {
     /// The cost of the whole migration, including any steps before an adoption.
     pub(super) cost: Cost,
     pub(super) status_pages: BTreeMap<NodeId, String>,
+    /// The time at which the target release starts, and the reason; `None` for an offline migration.
+    pub(super) order: Option<String>,
     pub(super) changes: Vec<Change>,
     #[serde(flatten)]
     pub(crate) report: PlanReport,
@@ -49,10 +51,14 @@ impl Summary {
     fn fields(&self) -> Vec<(&'static str, String)> {
         let manifest = &self.manifest;
         let (from, to) = (&manifest.source_release, manifest.release);
-        let upgrade = if manifest.upgrades_brokers {
-            ", after an upgrade to 3.9"
-        } else {
-            ""
+        let upgrade = match manifest.upgrade {
+            Upgrade::None => "",
+            Upgrade::Reversible => ", with 3.9 in migration mode",
+            Upgrade::Permanent => {
+                ", with 3.9 in migration mode. A rollback from KRaft mode stays on 3.9; if the brokers run 3.4.1, \
+                 --source-release 3.4.1 avoids that"
+            }
+            Upgrade::Separate => ", after an upgrade to 3.9. A rollback from migration mode stays on 3.9",
         };
         let program = if manifest.keeps_controllers {
             "kraft-bridge"
@@ -77,6 +83,11 @@ impl Summary {
                 format!("{controllers} ({program}, {quorum} quorum)"),
             ),
         ];
+        fields.extend(
+            self.order
+                .iter()
+                .map(|order| ("upgrade:", format!("Kafka {to} {order}"))),
+        );
         fields.extend((!self.is_adopted).then(|| ("restarts:", self.restarts())));
         fields.extend(manifest.controllers().filter_map(|node| {
             let url = self.status_pages.get(&node.id)?;

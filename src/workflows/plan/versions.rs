@@ -8,7 +8,6 @@ use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_network::client::ConnectionSettings;
-use kraft_bridge_plan::generate::Generator;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::task::JoinSet;
@@ -20,9 +19,13 @@ type Versions = BTreeMap<NodeId, KafkaVersion>;
 /// Returns the releases that the registered brokers report to a client with these properties.
 ///
 /// Failures are only logged, because the generator reports each broker whose release remains unknown.
-pub(super) fn query(generator: &Generator<'_>, cluster: &LegacyCluster, client: &Properties) -> Versions {
+pub(super) fn query<'a>(
+    endpoints: impl IntoIterator<Item = (NodeId, &'a Endpoint)>,
+    cluster: &LegacyCluster,
+    client: &Properties,
+) -> Versions {
     let registered = |(id, endpoint)| Some((id, endpoint, cluster.brokers.get(&id)?));
-    let brokers: Vec<_> = generator.endpoints().filter_map(registered).collect();
+    let brokers: Vec<_> = endpoints.into_iter().filter_map(registered).collect();
     releases(&brokers, client).unwrap_or_else(|error| {
         tracing::info!(%error, "Could not query the brokers' versions");
         Versions::new()

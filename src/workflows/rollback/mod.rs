@@ -9,7 +9,7 @@ use kraft_bridge_migration::online::rollback_preview::{RollbackPreview, ZooKeepe
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_plan::sequencer::{Launch, position};
-use kraft_bridge_plan::{Plan, Stage};
+use kraft_bridge_plan::{Method, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigrationResponse};
 
@@ -68,9 +68,11 @@ pub(crate) fn rehearse_plan(plan: &Plan) -> anyhow::Result<Option<RehearsedChang
     let running = position(&plan.manifest, &current_journal(plan)?)?.running;
     let is_registered = |id: &NodeId, launch: &Launch| {
         let is_broker = plan.manifest.brokers().any(|node| node.id == *id);
-        is_broker && matches!(launch.stage, Stage::Migration | Stage::Kraft)
+        is_broker && matches!(launch.stage, Stage::Migration | Stage::Kraft | Stage::Final)
     };
-    if !running.iter().any(|(id, launch)| is_registered(id, launch)) {
+    if plan.manifest.method == Method::Offline
+        || !running.iter().any(|(id, launch)| is_registered(id, launch))
+    {
         return Ok(None);
     }
     let quorum = Quorum::for_plan(plan)?;

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use kraft_bridge_config::Properties;
-use kraft_bridge_plan::{Method, Plan, Stage};
+use kraft_bridge_plan::{Method, Plan, Stage, Upgrade};
 use serde_json::Value;
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures");
@@ -101,7 +101,7 @@ fn features(plan: &Plan) -> Vec<&'static str> {
     let protocol = controller.get("listener.security.protocol.map").unwrap();
     let features = [
         ("online", manifest.method == Method::Online),
-        ("upgrade", manifest.upgrades_brokers),
+        ("upgrade", manifest.upgrade == Upgrade::Separate),
         ("static", !manifest.has_dynamic_quorum),
         ("dynamic", manifest.has_dynamic_quorum),
         ("peers", manifest.controllers().count() > 2),

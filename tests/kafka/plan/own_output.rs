@@ -66,7 +66,9 @@ fn check(seeds: u64, sources: &[&'static str], targets: &[&str]) {
                     Stage::Final => target,
                     // Only kraft-bridge reads the file of a migrating controller.
                     _ if node.broker.is_none() => continue,
-                    _ if manifest.upgrades_brokers => KAFKA_3_9,
+                    _ if manifest.broker_program(stage) == kraft_bridge_plan::Program::KafkaBridge => {
+                        KAFKA_3_9
+                    }
                     _ => random.source,
                 };
                 let files = directory.path().join(version);

@@ -21,7 +21,7 @@ use super::context::Context;
 use super::definitions::{self, Key, LAST_SOURCE};
 use super::file::File;
 use super::keys::entry;
-use crate::{Form, Manifest, Node, Stage};
+use crate::{Form, Manifest, Node, Stage, Upgrade};
 
 /// Beginnings of the keys that may differ between controllers.
 #[rustfmt::skip]
@@ -130,16 +130,25 @@ fn protocol_version(manifest: &Manifest, file: &File<'_>, files: &[File<'_>]) ->
         Some((major, minor)) => format!("{major}.{minor}"),
         None => "unset".to_owned(),
     };
+    let (lowest, highest) = match manifest.upgrade {
+        Upgrade::None | Upgrade::Separate => ((3, 6), LAST_SOURCE),
+        // The old release runs beside migration mode.
+        Upgrade::Reversible | Upgrade::Permanent => ((3, 4), release_line(&manifest.source_release)?),
+    };
+    let range = [lowest, highest]
+        .map(|line| text(Some(Some(line))))
+        .iter()
+        .dedup()
+        .join(" to ");
     let expected = match file.stage {
         _ if !file.is_zookeeper_mode() => return None,
         Stage::Upgrade => {
             let source = Some(release_line(&manifest.source_release));
             (![original, source].contains(&actual) || actual.is_none()).then(|| text(original.or(source)))?
         }
-        _ if actual.is_some_and(|line| !line.is_some_and(|line| ((3, 6)..=LAST_SOURCE).contains(&line))) => {
-            "3.6 to 3.9".to_owned()
-        }
-        _ if actual == Some(Some((3, 6)))
+        _ if actual.is_some_and(|line| !line.is_some_and(|line| (lowest..=highest).contains(&line))) => range,
+        _ if actual.is_none() && highest < LAST_SOURCE => range,
+        _ if actual.flatten().is_some_and(|line| line < (3, 7))
             && file
                 .config
                 .as_ref()

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
     CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, NODE_ID,
-    SUPER_USERS, ZOOKEEPER_CONNECT,
+    SUPER_USERS, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
 use kraft_bridge_config::{Properties, super_users};
-use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -23,7 +22,7 @@ use super::{BrokerFile, GenerateError, Generated, Generator, Options, clients, i
 use crate::check::Mode;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
-use crate::{Cost, Method, RunningConfig};
+use crate::{Cost, RunningConfig};
 
 /// The brokers' current files, and the quorum that they belong to.
 #[derive(Debug)]
@@ -45,8 +44,8 @@ pub struct Origin {
     pub release: KafkaVersion,
     /// False if `release` is an assumption.
     pub is_exact: bool,
-    /// The `inter.broker.protocol.version` in migration mode.
-    pub protocol: Release,
+    /// The `inter.broker.protocol.version` in migration mode, unless a broker's file shows it.
+    pub protocol: KafkaVersion,
 }
 
 impl<'a> Adoption<'a> {
@@ -174,9 +173,10 @@ impl<'a> Adoption<'a> {
         options: &Options,
         origin: &Origin,
     ) -> Result<Generated, GenerateError> {
-        let protocol = KafkaVersion::from(origin.protocol);
+        let protocol = self.protocol(origin);
+        let name = protocol.protocol_name();
         let pinned = (origin.release.line() > protocol.line())
-            .then(|| (INTER_BROKER_PROTOCOL_VERSION, origin.protocol.name()));
+            .then_some((INTER_BROKER_PROTOCOL_VERSION, name.as_str()));
         let (zookeeper, principals) = (
             origin.zookeeper.values().with_overrides(pinned),
             self.added_principals(),
@@ -187,21 +187,24 @@ impl<'a> Adoption<'a> {
             files.push(file.with_document(document));
         }
         let generator = Generator::new(files, cluster)?;
-        let mut releases = Releases::decided(
-            &generator.brokers,
-            origin.release,
-            origin.is_exact,
-            origin.protocol,
-        );
-        let is_raised = releases
-            .brokers
-            .values()
-            .any(|broker| broker.protocol.line() < protocol.line());
-        releases.upgrades_brokers = options.method == Method::Online && is_raised;
+        let releases = Releases::decided(&generator.brokers, origin.release, origin.is_exact, protocol)
+            .with_upgrade(options.method);
         let quorum = Quorum::new(&generator, options, self.listener.clone(), &principals);
         let mut generated = generator.build(options, releases, quorum)?;
         generated.cost = Cost::new(&generated.manifest, || generator.health(&generated.manifest));
         Ok(generated)
+    }
+
+    fn protocol(&self, origin: &Origin) -> KafkaVersion {
+        let migrating = self
+            .files
+            .iter()
+            .filter(|file| file.resolved.is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));
+        let protocols =
+            migrating.filter_map(|file| file.resolved.get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
+        protocols
+            .max()
+            .map_or(origin.protocol, KafkaVersion::first_of_line)
     }
 
     /// Returns the super users that the lost plan has added: its own user, and those that an old file lacks.

@@ -14,6 +14,7 @@ mod controllers;
 mod findings;
 mod images;
 mod metrics;
+mod order;
 mod original;
 mod quorum;
 mod refresh;
@@ -43,10 +44,11 @@ pub use self::adopt::{Adoption, Origin};
 use self::broker::Broker;
 pub use self::broker::BrokerFile;
 pub use self::metrics::DEFAULT_METRICS;
+pub use self::order::{Order, TESTED_PAIRS};
 use self::quorum::{Listener, Quorum};
 pub use self::refresh::{Changes, Draft, log_dir_pattern};
 use self::releases::Releases;
-pub use self::releases::ReportedVersions;
+pub use self::releases::{MIGRATION_MIN, ReportedVersions};
 pub use self::revert::revert_config;
 use self::shared::SharedSettings;
 use crate::document::Document;
@@ -70,6 +72,8 @@ pub struct Options {
     pub has_dynamic_quorum: bool,
     /// True if the cluster ends on kraft-bridge controllers.
     pub keeps_controllers: bool,
+    /// True if the brokers of an online migration must not be upgraded to the target release during dual write.
+    pub upgrades_after_finalize: bool,
     /// The address of a kraft-bridge controller's status page and metrics, unless another node has its port.
     pub metrics: SocketAddr,
     /// True if the operator supplied client properties for the brokers.
@@ -95,6 +99,8 @@ pub struct Generated {
     pub metrics_ports: BTreeMap<NodeId, u16>,
     /// The restarts, and the topics that they affect.
     pub cost: Cost,
+    /// The time at which the brokers reach the target release; `None` for an offline migration.
+    pub order: Option<Order>,
     /// Problems that do not prevent generating the files.
     pub findings: Vec<Finding>,
 }
@@ -211,7 +217,8 @@ impl<'a> Generator<'a> {
     ) -> Result<Generated, GenerateError> {
         self.check(options)?;
         self.brokers.iter().try_for_each(Broker::require_log_dirs)?;
-        let manifest = self.manifest(options, &releases, &quorum)?;
+        let order = self.order(options, &releases);
+        let manifest = self.manifest(options, &releases, &quorum, order.as_ref())?;
         let context = Context {
             options,
             metrics_ports: metrics::ports(&manifest, &self.brokers, options.metrics)?,
@@ -247,6 +254,7 @@ impl<'a> Generator<'a> {
                 .map(|broker| (broker.id, broker.file.given.clone()))
                 .collect(),
             cost: Cost::default(),
+            order,
             metrics_ports: context.metrics_ports,
             manifest: context.manifest,
             configs,
@@ -298,6 +306,7 @@ impl<'a> Generator<'a> {
         options: &Options,
         releases: &Releases,
         quorum: &Quorum,
+        order: Option<&Order>,
     ) -> Result<Manifest, GenerateError> {
         let cluster_id = ids::cluster_id(self.cluster).ok_or_else(|| {
             invalid("ZooKeeper has no readable /cluster/id; check the chroot in zookeeper.connect")
@@ -331,8 +340,9 @@ impl<'a> Generator<'a> {
             release: options.release,
             source_release: releases.oldest().to_string(),
             is_source_release_exact: releases.is_exact(),
-            upgrades_brokers: releases.upgrades_brokers,
-            upgrades_in_dual_write: false,
+            upgrade: releases.upgrade,
+            raises_protocol: releases.raises_protocol,
+            upgrades_in_dual_write: matches!(order, Some(Order::SameRelease | Order::InDualWrite)),
             keeps_controllers: options.keeps_controllers,
             has_dynamic_quorum: options.has_dynamic_quorum,
             node_principals: quorum.added_principals(&self.brokers),

@@ -5,19 +5,21 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_config::log_dirs;
-use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 
 use super::broker::Broker;
 use super::{GenerateError, Options, invalid};
-use crate::Method;
+use crate::{Method, Upgrade};
 
 /// The first release whose migration mode is usable (KAFKA-16121).
-const MIGRATION_MIN: KafkaVersion = KafkaVersion(3, 6, 2);
+pub const MIGRATION_MIN: KafkaVersion = KafkaVersion(3, 6, 2);
+/// The first release whose coordinators read the records of Kafka 4 (KIP-915).
+const READS_NEWER_RECORDS: KafkaVersion = KafkaVersion(3, 4, 1);
 /// The last release with a ZooKeeper mode.
-const BRIDGE: Release = Release::V3_9;
+pub(super) const BRIDGE: Release = Release::V3_9;
 
 /// The versions that a running broker reported. `None` if it did not.
 #[derive(Clone, Copy, Debug, Default)]
@@ -42,9 +44,10 @@ pub(super) struct BrokerRelease {
 /// The releases of all brokers.
 pub(super) struct Releases {
     pub(super) brokers: BTreeMap<NodeId, BrokerRelease>,
-    pub(super) upgrades_brokers: bool,
+    pub(super) upgrade: Upgrade,
+    pub(super) raises_protocol: bool,
     /// The `inter.broker.protocol.version` in migration mode.
-    pub(super) migration: Release,
+    pub(super) migration: KafkaVersion,
 }
 
 impl Releases {
@@ -59,13 +62,14 @@ impl Releases {
             (broker.id, BrokerRelease::new(broker, cluster, reported))
         };
         let releases: BTreeMap<_, _> = brokers.iter().map(release).collect();
-        let current = usable_protocol(brokers, &releases);
         let is_online = options.method == Method::Online;
         let releases = Releases {
+            migration: migration_protocol(brokers, &releases).unwrap_or(BRIDGE.into()),
             brokers: releases,
-            upgrades_brokers: is_online && current.is_none(),
-            migration: current.unwrap_or(BRIDGE),
-        };
+            upgrade: Upgrade::None,
+            raises_protocol: false,
+        }
+        .with_upgrade(options.method);
         // An upgrade with a guessed protocol version could lower it, which Kafka does not support.
         if let Some(id) = releases.unknown().next().filter(|_| is_online) {
             return Err(invalid(format!(
@@ -77,7 +81,9 @@ impl Releases {
             .brokers
             .values()
             .map(|release| release.earliest.first_of_line());
-        let newest = newest.chain(is_online.then(|| releases.migration.into())).max();
+        let newest = newest
+            .chain((releases.upgrade != Upgrade::None).then(|| BRIDGE.into()))
+            .max();
         match newest.filter(|newest| *newest > options.release.into()) {
             Some(newest) => Err(invalid(format!(
                 "--release-version {} would downgrade the brokers from Kafka {newest}; pass {newest} or later",
@@ -92,7 +98,7 @@ impl Releases {
         brokers: &[Broker],
         source: KafkaVersion,
         is_known: bool,
-        migration: Release,
+        migration: KafkaVersion,
     ) -> Releases {
         let release = |broker: &Broker| {
             let protocol = broker.resolved.get(INTER_BROKER_PROTOCOL_VERSION);
@@ -108,9 +114,27 @@ impl Releases {
         };
         Releases {
             brokers: brokers.iter().map(release).collect(),
-            upgrades_brokers: false,
+            upgrade: Upgrade::None,
+            raises_protocol: false,
             migration,
         }
+    }
+
+    /// Decides how the brokers reach the protocol version of migration mode.
+    pub(super) fn with_upgrade(mut self, method: Method) -> Releases {
+        if method == Method::Online {
+            self.upgrade = match self.oldest() {
+                oldest if oldest < self.migration => Upgrade::Separate,
+                oldest if oldest < READS_NEWER_RECORDS => Upgrade::Permanent,
+                oldest if oldest < MIGRATION_MIN => Upgrade::Reversible,
+                _ => Upgrade::None,
+            };
+            self.raises_protocol = self
+                .brokers
+                .values()
+                .any(|release| release.protocol < self.migration);
+        }
+        self
     }
 
     /// Returns the oldest release that a broker can be running.
@@ -167,14 +191,27 @@ impl BrokerRelease {
     }
 }
 
-/// Returns the brokers' protocol version if they can enter migration mode with it and with their release.
-///
-/// Otherwise the version must be raised, and a rollback needs a file other than the original.
-fn usable_protocol(brokers: &[Broker], releases: &BTreeMap<NodeId, BrokerRelease>) -> Option<Release> {
-    let protocols = releases.values().map(|release| release.protocol.to_string());
-    let protocol: Release = protocols.dedup().exactly_one().ok()?.parse().ok()?;
+/// Returns a protocol version that migration mode accepts, and that every broker's release supports. Prefers the
+/// current one, because it cannot be lowered again.
+fn migration_protocol(
+    brokers: &[Broker],
+    releases: &BTreeMap<NodeId, BrokerRelease>,
+) -> Option<KafkaVersion> {
+    let oldest = releases.values().map(|release| release.earliest).min()?;
+    let current = releases
+        .values()
+        .map(|release| release.protocol.first_of_line())
+        .max()?;
     let has_several_dirs = |broker: &Broker| log_dirs(&broker.resolved).is_ok_and(|dirs| dirs.len() > 1);
-    let supports_dirs = protocol.metadata_version() >= MetadataVersion::DIRECTORIES;
-    let is_recent = releases.values().all(|release| release.earliest >= MIGRATION_MIN);
-    (is_recent && (supports_dirs || !brokers.iter().any(has_several_dirs))).then_some(protocol)
+    let lowest = if brokers.iter().any(has_several_dirs) {
+        KafkaVersion(3, 7, 0)
+    } else if oldest >= MIGRATION_MIN {
+        MIGRATION_MIN.first_of_line()
+    } else {
+        // The controllers accept this only from Kafka 3.9, which these brokers are upgraded to.
+        KafkaVersion(3, 4, 0)
+    };
+    [current, oldest.first_of_line()]
+        .into_iter()
+        .find(|protocol| (lowest.max(current)..=oldest).contains(protocol))
 }

@@ -35,7 +35,10 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
         }
         Stage::Rollback => {
             document.heading("The protocol version cannot be lowered after migration mode");
-            document.set(INTER_BROKER_PROTOCOL_VERSION, context.releases.migration.name());
+            document.set(
+                INTER_BROKER_PROTOCOL_VERSION,
+                &context.releases.migration.protocol_name(),
+            );
         }
         Stage::Migration => {
             translate::add_dynamic_configs(&mut document, broker);
@@ -64,7 +67,10 @@ pub(super) fn broker(context: &Context<'_>, broker: &Broker, node: &Node, stage:
 fn migration_mode(document: &mut Document, context: &Context<'_>, broker: &Broker) {
     document.heading("Migration mode");
     document.set(ZOOKEEPER_METADATA_MIGRATION_ENABLE, "true");
-    document.set(INTER_BROKER_PROTOCOL_VERSION, context.releases.migration.name());
+    document.set(
+        INTER_BROKER_PROTOCOL_VERSION,
+        &context.releases.migration.protocol_name(),
+    );
     let id = broker.id.to_string();
     if broker.resolved.get(BROKER_ID) != Some(&id) {
         document.set(BROKER_ID, &id);

@@ -35,7 +35,7 @@ pub enum RestartPoint {
     OfflineStop,
     /// Offline: the stopped brokers are about to start in KRaft mode.
     OfflineStart,
-    /// Online: the brokers are about to restart with the target release, one at a time.
+    /// Online: a rolling restart to or from the target release is about to stop a broker.
     Rolling,
     /// Online: they have restarted.
     Rolled,

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_health::Phase;
+use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::journal::Order;
 use super::step::{Group, Step};
 use super::table::Condition;
 use super::{Action, Launch, Operation, Task};
-use crate::{Manifest, Method, Stage};
+use crate::{Manifest, Method, Program, Stage};
 
 pub(super) const FINALIZE: Step = Step::Cluster(Operation::Finalize);
 
@@ -28,8 +28,8 @@ pub(super) struct Attempt {
     pub(super) stopped_at: Option<Timestamp>,
     pub(super) downtime_ms: Option<i64>,
     pub(super) has_migration_brokers: bool,
-    /// True if `inter.broker.protocol.version` was raised, in this attempt or in an earlier one.
-    pub(super) has_raised_protocol: bool,
+    /// Online: the last mode that a broker may have reached, in this attempt or in an earlier one.
+    pub(super) furthest: BrokerMode,
     pub(super) has_reached_dual_write: bool,
     pub(super) has_requested_finalize: bool,
     pub(super) is_past_rollback: bool,
@@ -62,15 +62,17 @@ impl Attempt {
         self.handled.insert(launch.node);
         let is_broker = manifest.brokers().any(|node| node.id == launch.node);
         match launch.stage {
-            Stage::Migration | Stage::Kraft if is_broker => {
-                self.written.insert(launch.node);
-                self.has_migration_brokers = true;
-                self.has_raised_protocol |= manifest.upgrades_brokers;
-            }
             Stage::Final if is_broker && manifest.method == Method::Offline => {
                 self.is_start_in_doubt |= !self.is_past_rollback;
                 self.is_past_rollback = true;
             }
+            Stage::Migration | Stage::Kraft | Stage::Final if is_broker => {
+                self.written.insert(launch.node);
+                self.has_migration_brokers = true;
+                self.furthest = self.furthest.max(launch.stage.mode());
+            }
+            // The journal of the attempt that made the upgrade permanent may be lost.
+            Stage::Rollback if launch.program == Program::KafkaBridge => self.furthest = BrokerMode::Kraft,
             _ => {}
         }
     }
@@ -80,7 +82,9 @@ impl Attempt {
         self.handled.extend(Group::All.ids(manifest));
         self.written.extend(Group::Controllers.ids(manifest));
         self.has_migration_brokers |= phase != Phase::Shadow;
-        self.has_raised_protocol |= self.has_migration_brokers && manifest.upgrades_brokers;
+        if phase != Phase::Shadow {
+            self.furthest = BrokerMode::Kraft;
+        }
         self.has_reached_dual_write |= phase == Phase::DualWrite;
         (self.is_past_rollback, self.is_start_in_doubt) = (phase == Phase::Finalized, false);
     }

@@ -165,7 +165,9 @@ impl History {
                 Step::RestartControllers(Setup::final_controller(manifest))
             }
             (_, Phase::Finalized) => FINALIZE,
-            (_, Phase::DualWrite) if are_at(Group::Brokers, Stage::Kraft) => restart(Stage::Kraft),
+            (_, Phase::DualWrite) if are_at(Group::Brokers, manifest.kraft_stage()) => {
+                restart(manifest.kraft_stage())
+            }
             (_, Phase::DualWrite) => restart(Stage::Migration),
             _ if self.attempt.has_migration_brokers => Step::Cluster(Operation::VerifyMetadata),
             _ => Step::StartControllers(Setup::MIGRATION_CONTROLLER),

@@ -7,7 +7,7 @@ use kraft_bridge_protocol::NodeId;
 use super::history::History;
 use super::step::Setup;
 use super::{Launch, Observation};
-use crate::{Manifest, Method, Node, Stage};
+use crate::{Manifest, Method, Node, Program, Stage, Upgrade};
 
 /// A journal and an observation to compare.
 pub(super) struct Drift<'a> {
@@ -44,7 +44,11 @@ impl Drift<'_> {
             (Method::Offline, mode) => (mode == BrokerMode::Kraft).then_some(Setup::FINAL),
             (_, BrokerMode::Zookeeper) => Some(self.zookeeper_setup(node.id, broker)),
             (_, BrokerMode::Migration) => Some(Setup::online_broker(manifest, Stage::Migration)),
-            (_, BrokerMode::Kraft) if is_finalized && self.is_final(node.id, broker) => Some(Setup::FINAL),
+            (_, BrokerMode::Kraft)
+                if (is_finalized || manifest.upgrades_in_dual_write) && self.is_final(node.id, broker) =>
+            {
+                Some(Setup::FINAL)
+            }
             (_, BrokerMode::Kraft) => Some(Setup::online_broker(manifest, Stage::Kraft)),
         }
     }
@@ -69,18 +73,20 @@ impl Drift<'_> {
         let manifest = self.manifest;
         let recorded = self.history.launches.get(&node).map(Setup::from);
         let recorded = recorded.filter(|setup| setup.stage.mode() == BrokerMode::Zookeeper);
-        let upgraded = if self.history.attempt.has_raised_protocol {
-            Setup::online_broker(manifest, Stage::Rollback)
-        } else {
-            Setup::online_broker(manifest, Stage::Upgrade)
+        let stage = match (manifest.upgrade, self.history.attempt.furthest) {
+            (Upgrade::None, _) => return recorded.unwrap_or(Setup::ORIGINAL),
+            (Upgrade::Reversible, _) => Stage::Original,
+            (Upgrade::Separate, BrokerMode::Zookeeper) => Stage::Upgrade,
+            (Upgrade::Permanent | Upgrade::Separate, _) => Stage::Rollback,
         };
-        match self.is_upgraded(broker, Setup::ORIGINAL, upgraded) {
-            Some(true) => recorded
-                .filter(|setup| *setup != Setup::ORIGINAL)
-                .unwrap_or(upgraded),
-            Some(false) => Setup::ORIGINAL,
-            None => recorded.unwrap_or(Setup::ORIGINAL),
-        }
+        let upgraded = Setup {
+            program: Program::KafkaBridge,
+            stage,
+        };
+        let seen = self.is_upgraded(broker, Setup::ORIGINAL, upgraded);
+        let seen = seen.map(|is_upgraded| if is_upgraded { upgraded } else { Setup::ORIGINAL });
+        let recorded = recorded.filter(|setup| seen.is_none_or(|seen| seen.program == setup.program));
+        recorded.or(seen).unwrap_or(Setup::ORIGINAL)
     }
 
     /// Returns true if a broker in KRaft mode has had its last restart. In doubt, it restarts again.

@@ -101,6 +101,8 @@ pub enum Check {
     Started(Vec<Launch>),
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
+    /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.
+    TopicConfigs,
     /// The plan's files were not edited during a pause, or still pass `preflight`.
     Edits,
     /// Offline: ZooKeeper still has the metadata of the capture.

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::Goal;
 use super::procedure::Procedure;
 use super::step::{Group, Step};
-use crate::{Manifest, Method};
+use crate::{Manifest, Method, Upgrade};
 
 const FORMAT: u32 = 2;
 
@@ -97,7 +97,7 @@ impl Outline {
             release: manifest.release,
             brokers: Group::Brokers.ids(manifest),
             controllers: Group::Voters.ids(manifest),
-            upgrades_brokers: manifest.upgrades_brokers,
+            upgrades_brokers: manifest.upgrade == Upgrade::Separate,
             keeps_controllers: manifest.keeps_controllers,
         }
     }

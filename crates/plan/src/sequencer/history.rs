@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::mem;
 
+use kraft_bridge_health::BrokerMode;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::attempt::{Attempt, FINALIZE};
@@ -331,12 +332,13 @@ impl History {
                 (self.attempt.is_past_rollback, self.attempt.is_start_in_doubt) = (false, false);
             }
             Goal::Migrate => {
-                let has_raised_protocol = self.attempt.has_raised_protocol;
+                let furthest = self.attempt.furthest;
                 self.attempt = Attempt {
-                    has_raised_protocol,
+                    furthest,
                     ..Attempt::default()
                 };
-                self.migration = Procedure::new(goal, migration_steps(manifest, has_raised_protocol));
+                self.migration =
+                    Procedure::new(goal, migration_steps(manifest, furthest != BrokerMode::Zookeeper));
             }
             Goal::Revert(release) => {
                 self.revert = Some(Revert::new(manifest, release, self.revert.is_some()))
@@ -355,11 +357,12 @@ impl History {
             has_stopped_brokers: self.attempt.has_handled(manifest, Group::Brokers),
             has_migration_brokers: self.attempt.has_migration_brokers,
             has_kraft_brokers: brokers.any(|launch| {
-                launch.stage == Stage::Kraft || (is_dual_write && launch.stage != Stage::Migration)
+                launch.stage.mode() == BrokerMode::Kraft
+                    || (is_dual_write && launch.stage != Stage::Migration)
             }),
             has_controllers: self.attempt.has_handled(manifest, Group::Controllers),
             has_written: !self.attempt.written.is_empty(),
-            has_raised_protocol: self.attempt.has_raised_protocol,
+            furthest: self.attempt.furthest,
         }
     }
 

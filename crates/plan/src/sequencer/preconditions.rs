@@ -1,8 +1,13 @@
 //! The preconditions of actions that no observation shows. They are checked before the action is journaled.
 
+use kraft_bridge_health::Phase;
+use kraft_bridge_protocol::NodeId;
+
+use super::gates::select;
 use super::situation::Situation;
-use super::step::Group;
-use super::{Action, Check, Goal, Operation, Task};
+use super::step::{Group, Setup, Step};
+use super::{Action, Check, Goal, Launch, Operation, Task};
+use crate::restart::RestartPoint;
 use crate::{Method, Stage};
 
 /// The events of this run that decide whether a precondition has to be checked.
@@ -17,10 +22,40 @@ pub(super) struct Preconditions {
 }
 
 impl Situation<'_> {
+    /// Returns true if `launches` start the target release during dual write, and no broker runs it yet.
+    fn is_first_upgrade(&self, launches: &[Launch]) -> bool {
+        self.observation.phase == Some(Phase::DualWrite)
+            && launches.iter().any(|launch| launch.stage == Stage::Final)
+            && self.upgraded_brokers().is_empty()
+    }
+
+    /// Returns the running brokers that were started with the target release.
+    fn upgraded_brokers(&self) -> Vec<NodeId> {
+        select(&Group::Brokers.ids(self.manifest), |id| {
+            self.history.has_launch(id, Setup::FINAL) && self.observation.is_running(id)
+        })
+    }
+
+    /// Returns the check of the transactions that `action` relies on.
+    pub(super) fn exposes_transactions(&self, action: &Action) -> Option<RestartPoint> {
+        let is_exposed = match (self.history.goal(), self.history.step()?, action) {
+            (Goal::Revert(_), Step::StopBrokers, _) => return Some(RestartPoint::RevertStop),
+            (_, _, Action::Cluster(Operation::Finalize)) => !self.manifest.upgrades_in_dual_write,
+            (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(_)) => true,
+            (Goal::RollBack, Step::RestartBrokers(_), Action::Stop(stopped)) => {
+                stopped.iter().any(|&id| self.is_listening(id))
+                    && self.upgraded_brokers().iter().any(|id| !stopped.contains(id))
+            }
+            _ => false,
+        };
+        is_exposed.then_some(RestartPoint::Rolling)
+    }
+
     /// Returns the check that must pass immediately before `action`.
     pub(super) fn precondition(&self, action: &Action, run: &Preconditions) -> Option<Check> {
         match action {
             Action::Start(_) if matches!(self.history.goal(), Goal::Revert(_)) => Some(Check::RevertConfigs),
+            Action::Start(launches) if self.is_first_upgrade(launches) => Some(Check::TopicConfigs),
             _ if self.manifest.method == Method::Online || self.history.is_repairing() => None,
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {
                 (run.has_paused && !self.history.is_past_rollback()).then_some(Check::Capture)

@@ -1,11 +1,10 @@
-//! The programs that a run depends on, and the points at which it checks them and the transactions.
+//! The programs that a run depends on, and the points at which it checks them.
 
 use std::collections::BTreeSet;
 
 use super::history::History;
 use super::step::{Group, Setup, Step};
-use super::{Action, Goal, Launch, Operation};
-use crate::restart::RestartPoint;
+use super::{Goal, Launch};
 use crate::{Manifest, Stage};
 
 /// The programs to check. Each program of a node appears once.
@@ -30,16 +29,6 @@ impl History {
         }
     }
 
-    /// Returns the check of the transactions that `action` relies on.
-    pub(super) fn exposes_transactions(&self, action: &Action) -> Option<RestartPoint> {
-        match (self.goal(), self.step()?, action) {
-            (_, _, Action::Cluster(Operation::Finalize))
-            | (_, Step::RestartBrokers(Setup::FINAL), Action::Stop(_)) => Some(RestartPoint::Rolling),
-            (Goal::Revert(_), Step::StopBrokers, _) => Some(RestartPoint::RevertStop),
-            _ => None,
-        }
-    }
-
     pub(super) fn programs(&self, manifest: &Manifest) -> Programs {
         let launches = |step: &Step| self.launches_of(manifest, *step);
         let mut required: Vec<Launch> = self.remaining().iter().flat_map(launches).collect();
@@ -53,6 +42,7 @@ impl History {
                 // A migration does not begin unless it can be rolled back.
                 required.append(&mut fallback);
             }
+            fallback.extend(self.rollback_steps(manifest).iter().flat_map(launches));
             fallback.extend(launches(&Step::StartBrokers(Setup::ORIGINAL)));
         }
         let mut seen = BTreeSet::new();

@@ -3,6 +3,7 @@
 //! A repair repeats the last restart for the nodes that need it. Each run derives its own repairs.
 
 use itertools::Itertools;
+use kraft_bridge_health::BrokerMode;
 use kraft_bridge_protocol::NodeId;
 
 use super::drift::Drift;
@@ -124,7 +125,10 @@ impl Situation<'_> {
         let migration = Setup::online_broker(self.manifest, Stage::Migration);
         let is_unchecked = |&broker: &NodeId| self.history.has_launch(broker, migration);
         let mut steps = Vec::new();
-        if setup.stage == Stage::Kraft && brokers.iter().any(is_unchecked) {
+        if setup.stage.mode() == BrokerMode::Kraft
+            && !self.history.is_past_rollback()
+            && brokers.iter().any(is_unchecked)
+        {
             steps.push(Step::Run(Task::CheckKraft, Group::Brokers));
         }
         steps.extend((!brokers.is_empty()).then_some(Step::RestartBrokers(setup)));

@@ -1,6 +1,7 @@
 //! Rolling restarts of the brokers and of the controllers.
 
 use kraft_bridge_health::{BrokerMode, Phase};
+use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::{Gate, Wait, named, none_are, partition_list, require, select};
@@ -120,6 +121,9 @@ impl Situation<'_> {
             }
             Stage::Migration => (&[Phase::Shadow, Phase::DualWrite], true, true),
             Stage::Kraft => (&[Phase::DualWrite], false, true),
+            Stage::Final if self.manifest.upgrades_in_dual_write => {
+                (&[Phase::DualWrite, Phase::Finalized], false, true)
+            }
             Stage::Final => (&[Phase::Finalized], false, true),
         };
         if needs_zookeeper {
@@ -211,10 +215,11 @@ impl Situation<'_> {
         }
         let written = select(brokers, |id| self.history.attempt.written.contains(&id));
         // A broker that was formatted for KRaft mode has version 1 of meta.properties, which Kafka 3.6 rejects even
-        // in migration mode.
-        let needs_version_0 = setup.stage.mode() == BrokerMode::Zookeeper
+        // in migration mode. The quorum state of a newer release is not valid for an older one either.
+        let needs_undo = setup.stage.mode() == BrokerMode::Zookeeper
+            || self.manifest.upgrades_in_dual_write
             || setup.program.newest_release(self.manifest) < (3, 7);
-        let action = if self.is_rollback() && needs_version_0 && !written.is_empty() {
+        let action = if self.is_rollback() && needs_undo && !written.is_empty() {
             Action::Run(Task::Undo, written)
         } else {
             Action::Start(brokers.iter().map(|&id| setup.launch(id)).collect())
@@ -292,6 +297,7 @@ impl Situation<'_> {
         let has_setup = match history.goal() {
             Goal::Migrate if history.outdated.contains(&node) => false,
             Goal::Migrate if history.launches.get(&node).is_some_and(is_ahead) => true,
+            Goal::Migrate if setup.stage == Stage::Upgrade && self.runs_release_of(node, setup) => true,
             Goal::RollBack
                 if setup.stage.mode() == BrokerMode::Zookeeper && history.attempt.written.contains(&node) =>
             {
@@ -300,6 +306,12 @@ impl Situation<'_> {
             _ => history.has_launch(node, setup),
         };
         has_setup && history.process(node) == Process::Ready
+    }
+
+    fn runs_release_of(&self, broker: NodeId, setup: Setup) -> bool {
+        let process = self.observation.zookeeper_processes.get(&broker);
+        let release = process.and_then(|process| release_line(process.version.as_ref()?));
+        release == Some(setup.program.newest_release(self.manifest))
     }
 
     /// Returns the node to restart: the one that this run is restarting, then one that is down, then one that an

@@ -8,7 +8,7 @@ use super::row::{Row, change, check};
 use super::table::Condition;
 use super::{Launch, Operation, Task};
 use crate::restart::RestartPoint;
-use crate::{Manifest, Method, Node, Program, Stage};
+use crate::{Manifest, Method, Node, Program, Stage, Upgrade};
 
 /// A step of a migration, a rollback, a revert or its undo. Its serialized form is its id in journals.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,8 +63,8 @@ pub(crate) struct Changes {
     pub(crate) has_controllers: bool,
     /// A node's directories may have been written.
     pub(crate) has_written: bool,
-    /// `inter.broker.protocol.version` was raised, in this attempt or in an earlier one.
-    pub(crate) has_raised_protocol: bool,
+    /// The last mode that a broker has reached, in this attempt or in an earlier one.
+    pub(crate) furthest: BrokerMode,
 }
 
 impl Group {
@@ -93,10 +93,18 @@ impl Setup {
 
     /// Returns the setup of a broker during an online migration.
     pub(super) fn online_broker(manifest: &Manifest, stage: Stage) -> Setup {
-        if manifest.upgrades_brokers {
-            Setup::new(Program::KafkaBridge, stage)
-        } else {
-            Setup::new(Program::KafkaOld, stage)
+        Setup::new(manifest.broker_program(stage), stage)
+    }
+
+    /// Returns the setup that a rollback returns to, if a broker has run in the mode `furthest`.
+    pub(crate) fn rolled_back(manifest: &Manifest, furthest: BrokerMode) -> Setup {
+        match (manifest.upgrade, furthest) {
+            (_, BrokerMode::Zookeeper) => Setup::ORIGINAL,
+            (Upgrade::Separate, _) | (Upgrade::Permanent, BrokerMode::Kraft) => {
+                Setup::new(Program::KafkaBridge, Stage::Rollback)
+            }
+            _ if manifest.raises_protocol => Setup::new(Program::KafkaOld, Stage::Rollback),
+            _ => Setup::ORIGINAL,
         }
     }
 
@@ -146,7 +154,7 @@ pub(crate) fn migration_steps(manifest: &Manifest, has_raised_protocol: bool) ->
     match manifest.method {
         Method::Offline => steps.extend(offline_steps(manifest)),
         Method::Online => {
-            if manifest.upgrades_brokers && !has_raised_protocol {
+            if manifest.upgrade == Upgrade::Separate && !has_raised_protocol {
                 let upgrade = Setup::new(Program::KafkaBridge, Stage::Upgrade);
                 steps.push(Step::RestartBrokers(upgrade));
             }
@@ -184,40 +192,41 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
 }
 
 fn online_steps(manifest: &Manifest) -> Vec<Step> {
-    vec![
-        Step::Run(Task::Format, Group::Controllers),
-        Step::StartControllers(Setup::MIGRATION_CONTROLLER),
-        Step::Await(Condition::Shadow),
-        Step::Cluster(Operation::CheckShadow),
-        Step::Cluster(Operation::VerifyMetadata),
-        Step::RestartBrokers(Setup::online_broker(manifest, Stage::Migration)),
-        Step::Await(Condition::DualWrite),
-        Step::Cluster(Operation::VerifyMetadata),
-        Step::Run(Task::CheckKraft, Group::Brokers),
-        Step::RestartBrokers(Setup::online_broker(manifest, Stage::Kraft)),
-        Step::Cluster(Operation::VerifyMetadata),
-        check_transactions(RestartPoint::Rolling),
-        Step::Cluster(Operation::CheckFinalize),
-        Step::Run(Task::Recheck, Group::All),
-        Step::Confirm,
-        Step::Cluster(Operation::Finalize),
-        Step::RestartBrokers(Setup::FINAL),
-        Step::ConfirmFeatures,
-        Step::Cluster(Operation::UpgradeFeatures),
-        Step::RestartControllers(Setup::final_controller(manifest)),
-        Step::Await(Condition::Healthy),
-        check_transactions(RestartPoint::Rolled),
-    ]
+    let is_direct = manifest.upgrades_in_dual_write;
+    let restart = |stage| Step::RestartBrokers(Setup::online_broker(manifest, stage));
+    included([
+        (true, Step::Run(Task::Format, Group::Controllers)),
+        (true, Step::StartControllers(Setup::MIGRATION_CONTROLLER)),
+        (true, Step::Await(Condition::Shadow)),
+        (true, Step::Cluster(Operation::CheckShadow)),
+        (true, Step::Cluster(Operation::VerifyMetadata)),
+        (true, restart(Stage::Migration)),
+        (true, Step::Await(Condition::DualWrite)),
+        (true, Step::Cluster(Operation::VerifyMetadata)),
+        (true, Step::Run(Task::CheckKraft, Group::Brokers)),
+        (is_direct, Step::Cluster(Operation::CheckTarget)),
+        (is_direct, check_transactions(RestartPoint::Rolling)),
+        (true, restart(manifest.kraft_stage())),
+        (true, Step::Cluster(Operation::VerifyMetadata)),
+        (is_direct, check_transactions(RestartPoint::Rolled)),
+        (!is_direct, check_transactions(RestartPoint::Rolling)),
+        (true, Step::Cluster(Operation::CheckFinalize)),
+        (true, Step::Run(Task::Recheck, Group::All)),
+        (true, Step::Confirm),
+        (true, Step::Cluster(Operation::Finalize)),
+        (!is_direct, restart(Stage::Final)),
+        (true, Step::ConfirmFeatures),
+        (true, Step::Cluster(Operation::UpgradeFeatures)),
+        (true, Step::RestartControllers(Setup::final_controller(manifest))),
+        (true, Step::Await(Condition::Healthy)),
+        (!is_direct, check_transactions(RestartPoint::Rolled)),
+    ])
 }
 
 /// Returns the steps that revert `changes`.
 pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step> {
     let migration = Setup::online_broker(manifest, Stage::Migration);
-    let old = if changes.has_raised_protocol {
-        Setup::new(Program::KafkaBridge, Stage::Rollback)
-    } else {
-        Setup::ORIGINAL
-    };
+    let old = Setup::rolled_back(manifest, changes.furthest);
     match manifest.method {
         Method::Offline => included([
             (changes.has_controllers, Step::StopControllers),
@@ -240,10 +249,10 @@ pub(super) fn check_transactions(point: RestartPoint) -> Step {
     Step::Cluster(Operation::CheckTransactions(point))
 }
 
-pub(super) fn included(steps: impl IntoIterator<Item = (bool, Step)>) -> Vec<Step> {
-    let steps = steps.into_iter();
-    steps
-        .filter_map(|(is_included, step)| is_included.then_some(step))
+pub(crate) fn included<T>(items: impl IntoIterator<Item = (bool, T)>) -> Vec<T> {
+    items
+        .into_iter()
+        .filter_map(|(is_included, item)| is_included.then_some(item))
         .collect()
 }
 

@@ -139,6 +139,9 @@ steps! {
     /// Offline: compare the metadata, and check the brokers against the recorded offsets.
     VerifyData = "verify-data" => check("Verify the metadata, messages and group offsets")
         .details("No committed record or group offset may be missing."),
+    /// Online: repeat `preflight PLAN` before the target release starts during dual write.
+    CheckTarget = "check-target" => check("Check that Kafka RELEASE can start")
+        .details("The metadata may have changed since the first step."),
     /// Online: check that the migration can be finalized and that the target release can follow.
     CheckFinalize = "check-finalize" => check("Check that the migration can be finalized")
         .details("All brokers must be in KRaft mode, and ZooKeeper must be in sync.")

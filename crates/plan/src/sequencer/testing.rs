@@ -6,7 +6,7 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use crate::{Form, Manifest, Method, Node};
+use crate::{Form, Manifest, Method, Node, Upgrade};
 
 /// Returns a manifest with brokers 1 to `brokers`. A controller with a broker's id is a combined node.
 pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Manifest {
@@ -33,7 +33,8 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
         release: Release::V4_4,
         source_release: "3.9".to_owned(),
         is_source_release_exact: true,
-        upgrades_brokers: false,
+        upgrade: Upgrade::None,
+        raises_protocol: false,
         upgrades_in_dual_write: false,
         keeps_controllers: false,
         has_dynamic_quorum: false,

@@ -57,8 +57,7 @@ fn restart_findings(plan: &Plan) -> Vec<Finding> {
             let program = match stage {
                 Stage::Final => Program::KafkaNew,
                 _ if node.broker.is_none() => Program::KraftBridge,
-                _ if manifest.upgrades_brokers && stage != Stage::Original => Program::KafkaBridge,
-                _ => Program::KafkaOld,
+                _ => manifest.broker_program(stage),
             };
             let path = plan.config(node, stage);
             let file = Properties::decode(&path, &std::fs::read(&path).unwrap()).unwrap();
@@ -77,7 +76,8 @@ fn restart_findings(plan: &Plan) -> Vec<Finding> {
                 // A revert to an older release shortens the default retention of offsets.
                 (_, Stage::Original) if next.program.newest_release(manifest) < (2, 0) => false,
                 (Stage::Upgrade | Stage::Final, Stage::Original) | (Stage::Kraft, Stage::Migration) => true,
-                (_, Stage::Original) => !manifest.upgrades_brokers,
+                (Stage::Final, Stage::Migration | Stage::Rollback) => node.broker.is_some(),
+                (_, Stage::Original) => !manifest.raises_protocol,
                 (from, to) => from < to,
             };
             if is_possible {

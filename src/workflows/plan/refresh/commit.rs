@@ -27,7 +27,7 @@ pub(super) fn commit(
             draft.broker_endpoints(&Default::default()),
         )
     };
-    if addresses(old) != addresses(new) {
+    if addresses(old) != addresses(new) || old.manifest.kraft_stage() != new.manifest.kraft_stage() {
         let refreshed = Plan {
             manifest: new.manifest.clone(),
             ..plan.clone()

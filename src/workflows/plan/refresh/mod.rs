@@ -9,17 +9,17 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
-use kraft_bridge_plan::sequencer::position;
-use kraft_bridge_plan::{Manifest, Node, Plan, removal};
+use kraft_bridge_plan::sequencer::{Goal, Position, position};
+use kraft_bridge_plan::{Manifest, Node, Plan, Stage, removal};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use self::read::Reader;
+use self::read::{Reader, Seen};
 use self::summary::Refreshed;
 use super::changes;
 use crate::journal::Journal;
@@ -35,6 +35,7 @@ pub(crate) struct RefreshRequest {
     pub(crate) controller_log_dir: Option<String>,
     pub(crate) accepted: Vec<Acceptance>,
     pub(crate) from: Option<String>,
+    pub(crate) upgrades_after_finalize: bool,
 }
 
 /// Reads the configuration of each node's process on its host.
@@ -73,6 +74,9 @@ pub(crate) fn refresh_plan(
     changes.controller_log_dir.clone_from(&request.controller_log_dir);
     reader.settings(&mut seen, &mut changes)?;
     let mut new = old.refresh(&seen.cluster, &changes)?;
+    if request.upgrades_after_finalize {
+        postpone_upgrade(&plan, &mut new.manifest, &position, &seen)?;
+    }
 
     let mut result = Refreshed::new(&plan, position.clone(), &seen);
     result.needs_rollback = membership::needs_rollback(&plan, &new.manifest.voters(), &position, &seen);
@@ -110,6 +114,35 @@ pub(crate) fn refresh_plan(
         .report
         .prepend("changes in the cluster", findings, skipped, &[]);
     Ok(result)
+}
+
+/// Moves the upgrade to the target release after the finalization, unless the brokers run that release anyway.
+fn postpone_upgrade(plan: &Plan, new: &mut Manifest, position: &Position, seen: &Seen) -> anyhow::Result<()> {
+    if !new.upgrades_in_dual_write
+        || new.broker_program(Stage::Migration).newest_release(new) == new.release.line()
+    {
+        return Ok(());
+    }
+    let has_begun = |node: &Node| {
+        let registration = seen
+            .quorum
+            .as_ref()
+            .and_then(|quorum| quorum.image.brokers.get(&node.id));
+        registration.is_some_and(|broker| !broker.is_migrating_zk_broker)
+            || position
+                .running
+                .get(&node.id)
+                .is_some_and(|launch| launch.stage == Stage::Final)
+            || position.down.contains(&node.id)
+    };
+    ensure!(
+        !plan.manifest.brokers().any(has_begun),
+        "the order of the restarts cannot change while a broker is restarting or in KRaft mode; omit \
+         --upgrade-after-finalize, or first run `{}`",
+        plan.command(Goal::RollBack)
+    );
+    new.upgrades_in_dual_write = false;
+    Ok(())
 }
 
 /// Reports the partitions whose only copy is on a broker that this refresh removes.

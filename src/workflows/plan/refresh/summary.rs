@@ -31,7 +31,7 @@ pub(crate) struct Refreshed {
     next: Vec<String>,
     #[serde(flatten)]
     pub(crate) report: PlanReport,
-    /// The nodes that were added, moved and removed.
+    /// The nodes that were added, moved and removed, and a new order of their restarts.
     #[serde(skip)]
     nodes: Vec<(&'static str, String)>,
     #[serde(skip)]
@@ -91,6 +91,12 @@ impl Refreshed {
             .iter()
             .filter(|node| plan.manifest.node(node.id).is_none());
         self.nodes.extend(removed.map(|node| ("removed:", located(node))));
+        if old.kraft_stage() != plan.manifest.kraft_stage() {
+            self.nodes.push((
+                "upgrade:",
+                format!("Kafka {} starts after the point of no return", old.release),
+            ));
+        }
         self.changes = changes;
         self.next.extend(
             plan.reassignment()

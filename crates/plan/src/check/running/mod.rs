@@ -56,11 +56,11 @@ impl Program {
 impl Launch {
     /// Returns the launch of a node that turns out to run the file of `stage`.
     pub fn with_stage(self, stage: Stage, manifest: &Manifest) -> Launch {
-        let program = match stage {
-            _ if stage == self.stage || manifest.brokers().all(|node| node.id != self.node) => self.program,
-            Stage::Final => Program::KafkaNew,
-            _ if manifest.upgrades_brokers && stage != Stage::Original => Program::KafkaBridge,
-            _ => Program::KafkaOld,
+        let is_same = stage == self.stage || manifest.brokers().all(|node| node.id != self.node);
+        let program = if is_same {
+            self.program
+        } else {
+            manifest.broker_program(stage)
         };
         Launch {
             stage,

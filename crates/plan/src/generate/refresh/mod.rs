@@ -156,6 +156,7 @@ impl Draft {
             release: manifest.release,
             has_dynamic_quorum: manifest.has_dynamic_quorum,
             keeps_controllers: manifest.keeps_controllers,
+            upgrades_after_finalize: !manifest.upgrades_in_dual_write,
             has_command_config: true,
             accepted: Vec::new(),
         };
@@ -166,12 +167,13 @@ impl Draft {
         let protocol =
             protocol.and_then(|file| file.values().get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
         let releases = Releases {
-            upgrades_brokers: manifest.upgrades_brokers,
+            upgrade: manifest.upgrade,
+            raises_protocol: manifest.raises_protocol,
             ..Releases::decided(
                 &brokers,
                 source,
                 manifest.is_source_release_exact,
-                protocol.unwrap_or(Release::V3_9),
+                protocol.unwrap_or(Release::V3_9.into()),
             )
         };
         let generator = Generator { cluster, brokers };

@@ -136,7 +136,7 @@ fn old_brokers_are_upgraded_with_their_protocol_version() {
 
     let generated = Setup::new(&[&file]).online().release("0.10.2").generate();
 
-    assert!(generated.manifest.upgrades_brokers && generated.manifest.source_release == "0.10.2");
+    assert_eq!(generated.manifest.source_release, "0.10.2");
     let authorizer = "authorizer.class.name=kafka.security.authorizer.AclAuthorizer";
     generated.assert(
         1,
@@ -174,31 +174,6 @@ fn old_brokers_are_upgraded_with_their_protocol_version() {
             "password.encoder.secret",
         ],
     );
-}
-
-#[test]
-fn upgrade_depends_on_release_protocol_and_directories() {
-    for (release, lines, upgrades, protocol) in [
-        ("3.9", "", false, "3.9"),
-        ("3.9", "inter.broker.protocol.version=3.7-IV4", false, "3.7"),
-        ("3.9", "inter.broker.protocol.version=2.8", true, "3.9"),
-        ("3.6", "", true, "3.9"),
-        ("3.6.2", "", false, "3.6"),
-        ("3.6.2", "log.dirs=/a,/b", true, "3.9"),
-        ("3.7", "log.dirs=/a,/b", false, "3.7"),
-    ] {
-        let generated = Setup::new(&[&format!("{PLAIN}{lines}")])
-            .online()
-            .release(release)
-            .generate();
-
-        assert_eq!(generated.manifest.upgrades_brokers, upgrades, "{release} {lines}");
-        generated.assert(
-            1,
-            Migration,
-            &[&format!("inter.broker.protocol.version={protocol}")],
-        );
-    }
 }
 
 #[test]
@@ -306,7 +281,7 @@ fn producer_ids_expire_as_in_the_source_release() {
             .release(release)
             .generate();
 
-        for stage in [Upgrade, Rollback, Final] {
+        for stage in [Migration, Rollback, Final] {
             assert_eq!(
                 generated.file(1, stage).get("producer.id.expiration.ms"),
                 expected

@@ -3,6 +3,7 @@ mod controllers;
 mod images;
 mod inputs;
 mod metrics;
+mod order;
 mod refresh;
 
 use std::fs;
@@ -60,6 +61,7 @@ impl Setup {
                 release: Release::V4_4,
                 has_dynamic_quorum: false,
                 keeps_controllers: false,
+                upgrades_after_finalize: false,
                 metrics: DEFAULT_METRICS,
                 has_command_config: false,
                 accepted: Vec::new(),

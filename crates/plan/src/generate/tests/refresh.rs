@@ -228,7 +228,7 @@ fn adoption_of_mixed_files_restores_the_lost_plan() {
         zookeeper: adoption.zookeeper(&[], None).unwrap(),
         release: KafkaVersion(3, 9, 0),
         is_exact: true,
-        protocol: Release::V3_9,
+        protocol: Release::V3_9.into(),
     };
     let adopted = adoption
         .generate(&setup.cluster, &setup.options, &origin)

@@ -20,7 +20,7 @@ impl Sequencer {
                 Ok(self.due_precondition(observation, action))
             }
             Decision::Execute(action, _) => {
-                if let Some(point) = self.history.exposes_transactions(action)
+                if let Some(point) = self.situation(observation).exposes_transactions(action)
                     && mem::take(&mut self.are_transactions_stale)
                 {
                     return Ok(Some(Check::Transactions(point)));

@@ -124,7 +124,7 @@ impl Sequencer {
             remedies: Vec::new(),
             programs_checked_at: None,
             // A resumed revert repeats its check, unless it has already stopped brokers.
-            are_transactions_stale: goal == Goal::Migrate,
+            are_transactions_stale: matches!(goal, Goal::Migrate | Goal::RollBack),
             pacer: Pacer::default(),
             compared: Compared::default(),
             preconditions: Preconditions {

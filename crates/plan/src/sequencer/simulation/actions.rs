@@ -171,7 +171,10 @@ impl Cluster {
                 let is_supported = match stage {
                     Stage::Migration => matches!(self.phase, Phase::Shadow | Phase::DualWrite),
                     Stage::Kraft => self.phase == Phase::DualWrite || self.revert.is_confirmed,
-                    _ => self.phase == Phase::Finalized,
+                    _ => {
+                        self.phase == Phase::Finalized
+                            || (self.phase == Phase::DualWrite && self.manifest.upgrades_in_dual_write)
+                    }
                 };
                 self.check(is_supported, Violation::WrongPhase);
                 self.written.insert(node);
@@ -226,7 +229,8 @@ impl Cluster {
             }
             Task::Undo => {
                 self.check(
-                    !matches!(self.phase, Phase::DualWrite | Phase::Finalized),
+                    self.phase != Phase::Finalized
+                        && (self.phase != Phase::DualWrite || self.is_broker(node)),
                     Violation::WrongPhase,
                 );
                 self.prepared.remove(&node);
@@ -269,7 +273,7 @@ impl Cluster {
                 let has_kraft_broker = self
                     .processes
                     .values()
-                    .any(|process| process.launch.stage == Stage::Kraft);
+                    .any(|process| process.launch.stage.mode() == BrokerMode::Kraft);
                 self.check(
                     phase != Phase::Finalized && !has_kraft_broker,
                     Violation::WrongPhase,
@@ -313,7 +317,7 @@ impl Cluster {
                 let is_reverted = |node: &Node| match launch(node) {
                     Some(running) => matches!(
                         running,
-                        (Program::KafkaOld, Stage::Original) | (Program::KafkaBridge, Stage::Rollback)
+                        (Program::KafkaOld, Stage::Original) | (_, Stage::Rollback)
                     ),
                     None => !self.processes.contains_key(&node.id),
                 };

@@ -153,12 +153,7 @@ fn printed_commands_reach_the_goal_after_several_changes() {
             (Method::Online, 45)
         };
         let mut scenario = scenario(method);
-        if method == Method::Online && rng.u8(..4) == 0 {
-            (
-                scenario.manifest.upgrades_brokers,
-                scenario.manifest.source_release,
-            ) = (true, "2.8".to_owned());
-        }
+        super::upgrades::randomize(&mut scenario.manifest, &mut rng);
         let mut driver = Driver::new(&scenario, seed);
         let changes = (0..=seed % 3)
             .map(|_| (rng.usize(..actions), rng.choice(CHANGES).unwrap()))

@@ -22,6 +22,7 @@ mod programs;
 mod revert;
 mod reverts;
 mod settings;
+mod upgrades;
 
 use self::cluster::Topic;
 use super::testing::manifest;
@@ -85,7 +86,7 @@ impl Scenario {
         let dedicated = &CONTROLLERS[..rng.usize(usize::from(combined == 0)..=3)];
         let controllers: Vec<i32> = (1..=combined).chain(dedicated.iter().copied()).collect();
         let mut manifest = manifest(method, brokers, &controllers);
-        manifest.upgrades_brokers = method == Method::Online && rng.bool();
+        upgrades::randomize(&mut manifest, rng);
         manifest.keeps_controllers = combined == 0 && rng.bool();
         let topic = |_| {
             let mut replicas: Vec<i32> = (1..=brokers).collect();

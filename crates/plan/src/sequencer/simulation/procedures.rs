@@ -13,7 +13,7 @@ use crate::sequencer::{
     Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Sequencer, Task,
     position,
 };
-use crate::{Method, Program, Stage};
+use crate::{Method, Stage};
 
 impl Driver {
     /// Performs a run that is not killed, and checks the invariants.
@@ -190,38 +190,6 @@ fn observed_phase_decides_if_the_outcome_of_finalize_is_unknown() {
         "{problem}"
     );
     assert!(matches!(after.finish(Goal::Migrate), Ending::Migrated { .. }));
-}
-
-#[test]
-fn rollback_succeeds_after_a_node_failed_to_start() {
-    let cases = [
-        (2, Stage::Upgrade),
-        (3000, Stage::Migration),
-        (2, Stage::Migration),
-        (2, Stage::Kraft),
-    ];
-    for ((node, stage), seed) in cases.into_iter().cartesian_product(0..5) {
-        let mut scenario = Scenario::standard(Method::Online);
-        scenario.manifest.upgrades_brokers = true;
-        let mut driver = Driver::new(&scenario, seed);
-        driver.cluster.broken = Some((NodeId(node), stage));
-        let (problem, can_roll_back) = driver.fail(Goal::Migrate);
-        assert!(problem.starts_with("timed out") && can_roll_back, "{problem}");
-        assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
-        let has_raised_protocol = node == 2 && stage != Stage::Upgrade;
-        let expected = if has_raised_protocol {
-            Program::KafkaBridge
-        } else {
-            Program::KafkaOld
-        };
-        assert!(
-            driver
-                .cluster
-                .processes
-                .values()
-                .all(|process| process.launch.program == expected)
-        );
-    }
 }
 
 #[test]

@@ -1,0 +1,164 @@
+//! The releases that the brokers pass through, and those that a rollback returns to.
+
+use itertools::{Itertools, iproduct};
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::driver::Driver;
+use crate::restart::RestartPoint;
+use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation};
+use crate::{Manifest, Method, Program, Stage, Upgrade};
+
+const UPGRADES: [Upgrade; 4] = [
+    Upgrade::None,
+    Upgrade::Reversible,
+    Upgrade::Permanent,
+    Upgrade::Separate,
+];
+
+/// Gives an online migration a random source release and order.
+pub(super) fn randomize(manifest: &mut Manifest, rng: &mut fastrand::Rng) {
+    if manifest.method == Method::Online {
+        set_upgrade(manifest, rng.choice(UPGRADES).unwrap());
+        (manifest.raises_protocol, manifest.upgrades_in_dual_write) = (rng.bool(), rng.bool());
+    }
+}
+
+fn set_upgrade(manifest: &mut Manifest, upgrade: Upgrade) {
+    let source = match upgrade {
+        Upgrade::None => "3.9",
+        Upgrade::Reversible | Upgrade::Permanent => "3.4",
+        Upgrade::Separate => "2.8",
+    };
+    (manifest.upgrade, manifest.source_release) = (upgrade, source.to_owned());
+}
+
+fn direct(upgrade: Upgrade) -> Scenario {
+    let mut scenario = Scenario::standard(Method::Online);
+    set_upgrade(&mut scenario.manifest, upgrade);
+    scenario.manifest.upgrades_in_dual_write = true;
+    scenario
+}
+
+/// Returns the stages that broker 1 was started with.
+fn stages(driver: &Driver) -> Vec<Stage> {
+    let launches = driver.effects.iter().flat_map(|effect| match effect {
+        Effect::Execute(Action::Start(launches)) => launches.as_slice(),
+        _ => &[],
+    });
+    launches
+        .filter(|launch| launch.node == NodeId(1))
+        .map(|launch| launch.stage)
+        .collect()
+}
+
+#[test]
+fn all_restarts_of_brokers_precede_the_confirmation() {
+    for upgrade in UPGRADES {
+        let mut driver = Driver::new(&direct(upgrade), 1);
+        let expected =
+            &[Stage::Upgrade, Stage::Migration, Stage::Final][usize::from(upgrade != Upgrade::Separate)..];
+        for answer in [false, true] {
+            driver.answer = answer;
+            assert_eq!(
+                matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }),
+                answer
+            );
+            assert_eq!(stages(&driver), expected);
+        }
+    }
+}
+
+#[test]
+fn broker_that_already_runs_3_9_is_not_upgraded() {
+    let mut scenario = direct(Upgrade::Separate);
+    // The model then reports the newest release that the old program can be.
+    scenario.manifest.is_source_release_exact = false;
+    let mut driver = Driver::new(&scenario, 1);
+    driver.finish(Goal::Migrate);
+    assert_eq!(stages(&driver), [Stage::Migration, Stage::Final]);
+}
+
+#[test]
+fn rollback_after_a_failed_start_returns_to_the_oldest_safe_release() {
+    let (old, bridge) = (Program::KafkaOld, Program::KafkaBridge);
+    let cases = [
+        (Upgrade::Separate, 2, Stage::Upgrade, old),
+        (Upgrade::Separate, 3000, Stage::Migration, old),
+        (Upgrade::Separate, 2, Stage::Migration, bridge),
+        (Upgrade::Separate, 2, Stage::Kraft, bridge),
+        (Upgrade::Permanent, 2, Stage::Migration, old),
+        (Upgrade::Permanent, 2, Stage::Final, bridge),
+        (Upgrade::Reversible, 2, Stage::Final, old),
+        (Upgrade::None, 2, Stage::Final, old),
+    ];
+    for ((upgrade, node, stage, expected), seed) in iproduct!(cases, 0..5) {
+        let mut scenario = direct(upgrade);
+        scenario.manifest.upgrades_in_dual_write = stage != Stage::Kraft;
+        let mut driver = Driver::new(&scenario, seed);
+        driver.cluster.broken = Some((NodeId(node), stage));
+        let (problem, can_roll_back) = driver.fail(Goal::Migrate);
+        assert!(problem.starts_with("timed out") && can_roll_back, "{problem}");
+
+        assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
+
+        let programs = driver
+            .cluster
+            .processes
+            .values()
+            .map(|process| process.launch.program);
+        assert_eq!(
+            programs.dedup().collect_vec(),
+            [expected],
+            "{upgrade:?} {stage:?}"
+        );
+    }
+}
+
+#[test]
+fn rollback_keeps_a_raised_protocol_version() {
+    let mut scenario = direct(Upgrade::None);
+    scenario.manifest.raises_protocol = true;
+    let mut driver = Driver::paused(&scenario);
+    assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
+    assert_eq!(stages(&driver), [Stage::Migration, Stage::Rollback]);
+}
+
+#[test]
+fn topic_configs_are_checked_before_the_first_start_of_the_target_release() {
+    let mut driver = Driver::new(&direct(Upgrade::None), 1);
+    driver.failing_check = Some(Check::TopicConfigs);
+    assert_eq!(driver.fail(Goal::Migrate), ("TopicConfigs".to_owned(), true));
+    assert!(
+        driver
+            .cluster
+            .processes
+            .values()
+            .all(|process| process.launch.stage == Stage::Migration)
+    );
+
+    assert_eq!(driver.clone().finish(Goal::RollBack), Ending::RolledBack);
+    driver.failing_check = None;
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+}
+
+#[test]
+fn rollback_from_the_target_release_checks_the_transactions() {
+    let mut driver = Driver::paused(&direct(Upgrade::None));
+    driver.failing_check = Some(Check::Transactions(RestartPoint::Rolling));
+    assert_eq!(driver.fail(Goal::RollBack).0, "Transactions(Rolling)");
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    assert_eq!(stages(&driver), []);
+}
+
+#[test]
+fn order_can_change_during_dual_write() {
+    let mut driver = Driver::new(&direct(Upgrade::None), 1);
+    driver.kill_before = Some(|effect| *effect == Effect::Execute(Action::Cluster(Operation::CheckTarget)));
+    assert_eq!(driver.run(Goal::Migrate), Ok(None));
+
+    driver.cluster.manifest.upgrades_in_dual_write = false;
+
+    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    assert_eq!(stages(&driver), [Stage::Migration, Stage::Kraft, Stage::Final]);
+}
