@@ -43,6 +43,8 @@ public class Workload {
                 case "delete" -> admin.deleteTopics(words).all().get();
                 // reassign TOPIC BROKER …: starts to move partition 0, also to a broker that is down
                 case "reassign" -> reassign(admin, words.get(0), words.subList(1, words.size()));
+                // move TOPIC BROKER …: moves partition 0, and waits until that is complete
+                case "move" -> move(admin, words.get(0), words.subList(1, words.size()));
                 // elect TOPIC: elects the preferred leader of partition 0
                 case "elect" -> admin.electLeaders(ElectionType.PREFERRED, Set.of(first(words.get(0)))).all().get();
                 // token: creates a delegation token, and prints its id and HMAC
@@ -82,6 +84,16 @@ public class Workload {
     private static void reassign(Admin admin, String topic, List<String> brokers) throws Exception {
         var target = new NewPartitionReassignment(brokers.stream().map(Integer::valueOf).toList());
         admin.alterPartitionReassignments(Map.of(first(topic), Optional.of(target))).all().get();
+    }
+
+    private static void move(Admin admin, String topic, List<String> brokers) throws Exception {
+        reassign(admin, topic, brokers);
+        for (int attempt = 0; !admin.listPartitionReassignments().reassignments().get().isEmpty(); attempt++) {
+            if (attempt == 600) {
+                throw new IllegalStateException("timed out moving " + topic + " to " + brokers);
+            }
+            Thread.sleep(200);
+        }
     }
 
     private static void token(Admin admin) throws Exception {

@@ -70,6 +70,8 @@ pub enum Tool {
     Witness,
     /// Changes and descriptions for which Kafka's tools are too slow or too strict: `java/Workload.java`.
     Workload,
+    /// Continuous records, transactions and metadata changes: `java/Traffic.java`.
+    Traffic,
     /// A ZooKeeper client: `java/Znodes.java`.
     Znodes,
     /// Kafka's authorizers: `java/Decisions.java`.
@@ -135,6 +137,7 @@ impl Tool {
             Tool::Storage => "kafka.tools.StorageTool",
             Tool::Witness => "Witness",
             Tool::Workload => "Workload",
+            Tool::Traffic => "Traffic",
             Tool::Znodes => "Znodes",
             Tool::Decisions => "Decisions",
             Tool::CachedMetadata => "CachedMetadata",
@@ -337,6 +340,7 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
         "Churn.java",
         "Decisions.java",
         "ShortNames.java",
+        "Traffic.java",
         "Witness.java",
         "Workload.java",
         "Znodes.java",

@@ -10,6 +10,7 @@
 mod clients;
 pub mod config;
 mod hook;
+mod traffic;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,6 +19,7 @@ use std::process::Command;
 pub use clients::{Clients, has_quota_api};
 pub use config::BrokerConfig;
 pub use hook::Hook;
+pub use traffic::Traffic;
 
 use crate::install::{Product, libs};
 use crate::process::free_port;
