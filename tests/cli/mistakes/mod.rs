@@ -38,6 +38,7 @@ impl Cluster {
         for id in [1, 2] {
             let text = include_str!("../../harness/hooked/server.properties")
                 .replace("@ID@", &id.to_string())
+                .replace("@RACK@", &id.to_string())
                 .replace("@HOST@", host)
                 .replace("@INTERNAL_PORT@", &format!("900{id}"))
                 .replace("@EXTERNAL_PORT@", &format!("910{id}"))

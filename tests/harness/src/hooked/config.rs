@@ -19,6 +19,8 @@ pub const DEFAULT_PARTITIONS: usize = 4;
 pub struct BrokerConfig {
     /// `broker.id`.
     pub id: i32,
+    /// The number in `broker.rack`.
+    pub rack: i32,
     /// Host of both listeners.
     pub host: String,
     /// Port of the inter-broker listener `INTERNAL`, which uses `SASL_PLAINTEXT`.
@@ -44,6 +46,7 @@ impl BrokerConfig {
     pub fn properties(&self) -> String {
         let values = [
             ("@ID@", self.id.to_string()),
+            ("@RACK@", self.rack.to_string()),
             ("@HOST@", self.host.clone()),
             ("@INTERNAL_PORT@", self.internal_port.to_string()),
             ("@EXTERNAL_PORT@", self.external_port.to_string()),

@@ -1,5 +1,6 @@
 //! Installs and calls the script `hooked/hook`, which starts and stops nodes on this host.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
@@ -169,6 +170,21 @@ impl Hook {
     pub fn history(&self) -> anyhow::Result<Vec<String>> {
         let text = fs::read_to_string(self.dir.join("run/history"))?;
         Ok(text.lines().map(str::to_owned).collect())
+    }
+
+    /// Returns the sets of these nodes that were stopped with no start in between, in order.
+    ///
+    /// # Errors
+    ///
+    /// See [`Hook::history`].
+    pub fn rounds(&self, nodes: &[i32]) -> anyhow::Result<Vec<BTreeSet<i32>>> {
+        let node = |line: &String| line.split(' ').nth(1)?.parse::<i32>().ok();
+        let history = self.history()?;
+        let rounds = history.split(|line| line.starts_with("start")).map(|stops| {
+            let stopped = stops.iter().filter_map(node);
+            stopped.filter(|id| nodes.contains(id)).collect::<BTreeSet<_>>()
+        });
+        Ok(rounds.filter(|round| !round.is_empty()).collect())
     }
 
     /// Waits until a Kafka node logs that it has started.

@@ -21,6 +21,7 @@ pub use config::BrokerConfig;
 pub use hook::Hook;
 pub use traffic::Traffic;
 
+use crate::brokers::scram_jaas_entry;
 use crate::install::{Product, libs};
 use crate::process::free_port;
 use crate::properties::Properties;
@@ -37,8 +38,10 @@ const JAAS_FILE: &str = "jaas.conf";
 pub struct HookedOptions {
     /// The brokers' Kafka version.
     pub version: &'static str,
-    /// Number of brokers, and the default replication factor. Their ids start at 1.
+    /// Number of brokers. Their ids start at 1.
     pub brokers: usize,
+    /// Number of racks, and the default replication factor. The brokers are assigned to them in turn.
+    pub racks: usize,
     /// `min.insync.replicas`.
     pub min_isr: usize,
     /// Whether the brokers are configured by container environment files.
@@ -54,11 +57,13 @@ pub struct HookedOptions {
 }
 
 impl HookedOptions {
-    /// Returns the options for brokers with properties files and `min.insync.replicas=2`, or 1 for a single broker.
+    /// Returns the options for one broker per rack, with properties files and `min.insync.replicas=2`, or 1 for a
+    /// single broker.
     pub fn new(version: &'static str, brokers: usize) -> HookedOptions {
         HookedOptions {
             version,
             brokers,
+            racks: brokers,
             min_isr: brokers.min(2),
             has_environment_files: false,
             has_zookeeper_sasl: false,
@@ -66,6 +71,17 @@ impl HookedOptions {
             zookeeper_version: None,
             additional: Properties::new(),
         }
+    }
+
+    /// Makes the brokers replicate over `SASL_SSL`, so that the controllers use TLS too.
+    #[must_use]
+    pub fn with_inter_broker_tls(mut self) -> HookedOptions {
+        let jaas = scram_jaas_entry("broker", "broker-password", "");
+        self.additional = self
+            .additional
+            .with("inter.broker.listener.name", "EXTERNAL")
+            .with("listener.name.external.scram-sha-512.sasl.jaas.config", jaas);
+        self
     }
 }
 
@@ -113,16 +129,18 @@ impl HookedCluster {
             None => Zookeeper::start(Product::Kafka, options.version, dir, &zk_options)?,
         };
         let mut brokers = Vec::new();
-        for id in (1..).take(options.brokers) {
+        let racks = (1..).take(options.racks).cycle();
+        for (id, rack) in (1..).zip(racks).take(options.brokers) {
             brokers.push(BrokerConfig {
                 id,
+                rack,
                 host: HOST.to_owned(),
                 internal_port: free_port()?,
                 external_port: free_port()?,
                 log_dir: dir.join(format!("data/broker-{id}")),
                 stores: dir.to_owned(),
                 zookeeper: format!("{}/kafka", zookeeper.address),
-                replicas: options.brokers,
+                replicas: options.racks,
                 min_isr: options.min_isr,
                 additional: additional.clone(),
             });

@@ -57,6 +57,7 @@ impl Cluster {
         let connect = zookeeper.address.replace("127.0.0.1", &hosts.gateway()) + "/kafka";
         let brokers = BROKERS.map(|(id, name)| BrokerConfig {
             id,
+            rack: id,
             host: hosts.address(name),
             internal_port: 9092,
             external_port: 9094,

@@ -23,7 +23,7 @@ pub(super) fn add_in_kraft_mode(migration: &mut Migration) {
     let own_values = |broker: &BrokerConfig| {
         [
             format!(".id={}\n", broker.id),
-            format!("rack-{}", broker.id),
+            format!("rack-{}", broker.rack),
             format!(":{}", broker.internal_port),
             format!(":{}", broker.external_port),
             broker.log_dir.display().to_string(),
@@ -133,6 +133,7 @@ fn new_broker(migration: &mut Migration) -> BrokerConfig {
     let cluster = &mut migration.cluster;
     let added = BrokerConfig {
         id: ADDED,
+        rack: ADDED,
         internal_port: free_port().unwrap(),
         external_port: free_port().unwrap(),
         log_dir: cluster.dir.join(format!("data/broker-{ADDED}")),

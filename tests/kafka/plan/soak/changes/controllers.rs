@@ -1,23 +1,10 @@
 //! Events during dual write that change the controllers' files as well as the brokers'.
 
-use kraft_bridge_harness::brokers::scram_jaas_entry;
 use kraft_bridge_harness::hooked::config::STORE_PASSWORD;
-use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Properties, keystore};
+use kraft_bridge_harness::keystore;
 
 use super::operator::{assert_blocked, deploy, deployed, lose_host, recover};
 use crate::plan::migration::Migration;
-
-/// Returns the options of brokers that replicate over TLS, so that the controllers need the key store too.
-pub(super) fn tls_options() -> HookedOptions {
-    let jaas = scram_jaas_entry("broker", "broker-password", "");
-    HookedOptions {
-        additional: Properties::new()
-            .with("inter.broker.listener.name", "EXTERNAL")
-            .with("listener.name.external.scram-sha-512.sasl.jaas.config", jaas),
-        ..HookedOptions::new(KAFKA_3_9, 3)
-    }
-}
 
 /// Changes the key store's password on every host, with a rolling restart.
 pub(super) fn change_store_password(migration: &Migration) {

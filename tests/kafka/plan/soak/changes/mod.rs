@@ -76,7 +76,7 @@ fn changed_cluster_migrates_and_reverts_without_its_plan() {
 #[test]
 #[ignore = "soak test"]
 fn cluster_migrates_with_a_new_password_and_controller_host() {
-    let options = controllers::tls_options();
+    let options = HookedOptions::new(KAFKA_3_9, 3).with_inter_broker_tls();
     let (migration, load) = paused("changes-tls", options, "online", &[3000, 3001, 3002]);
 
     controllers::change_store_password(&migration);
