@@ -37,6 +37,7 @@ fn plan_apply_and_verify_migrate_a_cluster_online() -> anyhow::Result<()> {
     stream.write_all(b"GET /status HTTP/1.0\r\n\r\n")?;
     let status = io::read_to_string(stream)?;
     assert!(status.contains(r#""phase":"dual-write""#), "{status}");
+    assert_eq!(cluster.hook.program(1)?.as_deref(), Some("kafka-new"));
 
     for arguments in ["apply plan --hook ./hook --yes", "verify plan"] {
         cluster.command(arguments).assert().success();

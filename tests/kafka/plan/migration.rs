@@ -67,6 +67,12 @@ impl Migration {
         assert_eq!(self.history(), before);
     }
 
+    /// Runs `apply` with additional `options` up to the last point of rollback.
+    pub(crate) fn reach_confirmation(&self, options: &str) {
+        let output = self.run(&format!("{APPLY} {options}"), 1);
+        assert!(output.contains("paused at the last point of rollback"));
+    }
+
     /// Runs the migration to its end.
     pub(crate) fn apply(&self) -> String {
         self.run(&format!("{APPLY} --yes"), 0)

@@ -33,6 +33,7 @@ fn main() -> anyhow::Result<()> {
     println!("It is served from the start of the controller until Apache Kafka's controller replaces it.");
     if std::io::stdin().is_terminal() {
         println!("`apply` waits for your confirmation before it finalizes, so there is time to look.");
+        println!("The brokers then already run Kafka {KAFKA_NEWEST}, and a rollback is still possible.");
         run(&cluster, "apply plan --hook ./hook")?;
     } else {
         run(&cluster, "apply plan --hook ./hook --yes")?;

@@ -92,13 +92,13 @@ fn online_migration_is_not_finalized_without_its_nodes() {
     migration.plan("online", "");
     assert_prints(&migration, APPLY, 1, "paused");
 
-    assert_prints(&migration, "finalize plan", 0, "stopping broker 1");
+    assert!(!migration.run("finalize plan", 0).contains("stopping broker 1"));
     assert_required(
         &migration,
         "programs/kafka-new",
         &["finalize plan", "finalize plan --apply --yes"],
     );
-    migration.run("rollback plan", 0);
+    assert_prints(&migration, "rollback plan", 0, "stopping broker 1");
     migration.cluster.hook.kill(1).unwrap();
     migration.run("finalize plan --timeout 2s", 1);
 }

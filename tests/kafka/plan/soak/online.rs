@@ -9,69 +9,18 @@ use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 #[test]
 #[ignore = "soak test"]
-fn secured_3_9_migrates_although_apply_is_killed() {
-    let controllers = [3000, 3001, 3002];
-    let migration = Migration::start("plan-online", HookedOptions::new(KAFKA_3_9, 3), &controllers);
-    let cluster = &migration.cluster;
-    migration.plan("online", "");
-    migration.rehearse();
-    let load = cluster.clients.start_load().unwrap();
-
-    let command = cluster.command(&format!("{APPLY} --yes"));
-    let mut first = Process::start("apply", command, &cluster.dir.join("apply.out")).unwrap();
-    let mut wait_for_stops = |count: usize| {
-        let stops = || {
-            migration
-                .history()
-                .into_iter()
-                .filter(|line| line.starts_with("stop"))
-                .count()
-        };
-        first
-            .wait_until(Duration::from_secs(600), |_| Ok(stops() >= count))
-            .unwrap();
-    };
-    wait_for_stops(1);
-    let rejection = migration.run(&format!("{APPLY} --yes"), 2);
-    assert!(rejection.contains("locked"), "{rejection}");
-    migration.run("status plan", 0);
-    // In dual write, while the second broker is being stopped for its restart in KRaft mode.
-    wait_for_stops(5);
-    println!("{}", first.output().unwrap());
-    first.kill().unwrap();
-    migration.run("status plan", 0);
-
-    migration.apply();
-    assert_no_loss(load);
-    migration.assert_complete();
-    assert_one_node_at_a_time(&migration.history());
-    for id in cluster.broker_ids() {
-        let expected = [
-            "kafka-old migration.properties",
-            "kafka-old kraft.properties",
-            "kafka-new server.properties",
-        ];
-        assert_eq!(migration.starts_of(id)[1..], expected);
-    }
-    for id in controllers {
-        let expected = ["kraft-bridge migration.properties", "kafka-new server.properties"];
-        assert_eq!(migration.starts_of(id), expected);
-    }
-}
-
-#[test]
-#[ignore = "soak test"]
-fn secured_2_8_is_upgraded_on_the_way_and_finalized_later() {
+fn killed_apply_resumes_and_upgrades_after_finalization() {
     let options = HookedOptions {
         min_isr: 1,
         has_zookeeper_sasl: true,
         ..HookedOptions::new("2.8.2", 2)
     };
     let migration = Migration::start("plan-online-2.8", options, &[3000]);
-    migration.plan("online", "");
+    migration.plan("online", "--upgrade-after-finalize");
     migration.rehearse();
     let load = migration.cluster.clients.start_load().unwrap();
 
+    kill_apply_in_dual_write(&migration);
     migration.run(APPLY, 1);
     migration.run("status plan --wait dual-write --timeout 1m", 0);
     migration.run("verify plan", 0);
@@ -92,6 +41,34 @@ fn secured_2_8_is_upgraded_on_the_way_and_finalized_later() {
         "kafka-new server.properties",
     ];
     assert_eq!(migration.starts_of(1), expected);
+}
+
+/// Starts `apply`, checks that it locks the plan, and kills it.
+fn kill_apply_in_dual_write(migration: &Migration) {
+    let cluster = &migration.cluster;
+    let command = cluster.command(APPLY);
+    let mut first = Process::start("apply", command, &cluster.dir.join("apply.out")).unwrap();
+    let mut wait_for_stops = |count: usize| {
+        let stops = || {
+            migration
+                .history()
+                .into_iter()
+                .filter(|line| line.starts_with("stop"))
+                .count()
+        };
+        first
+            .wait_until(Duration::from_secs(600), |_| Ok(stops() >= count))
+            .unwrap();
+    };
+    wait_for_stops(1);
+    let rejection = migration.run(&format!("{APPLY} --yes"), 2);
+    assert!(rejection.contains("locked"), "{rejection}");
+    migration.run("status plan", 0);
+    // In dual write, while the second broker is being stopped for its restart in KRaft mode.
+    wait_for_stops(6);
+    println!("{}", first.output().unwrap());
+    first.kill().unwrap();
+    migration.run("status plan", 0);
 }
 
 /// Asserts that each node that was stopped was started again before anything else happened.

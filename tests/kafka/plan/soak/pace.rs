@@ -12,7 +12,11 @@ use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 /// Starts `apply`, and presses Ctrl-C after each of `texts`. Returns its output once it has exited.
 fn interrupt_after(migration: &Migration, name: &str, texts: &[&str]) -> String {
-    let (command, file) = (migration.cluster.command(APPLY), migration.cluster.dir.join(name));
+    let arguments = format!("{APPLY} --interval 3s");
+    let (command, file) = (
+        migration.cluster.command(&arguments),
+        migration.cluster.dir.join(name),
+    );
     let mut apply = Process::start_with_stdin("apply", command, Stdio::piped(), &file).unwrap();
     let timeout = Duration::from_mins(5);
     let interrupted = texts.iter().try_for_each(|text| {
@@ -21,7 +25,7 @@ fn interrupt_after(migration: &Migration, name: &str, texts: &[&str]) -> String 
     });
     let status = interrupted.and_then(|()| apply.wait_for_exit(timeout));
     let output = apply.output().unwrap();
-    println!("$ kraft-bridge {APPLY}\n{output}");
+    println!("$ kraft-bridge {arguments}\n{output}");
     assert_eq!(status.unwrap().code(), Some(1));
     output
 }
@@ -52,12 +56,12 @@ fn migration_follows_the_pace_of_the_operator() {
     let load = clients.start_load().unwrap();
 
     let canary = migration.run(&format!("{APPLY} --limit 1"), 1);
-    assert!(canary.contains("5 restarts remain") && restarts() == 1);
+    assert!(canary.contains("3 restarts remain") && restarts() == 1);
 
     let paused = interrupt_after(&migration, "once.out", &["restarting broker"]);
     assert!(paused.contains("paused at step") && !paused.contains("not ready:") && restarts() == 2);
     migration.assert_running(&[1, 2], Some("kafka-old"));
-    migration.run(&format!("{APPLY} --until 12"), 1);
+    migration.run(&format!("{APPLY} --until 13"), 1);
     assert_eq!(restarts(), 2);
 
     let calls = [
@@ -83,7 +87,7 @@ fn migration_follows_the_pace_of_the_operator() {
 
     let at_question = interrupt_after(&migration, "question.out", &["Finalize the migration?"]);
     assert!(at_question.contains("paused at the last point of rollback"));
-    migration.run(&format!("{APPLY} --yes --interval 3s --until levels"), 1);
+    migration.run(&format!("{APPLY} --yes --until levels"), 1);
     assert!(migration.run(APPLY, 1).contains("Enable the features"));
     assert!(clients.check_upgraded().is_err());
 

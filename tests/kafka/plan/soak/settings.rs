@@ -104,7 +104,8 @@ fn overrides_of_the_old_broker_are_kept() {
 #[ignore = "soak test"]
 fn retention_that_was_raised_on_the_host_is_kept_in_every_direction() {
     let migration = Migration::start("plan-settings", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
-    migration.plan("online", "");
+    // In this order, a restart of the broker follows the confirmation in both directions.
+    migration.plan("online", "--upgrade-after-finalize");
     assert!(migration.run(APPLY, 1).contains("paused"));
 
     let raised = ("log.retention.hours=72", "log.retention.hours=720");

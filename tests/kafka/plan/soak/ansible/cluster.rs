@@ -164,11 +164,14 @@ impl Cluster {
         }
     }
 
-    /// Asserts that the unit `kafka` of each broker has this file of the plan.
-    pub(super) fn assert_brokers_use(&self, file: &str) {
+    /// Asserts that each broker has this file of the plan as `installed` in `/etc/kafka`.
+    pub(super) fn assert_brokers_use(&self, file: &str, installed: &str) {
         for (id, name) in BROKERS {
             let planned = fs::read_to_string(self.dir.join(format!("plan/nodes/{id}/{file}"))).unwrap();
-            assert_eq!(self.hosts.run(name, "cat /etc/kafka/server.properties"), planned);
+            assert_eq!(
+                self.hosts.run(name, &format!("cat /etc/kafka/{installed}")),
+                planned
+            );
         }
     }
 

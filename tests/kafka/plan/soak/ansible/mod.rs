@@ -35,13 +35,13 @@ fn online_migration_from_3_9_loses_nothing_after_a_rollback() {
 
     // Without `--yes`, it stops at the confirmation.
     cluster.kraft_bridge("apply plan --ansible hosts/inventory", 1);
-    cluster.assert_units("kafka", Some("kraft-bridge"));
-    cluster.assert_brokers_use("kraft.properties");
+    cluster.assert_units("kafka-new", Some("kraft-bridge"));
+    cluster.assert_brokers_use("server.properties", "kafka-new.properties");
     load.wait_for_acknowledgement().unwrap();
 
     cluster.kraft_bridge("rollback plan --apply", 0);
     cluster.assert_units("kafka", None);
-    cluster.assert_brokers_use("original.properties");
+    cluster.assert_brokers_use("original.properties", "server.properties");
     cluster.clients.check_unchanged().unwrap();
     load.wait_for_acknowledgement().unwrap();
 

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_harness::hooked::BrokerConfig;
-use kraft_bridge_harness::{Call, Tool, free_port, pause};
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
+use kraft_bridge_harness::{Call, Tool, Tools, free_port, pause};
 use kraft_bridge_plan::Plan;
 use serde_json::json;
 
@@ -40,8 +41,11 @@ pub(super) fn add_in_kraft_mode(migration: &mut Migration) {
     );
     fs::write(&file, &properties).unwrap();
     let format = format!("format --cluster-id={id} --config {}", file.display());
-    run_tools(&[Call::new(Tool::Storage, &format)]);
-    deploy(migration, ADDED, "kafka-old", &properties);
+    Tools::new(KAFKA_NEWEST)
+        .unwrap()
+        .call(Tool::Storage, &format)
+        .unwrap();
+    deploy(migration, ADDED, "kafka-new", &properties);
 
     assert_both_directions_recover(migration, None);
     assert_eq!(migration.starts_of(ADDED).len(), 1, "it needs no restart");
@@ -167,7 +171,7 @@ fn assert_both_directions_recover(migration: &Migration, lost: Option<i32>) {
 fn assert_in_kraft_mode(migration: &Migration, id: i32) {
     assert_eq!(
         migration.starts_of(id).last().unwrap(),
-        "kafka-old kraft.properties"
+        "kafka-new server.properties"
     );
 }
 

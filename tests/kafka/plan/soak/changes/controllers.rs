@@ -14,7 +14,7 @@ pub(super) fn change_store_password(migration: &Migration) {
     keystore::change_password(&cluster.dir.join("keystore.jks"), STORE_PASSWORD, &password).unwrap();
     let [old, new] = [STORE_PASSWORD, &password].map(|value| format!("ssl.keystore.password={value}"));
     for (&controller, broker) in migration.controllers.iter().zip(cluster.broker_ids()) {
-        for (id, program) in [(controller, "kraft-bridge"), (broker, "kafka-old")] {
+        for (id, program) in [(controller, "kraft-bridge"), (broker, "kafka-new")] {
             let properties = deployed(migration, id);
             assert!(properties.contains(&old), "node {id} has no key store");
             deploy(migration, id, program, &properties.replace(&old, &new));

@@ -10,7 +10,7 @@ mod plans;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{HookedOptions, Load};
 
-use self::operator::{EXECUTOR, assert_blocked, reach_confirmation};
+use self::operator::{EXECUTOR, assert_blocked};
 use crate::plan::migration::{APPLY, Migration, assert_no_loss};
 
 /// Starts a cluster with traffic, and migrates it up to the last point of rollback.
@@ -19,7 +19,7 @@ fn paused(name: &str, options: HookedOptions, method: &str, controllers: &[i32])
     migration.cluster.hook.use_host_files().unwrap();
     migration.plan(method, "");
     let load = migration.cluster.clients.start_load().unwrap();
-    reach_confirmation(&migration);
+    migration.reach_confirmation("");
     (migration, load)
 }
 
@@ -102,7 +102,7 @@ fn outage_is_reversed_after_a_failed_start_or_lost_state() {
     fail_to_start(&format!("{APPLY} --yes"));
     return_to_zookeeper(&migration, "rollback", "");
 
-    reach_confirmation(&migration);
+    migration.reach_confirmation("");
     // The state had the only record of the settings that the stopped broker ran with.
     plans::lose_state(&migration, "rollback --accept settings-not-checked");
     assert!(migration.run(APPLY, 1).contains("the journal records no outage"));

@@ -7,22 +7,13 @@ use itertools::Itertools;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::{Call, Tool, Tools, free_port};
 
-use crate::plan::migration::{APPLY, Migration};
+use crate::plan::migration::Migration;
 
 /// The options of every run, since the executor is lost with the plan's state.
 pub(super) const EXECUTOR: &str = "--hook ./hook --timeout 3m";
 const REASSIGN: &str = "kafka-reassign-partitions.sh";
 /// More commands for one event mean that the advice is circular.
 const COMMANDS_MAX: usize = 10;
-
-/// Runs `apply` up to the last point of rollback.
-pub(super) fn reach_confirmation(migration: &Migration) {
-    assert!(
-        migration
-            .run(APPLY, 1)
-            .contains("paused at the last point of rollback")
-    );
-}
 
 /// Runs the dry run of `finalize` or `rollback`, which must fail without stopping or starting a node.
 pub(super) fn assert_blocked(migration: &Migration, command: &str) -> String {
@@ -38,8 +29,8 @@ pub(super) fn recover(migration: &Migration, mut lost: Option<i32>) {
     let mut output = assert_blocked(migration, "finalize");
     for _ in 0..COMMANDS_MAX {
         let command = choose(&output, lost).expect("no printed command applies");
-        if let Some(failure) = follow(migration, &command, &mut lost) {
-            output = failure;
+        if let Some(advice) = follow(migration, &command, &mut lost) {
+            output = advice;
             continue;
         }
         match migration.try_run(&format!("finalize plan {EXECUTOR}")) {
@@ -70,7 +61,8 @@ fn choose(output: &str, lost: Option<i32>) -> Option<String> {
     chosen.map(|command| (*command).to_owned())
 }
 
-/// Runs a printed command, and returns its output if it fails. Clears `lost` once the plan reflects the loss.
+/// Runs a printed command, and returns its output if it fails or calls for a reassignment.
+/// Clears `lost` once the plan reflects the loss.
 fn follow(migration: &Migration, command: &str, lost: &mut Option<i32>) -> Option<String> {
     let cluster = &migration.cluster;
     let (program, arguments) = command.split_once(' ').unwrap();
@@ -93,7 +85,11 @@ fn follow(migration: &Migration, command: &str, lost: &mut Option<i32>) -> Optio
     if status == Some(0) && (arguments.contains("--remove-broker") || arguments.contains("--controller ")) {
         *lost = None;
     }
-    (status != Some(0) && !output.contains("paused at")).then_some(output)
+    let has_failed = status != Some(0) && !output.contains("paused at");
+    let needs_moves = next_commands(&output)
+        .iter()
+        .any(|next| next.starts_with(REASSIGN));
+    (has_failed || needs_moves).then_some(output)
 }
 
 /// Runs Kafka's tools, and prints and returns their output.
