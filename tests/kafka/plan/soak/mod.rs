@@ -10,5 +10,6 @@ mod mistakes;
 mod offline;
 mod online;
 mod pace;
+mod pairs;
 mod settings;
 mod transactions;

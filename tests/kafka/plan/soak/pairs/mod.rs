@@ -1,0 +1,66 @@
+//! Each source release beside the newest release in dual write, and the rollback from there: `./test soak pairs`.
+//!
+//! Apache Kafka documents neither, so `plan` relies on these tests.
+
+mod scenario;
+mod sources;
+
+use kraft_bridge_harness::versions::KAFKA_3_9;
+
+use self::scenario::Scenario;
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_3_9_rolls_back_after_a_crash_and_migrates() {
+    let scenario = Scenario::start(KAFKA_3_9);
+    let traffic = scenario.upgrade();
+    scenario.migration.cluster.hook.kill(2).unwrap();
+    // The settings of a broker that is down are unknown.
+    scenario.roll_back(traffic, "--accept settings-not-checked");
+    scenario.migrate();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_3_8_with_an_old_protocol_rolls_back() {
+    let scenario = Scenario::start("3.8.1");
+    scenario.roll_back(scenario.upgrade(), "");
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_3_7_with_two_log_dirs_rolls_back() {
+    let scenario = Scenario::start("3.7.2");
+    scenario.roll_back(scenario.upgrade(), "");
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_3_6_rolls_back_and_migrates() {
+    let scenario = Scenario::start("3.6.2");
+    scenario.roll_back(scenario.upgrade(), "");
+    scenario.migrate();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_3_5_rolls_back() {
+    let scenario = Scenario::start("3.5.2");
+    scenario.roll_back(scenario.upgrade(), "");
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_3_4_rolls_back_and_migrates() {
+    let scenario = Scenario::start("3.4.1");
+    scenario.roll_back(scenario.upgrade(), "");
+    scenario.migrate();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn kafka_2_8_rolls_back_and_migrates() {
+    let scenario = Scenario::start("2.8.2");
+    scenario.roll_back(scenario.upgrade(), "");
+    scenario.migrate();
+}
