@@ -11,5 +11,6 @@ mod offline;
 mod online;
 mod pace;
 mod pairs;
+mod parallel;
 mod settings;
 mod transactions;
