@@ -1,0 +1,132 @@
+//! Measures a whole online `apply --parallel rack`, relative to a baseline that restarts one broker at a time.
+//!
+//! ```text
+//! cargo bench --bench restarts -- --baseline OLD
+//! cargo bench --profile dev --bench restarts -- --baseline OLD --binary NEW    with two existing release builds
+//! ```
+//!
+//! Each run migrates a new cluster of six secured brokers in three racks from Kafka 3.9 to the newest release. The
+//! binary under test writes the plan, and is also the controller. A round is a set of brokers that stop together.
+
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
+
+use std::fs::{self, File};
+use std::num::NonZeroUsize;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use clap::Parser;
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedCluster, HookedOptions, timed};
+
+const BROKERS: usize = 6;
+const RACKS: usize = 3;
+
+/// Measure the online migration of six brokers with two binaries, alternately
+#[derive(Parser)]
+struct Options {
+    /// Release build of the baseline commit
+    #[arg(long, value_parser = existing_file)]
+    baseline: PathBuf,
+    /// Binary to measure with `--parallel rack`
+    #[arg(long, value_parser = existing_file, default_value = env!("CARGO_BIN_EXE_kraft-bridge"))]
+    binary: PathBuf,
+    /// Runs of each binary
+    #[arg(long, default_value = "1")]
+    runs: NonZeroUsize,
+    /// Seconds by which the hook delays each broker's start, to model log loading
+    #[arg(long, default_value = "30")]
+    delay: u32,
+    /// Controllers per cluster
+    #[arg(long, default_value = "3")]
+    controllers: NonZeroUsize,
+    /// Passed by `cargo bench`
+    #[arg(long = "bench", hide = true)]
+    _bench: bool,
+}
+
+fn existing_file(path: &str) -> std::io::Result<PathBuf> {
+    fs::canonicalize(path)
+}
+
+fn main() -> anyhow::Result<()> {
+    let options = Options::parse();
+    println!("| run | broker restarts | rounds | `apply` |\n|---|---|---|---|");
+    let mut ratios = Vec::new();
+    for run in 1..=options.runs.get() {
+        let parallel = measure(
+            &options,
+            &format!("parallel-{run}"),
+            &options.binary,
+            "--parallel rack",
+        )?;
+        let baseline = measure(&options, &format!("baseline-{run}"), &options.baseline, "")?;
+        ratios.push(baseline.div_duration_f64(parallel));
+    }
+    ratios.sort_by(f64::total_cmp);
+    println!("\nmedian ratio: {:.2}", ratios[ratios.len() / 2]);
+    Ok(())
+}
+
+/// Migrates a new cluster, prints its row, checks the result, and returns the duration of `apply`.
+fn measure(options: &Options, name: &str, binary: &Path, arguments: &str) -> anyhow::Result<Duration> {
+    // The directory is kept, because the output of `apply` has the duration of each step.
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("restarts").join(name);
+    if dir.exists() {
+        fs::remove_dir_all(&dir)?;
+    }
+    let shape = HookedOptions {
+        racks: RACKS,
+        ..HookedOptions::new(KAFKA_3_9, BROKERS)
+    };
+    let cluster = HookedCluster::start(&dir, binary, shape)?;
+    write_slow_hook(&dir.join("slow-hook"), options.delay)?;
+    let controllers: Vec<i32> = (3000..).take(options.controllers.get()).collect();
+    kraft_bridge(&cluster, &cluster.plan_arguments("online", &controllers)?)?;
+
+    let apply = format!("apply plan --hook ./slow-hook --timeout 5m --yes {arguments}");
+    let (result, elapsed) = timed(|| kraft_bridge(&cluster, &apply));
+    result?;
+
+    let rounds = cluster.hook.rounds(&cluster.broker_ids())?;
+    let restarts = rounds.iter().flatten().count();
+    println!("| {name} | {restarts} | {} | {elapsed:.0?} |", rounds.len());
+    cluster.clients.check_upgraded()?;
+    cluster.clients.check_unchanged()?;
+    Ok(elapsed)
+}
+
+fn write_slow_hook(path: &Path, delay: u32) -> anyhow::Result<()> {
+    let script = format!(
+        r#"#!/bin/sh
+# kraft-bridge-verbs: check
+if [ "$1" = start ] && [ "$2" -le {BROKERS} ]; then sleep {delay}; fi
+exec "$(dirname "$0")/hook" "$@"
+"#
+    );
+    fs::write(path, script)?;
+    Ok(fs::set_permissions(path, fs::Permissions::from_mode(0o755))?)
+}
+
+/// Runs kraft-bridge, which must succeed, and appends its output to `commands.out`.
+fn kraft_bridge(cluster: &HookedCluster, arguments: &str) -> anyhow::Result<()> {
+    let path = cluster.dir.join("commands.out");
+    let output = File::options().create(true).append(true).open(&path)?;
+    let mut command = cluster.command(arguments);
+    command
+        .stdin(Stdio::null())
+        .stdout(output.try_clone()?)
+        .stderr(output);
+    let status = command
+        .status()
+        .with_context(|| format!("cannot run {command:?}"))?;
+    ensure!(
+        status.success(),
+        "kraft-bridge {arguments} exited with {status}; see {}",
+        path.display()
+    );
+    Ok(())
+}
