@@ -1,6 +1,8 @@
 //! The tested source releases, and the restarts that each one takes.
 
-use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+use kraft_bridge_metadata::version::release_line;
+use kraft_bridge_plan::TESTED_PAIRS;
 
 /// A cluster before its migration. A start is a program and a file, as in the hook's history.
 pub(super) struct Source {
@@ -66,3 +68,14 @@ pub(super) const SOURCES: [Source; 7] = [
     },
     RECENT,
 ];
+
+#[test]
+fn every_pair_that_plan_trusts_has_a_source() {
+    for (source, target) in TESTED_PAIRS {
+        assert_eq!(release_line(KAFKA_NEWEST), Some(target.line()));
+        assert!(
+            SOURCES.iter().any(|it| release_line(it.version) == Some(source)),
+            "{source:?}"
+        );
+    }
+}
