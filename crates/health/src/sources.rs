@@ -81,6 +81,8 @@ pub struct BrokerDefaults<'a> {
     dynamic: BTreeMap<Option<NodeId>, &'a ConfigMap>,
     cluster: StaticConfig,
     brokers: BTreeMap<NodeId, StaticConfig>,
+    /// True if any broker allows it.
+    allows_unclean_election: bool,
 }
 
 impl<'a> BrokerDefaults<'a> {
@@ -90,9 +92,12 @@ impl<'a> BrokerDefaults<'a> {
         let brokers = dynamic
             .iter()
             .filter_map(|(id, configs)| Some(((*id)?, cluster.overridden_by(Some(*configs)))));
+        let brokers = BTreeMap::from_iter(brokers);
         BrokerDefaults {
+            allows_unclean_election: cluster.allows_unclean_election
+                || brokers.values().any(|config| config.allows_unclean_election),
             cluster,
-            brokers: brokers.collect(),
+            brokers,
             dynamic,
         }
     }
@@ -114,10 +119,9 @@ impl<'a> BrokerDefaults<'a> {
     /// controller, so the most cautious value counts.
     pub fn effective(&self, topic: Option<&ConfigMap>, replicas: &[NodeId]) -> StaticConfig {
         let min_isr = |id| self.brokers.get(id).unwrap_or(&self.cluster).min_isr;
-        let mut all = self.brokers.values().chain([&self.cluster]);
         let inherited = StaticConfig {
             min_isr: replicas.iter().map(min_isr).max().unwrap_or(self.cluster.min_isr),
-            allows_unclean_election: all.any(|config| config.allows_unclean_election),
+            allows_unclean_election: self.allows_unclean_election,
         };
         inherited.overridden_by(topic)
     }

@@ -6,6 +6,7 @@ use kraft_bridge_metadata::version::ReleaseLine;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+use super::remote_storage::tiered_topic;
 use super::stores::StoreCache;
 
 /// The caller of the checks, which determines what a missing file means.
@@ -31,6 +32,8 @@ pub(super) struct Context<'a> {
     pub(super) source: ReleaseLine,
     /// The keys and values of all old files and dynamic broker configs.
     pub(super) old_entries: BTreeSet<(&'a str, &'a str)>,
+    /// A topic that uses remote storage, if there is one.
+    pub(super) tiered_topic: Option<&'a str>,
     pub(super) stores: StoreCache,
 }
 
@@ -57,13 +60,17 @@ impl<'a> Context<'a> {
                 (false, Some(_)) => (0, 11),
                 (false, None) => (0, 8),
             },
+            tiered_topic: tiered_topic(cluster),
             stores: StoreCache::default(),
         }
     }
 
     /// Returns whether the old cluster sets this key.
     pub(super) fn had_key(&self, key: &str) -> bool {
-        self.old_entries.iter().any(|(old, _)| *old == key)
+        self.old_entries
+            .range((key, "")..)
+            .next()
+            .is_some_and(|(old, _)| *old == key)
     }
 
     /// Returns whether the old cluster sets the config `name` to `value`, with any listener prefix.

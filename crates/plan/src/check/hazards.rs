@@ -1,7 +1,7 @@
 //! Values that Kafka accepts and that no old setting can be compared with, but that break a cluster or lose its
 //! metadata log. They come from edits of a plan.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Code, Finding};
@@ -70,11 +70,10 @@ fn harm(plan: &Plan, file: &File<'_>, key: &str, value: &str) -> Option<String> 
 fn unsafe_place(plan: &Plan, config: &KafkaConfig, context: &Context<'_>) -> Option<String> {
     let log = &config.metadata_log_dir;
     let old = context.originals.iter();
-    let old: Vec<PathBuf> = old
-        .flat_map(|old| kraft_bridge_config::log_dirs(&old.properties))
-        .flatten()
-        .collect();
-    let is_new = |test: &dyn Fn(&Path) -> bool| test(log) && !old.iter().any(|path| test(path));
+    let old = old
+        .filter_map(|old| kraft_bridge_config::log_dirs(&old.properties).ok())
+        .flatten();
+    let is_new = |test: &dyn Fn(&Path) -> bool| test(log) && !old.clone().any(|path| test(&path));
     if log.starts_with(&plan.path) {
         return Some("into the plan, which is deleted after the migration".to_owned());
     }

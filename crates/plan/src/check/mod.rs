@@ -242,7 +242,7 @@ fn file_findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
             old.map(|old| &old.properties),
             cluster,
         ));
-        findings.extend(remote_storage::finding(config, cluster));
+        findings.extend(remote_storage::finding(config, context.tiered_topic));
     }
     findings
 }

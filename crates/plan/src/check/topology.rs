@@ -39,6 +39,10 @@ pub(super) fn findings(
     local_hosts: &BTreeSet<String>,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
+    let migrating = files
+        .iter()
+        .filter(|file| file.is_broker && file.stage == Stage::Migration);
+    let common_protocol = most_common(migrating.map(protocol_line)).flatten();
     let nodes = files
         .iter()
         .filter_map(|file| Some((manifest.node(file.id)?, file)))
@@ -46,7 +50,7 @@ pub(super) fn findings(
     for &(node, file) in &nodes {
         let mut problems = Vec::from_iter(identity(file));
         problems.extend(migration_mode(file));
-        problems.extend(protocol_version(manifest, file, files));
+        problems.extend(protocol_version(manifest, file, common_protocol));
         if let Some(config) = &file.config {
             problems.extend(quorum(manifest, file, config));
             problems.extend(
@@ -112,20 +116,16 @@ fn migration_mode(file: &File<'_>) -> Option<Problem> {
 }
 
 /// Checks `inter.broker.protocol.version`, which cannot be lowered and becomes the metadata version.
-fn protocol_version(manifest: &Manifest, file: &File<'_>, files: &[File<'_>]) -> Option<Problem> {
-    let version = |file: &File<'_>| {
-        file.properties
-            .get(INTER_BROKER_PROTOCOL_VERSION)
-            .map(release_line)
-    };
+fn protocol_version(
+    manifest: &Manifest,
+    file: &File<'_>,
+    common: Option<Option<ReleaseLine>>,
+) -> Option<Problem> {
     let original = file
         .original
         .and_then(|old| old.properties.get(INTER_BROKER_PROTOCOL_VERSION))
         .map(release_line);
-    let migrating = files
-        .iter()
-        .filter(|other| other.is_broker && other.stage == Stage::Migration);
-    let (actual, common) = (version(file), most_common(migrating.map(version)).flatten());
+    let actual = protocol_line(file);
     let text = |version: Option<Option<ReleaseLine>>| match version.flatten() {
         Some((major, minor)) => format!("{major}.{minor}"),
         None => "unset".to_owned(),
@@ -250,6 +250,13 @@ fn moved_log(file: &File<'_>, config: &KafkaConfig, files: &[File<'_>]) -> Optio
 pub(super) fn directory_key(config: &KafkaConfig) -> &'static str {
     let key = METADATA_LOG_DIR;
     config.properties.non_empty(key).map_or(LOG_DIRS, |_| key)
+}
+
+/// Returns `inter.broker.protocol.version`: `None` if it is not set, and `Some(None)` if it is invalid.
+fn protocol_line(file: &File<'_>) -> Option<Option<ReleaseLine>> {
+    file.properties
+        .get(INTER_BROKER_PROTOCOL_VERSION)
+        .map(release_line)
 }
 
 /// Checks that a broker sends heartbeats often enough for every controller.

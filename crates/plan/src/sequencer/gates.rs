@@ -174,6 +174,7 @@ impl<'a> Situation<'a> {
     pub(super) fn are_in_sync(&self, brokers: &[NodeId]) -> Gate {
         self.are_live(brokers.to_vec())?;
         let live = &self.health()?.brokers;
+        let brokers = BTreeSet::from_iter(brokers);
         let mut lagging = BTreeSet::new();
         let mut names = Vec::new();
         for partition in self.partitions()? {
