@@ -87,7 +87,7 @@ fn drive(
         next: driver
             .remedies(&sequencer)
             .iter()
-            .map(|it| remedy::describe(*it, plan, goal, &options.executor))
+            .map(|it| remedy::describe(*it, plan, goal, options))
             .collect(),
         steps: sequencer.planned(),
         findings: driver.console.findings.take_all(),

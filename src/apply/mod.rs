@@ -51,6 +51,7 @@ pub(crate) use self::executor::ExecutorOptions;
 use self::executor::{Executor, Service, Verb};
 use self::findings::Findings;
 pub(crate) use self::preview::Preview;
+pub(crate) use self::remedy::parallel_argument;
 use self::revert::{Revert, RevertChanges};
 pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
@@ -150,7 +151,6 @@ impl<'a> Driver<'a> {
             sequencer::Options {
                 timeout,
                 is_confirmed: options.is_confirmed,
-                ..sequencer::Options::default()
             },
         )?
         .with_pace(options.pace.clone())?;

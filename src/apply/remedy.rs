@@ -1,13 +1,24 @@
 //! The `next:` lines of a run or a dry run that has failed.
 
+use kraft_bridge_health::Parallel;
 use kraft_bridge_plan::sequencer::{Goal, Remedy};
 use kraft_bridge_plan::{Plan, quoted};
 
-use super::ExecutorOptions;
+use super::ApplyOptions;
+
+/// Returns the option as it is written on a command line, with a leading space; nothing for the default.
+pub(crate) fn parallel_argument(parallel: Parallel) -> String {
+    if parallel == Parallel::default() {
+        String::new()
+    } else {
+        format!(" --parallel {parallel}")
+    }
+}
 
 /// Returns the command of a remedy in backticks, after its condition if it has one.
-pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, executor: &ExecutorOptions) -> String {
-    let (path, executor) = (quoted(&plan.path), executor.arguments());
+pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyOptions) -> String {
+    let path = quoted(&plan.path);
+    let arguments = options.executor.arguments() + &parallel_argument(options.pace.parallel);
     let refresh = format!("kraft-bridge plan --refresh {path}");
     match remedy {
         Remedy::Refresh => format!("`{refresh}`"),
@@ -26,10 +37,10 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, executor: &Execu
             plan.reassignment_command()
         ),
         Remedy::AcceptUnknownSettings => format!(
-            "if the plan's files have the settings that the nodes last ran with, `{}{executor} --accept settings-not-checked`",
+            "if the plan's files have the settings that the nodes last ran with, `{}{arguments} --accept settings-not-checked`",
             plan.command(goal)
         ),
-        Remedy::Apply => format!("`{}{executor}`", plan.command(Goal::Migrate)),
-        Remedy::RollBack => format!("`{}{executor}`", plan.command(Goal::RollBack)),
+        Remedy::Apply => format!("`{}{arguments}`", plan.command(Goal::Migrate)),
+        Remedy::RollBack => format!("`{}{arguments}`", plan.command(Goal::RollBack)),
     }
 }

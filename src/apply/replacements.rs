@@ -120,7 +120,16 @@ mod tests {
             ..PartitionHealth::default()
         };
         let health = ClusterHealth {
-            brokers: [(NodeId(1), LiveBroker { host, mode, version })].into(),
+            brokers: [(
+                NodeId(1),
+                LiveBroker {
+                    host,
+                    rack: None,
+                    mode,
+                    version,
+                },
+            )]
+            .into(),
             partitions: Some([("kept-0", 1), ("lost-0", 2)].map(partition).into()),
         };
         assert!(

@@ -9,7 +9,7 @@ use kraft_bridge_plan::{Method, Plan, quoted};
 use serde::Serialize;
 
 use super::console::exact_span;
-use super::{ApplyOptions, files, remedy, revert};
+use super::{ApplyOptions, files, parallel_argument, remedy, revert};
 use crate::journal;
 use crate::output::{Diagnostic, Terminal};
 
@@ -54,12 +54,14 @@ impl<'a> Summary<'a> {
     fn command(&self) -> String {
         match self.goal {
             Goal::Migrate => self.apply_command(),
+            Goal::RollBack => self.rollback_command(),
             goal => format!("`{}`", self.plan.command(goal)),
         }
     }
 
     fn apply_command(&self) -> String {
-        let mut arguments = self.options.executor.arguments();
+        let mut arguments =
+            self.options.executor.arguments() + &parallel_argument(self.options.pace.parallel);
         if let seconds @ 1.. = self.options.pace.interval.as_secs() {
             arguments += &format!(" --interval {seconds}s");
         }
@@ -67,7 +69,8 @@ impl<'a> Summary<'a> {
     }
 
     fn rollback_command(&self) -> String {
-        format!("`{}`", self.plan.command(Goal::RollBack))
+        let parallel = parallel_argument(self.options.pace.parallel);
+        format!("`{}{parallel}`", self.plan.command(Goal::RollBack))
     }
 
     fn revert_command(&self, options: &str) -> String {
@@ -256,7 +259,7 @@ impl fmt::Display for Summary<'_> {
                     "next",
                     remedies
                         .iter()
-                        .map(|it| remedy::describe(*it, self.plan, self.goal, &self.options.executor)),
+                        .map(|it| remedy::describe(*it, self.plan, self.goal, self.options)),
                 );
                 self.with_commands(failed, "fix the problem, then run ", *can_roll_back)
             }

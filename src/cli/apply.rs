@@ -5,13 +5,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use kraft_bridge_health::Parallel;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
 
 use super::Outcome;
 use super::plan_args::{AcceptArgs, PlanArgs};
 use super::verify::duration;
-use crate::apply::{self, ApplyOptions, ExecutorOptions, Preview};
+use crate::apply::{self, ApplyOptions, ExecutorOptions, Preview, parallel_argument};
 use crate::output::Output;
 
 const TIMEOUT: &str = "30m";
@@ -42,7 +43,7 @@ pub(crate) struct Apply {
     /// Pause before this step of the runbook: its number, or a part of its title.
     #[arg(long, value_name = "STEP")]
     until: Option<String>,
-    /// Online: wait this long between two broker restarts.
+    /// Online: wait this long between the restarts of two brokers or batches.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     interval: Option<Duration>,
     #[command(flatten)]
@@ -69,6 +70,10 @@ pub(super) struct ExecutorArgs {
     /// Stop and start the nodes by hand, although the last run had --hook or --ansible.
     #[arg(long, conflicts_with_all = ["hook", "ansible"])]
     manual: bool,
+    /// Online: restart the brokers of one rack, or up to N brokers, together. Brokers that share a partition never
+    /// restart together.
+    #[arg(long, value_name = "rack|N", default_value_t)]
+    parallel: Parallel,
     /// Maximum wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = TIMEOUT)]
     timeout: Duration,
@@ -85,6 +90,7 @@ impl Apply {
             limit: self.limit,
             until: self.until,
             interval: self.interval.unwrap_or_default(),
+            ..options.pace
         };
         apply::run(&plan, Goal::Migrate, &options, out).map(outcome)
     }
@@ -108,6 +114,10 @@ impl ExecutorArgs {
         anyhow::ensure!(
             !self.is_given(),
             "--hook, --node-hook, --ansible and --manual require a plan, not a quorum"
+        );
+        anyhow::ensure!(
+            self.parallel == Parallel::default(),
+            "--parallel requires a plan, not a quorum"
         );
         Ok(())
     }
@@ -160,7 +170,10 @@ impl ExecutorArgs {
             is_confirmed,
             timeout: self.timeout,
             hook_timeout: self.hook_timeout,
-            pace: Pace::default(),
+            pace: Pace {
+                parallel: self.parallel,
+                ..Pace::default()
+            },
         })
     }
 
@@ -175,7 +188,7 @@ impl ExecutorArgs {
                 arguments += &format!(" --{name} {}s", value.as_secs().max(1));
             }
         }
-        arguments
+        arguments + &parallel_argument(self.parallel)
     }
 
     fn given(&self) -> ExecutorOptions {

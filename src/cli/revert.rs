@@ -27,6 +27,7 @@ use crate::output::Output;
 /// Exit status: 0 if the revert is possible, complete or undone; 1 if there are blockers, or if it is paused or a
 /// step failed; 2 if it could not start.
 #[derive(Debug, Args)]
+#[command(mut_arg("parallel", |parallel| parallel.hide(true)))]
 pub(crate) struct Revert {
     #[command(flatten)]
     plan: PlanArgs,

@@ -118,6 +118,7 @@ impl Metadata {
     pub(super) fn zookeeper_processes(&self) -> BTreeMap<NodeId, LiveBroker> {
         let describe = |process: &BrokerProcess| LiveBroker {
             host: String::new(),
+            rack: None,
             mode: if process.is_migration_enabled {
                 BrokerMode::Migration
             } else {

@@ -1,6 +1,7 @@
 //! The health of brokers and partitions in either mode, and which broker is safe to restart next. Used by
 //! `apply`, `status` and the status page.
 
+mod batches;
 mod restart;
 mod sources;
 #[cfg(test)]
@@ -10,6 +11,7 @@ pub mod version;
 use std::collections::BTreeMap;
 use std::fmt;
 
+pub use batches::Parallel;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationPhase;
 pub use restart::{ReplicaCounts, RestartRisk, Unhealthy};
@@ -65,6 +67,9 @@ pub struct ClusterHealth {
 pub struct LiveBroker {
     /// Host of an advertised listener.
     pub host: String,
+    /// The `broker.rack` that it has registered, if any.
+    #[serde(skip)]
+    pub rack: Option<String>,
     /// Its mode.
     pub mode: BrokerMode,
     /// The release line that it runs, such as `3.9`, if that can be detected.

@@ -1,12 +1,11 @@
 //! Replica counts, and the rule for rolling restarts that `apply`, `status` and the status page share.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::NonZeroUsize;
 
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
-use super::{ClusterHealth, PartitionHealth, Phase};
+use super::{ClusterHealth, Parallel, PartitionHealth, Phase};
 
 /// The replicas of one broker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -27,8 +26,6 @@ pub struct RestartRisk {
     /// Partitions that fall below `min.insync.replicas` in every restart of these brokers, because they have too
     /// few replicas.
     pub unavoidable: Vec<String>,
-    /// Partitions that have replicas on several of the brokers.
-    pub shared: Vec<String>,
 }
 
 /// The reason why a broker is not known to be live and in sync, so that no other broker may be restarted.
@@ -96,58 +93,36 @@ impl ClusterHealth {
 
     /// Returns the effect of stopping `brokers` together; `None` if the partitions were not read.
     pub fn restart_risk(&self, brokers: &BTreeSet<NodeId>) -> Option<RestartRisk> {
-        let mut risk = RestartRisk::default();
-        let is_stopped = |id: &&NodeId| brokers.contains(id) && self.brokers.contains_key(id);
-        for partition in self.partitions.as_ref()? {
-            if partition.replicas.iter().filter(is_stopped).count() > 1 {
-                risk.shared.push(partition.name.clone());
-            }
-            let (live, stopped) = (
-                self.live_isr(partition),
-                partition.isr.iter().filter(is_stopped).count(),
-            );
-            if stopped == 0 || live - stopped >= partition.min_isr.max(1) {
-                continue;
-            }
-            let list = if live < partition.replicas.len() {
-                &mut risk.lagging
-            } else {
-                &mut risk.unavoidable
-            };
-            list.push(partition.name.clone());
-        }
-        Some(risk)
+        self.restart_risks([brokers])?.pop()
     }
 
-    /// Returns at most `size` of the `pending` brokers that can stop together now; none if all have to wait.
-    ///
-    /// They share no partition, and take none below `min.insync.replicas` that waiting could save. The
-    /// ZooKeeper-mode controller is in the last set, so that it moves only once.
-    pub fn restart_set(
+    /// Returns the [`ClusterHealth::restart_risk`] of each batch, in one pass. No broker may be in two batches.
+    pub fn restart_risks<'a>(
         &self,
-        pending: &[NodeId],
-        zookeeper_controller: Option<NodeId>,
-        size: NonZeroUsize,
-    ) -> BTreeSet<NodeId> {
-        let counts = self.replica_counts().unwrap_or_default();
-        let mut ordered = pending.to_vec();
-        ordered.sort_by_key(|&id| Some(id) == zookeeper_controller);
-        let mut set = BTreeSet::new();
-        for (index, id) in ordered.into_iter().enumerate() {
-            if set.len() == size.get() || (Some(id) == zookeeper_controller && set.len() < index) {
-                break;
-            }
-            // The brokers before it may be waiting for this one to catch up.
-            if index > 0 && counts.get(&id).is_none_or(|count| count.in_sync < count.assigned) {
-                continue;
-            }
-            set.insert(id);
-            let risk = self.restart_risk(&set);
-            if !risk.is_some_and(|risk| risk.lagging.is_empty() && risk.shared.is_empty()) {
-                set.remove(&id);
+        batches: impl IntoIterator<Item = impl IntoIterator<Item = &'a NodeId>>,
+    ) -> Option<Vec<RestartRisk>> {
+        let (mut risks, mut indexes) = (Vec::new(), BTreeMap::new());
+        for batch in batches {
+            let live = batch.into_iter().filter(|id| self.brokers.contains_key(id));
+            indexes.extend(live.map(|id| (*id, risks.len())));
+            risks.push(RestartRisk::default());
+        }
+        for partition in self.partitions.as_ref()? {
+            let live = self.live_isr(partition);
+            let mut affected = Vec::from_iter(partition.isr.iter().filter_map(|id| indexes.get(id).copied()));
+            affected.sort_unstable();
+            let stops = affected.chunk_by(usize::eq);
+            for stopped in stops.filter(|stopped| live - stopped.len() < partition.min_isr.max(1)) {
+                let risk = &mut risks[stopped[0]];
+                let list = if live < partition.replicas.len() {
+                    &mut risk.lagging
+                } else {
+                    &mut risk.unavoidable
+                };
+                list.push(partition.name.clone());
             }
         }
-        set
+        Some(risks)
     }
 
     /// Returns the [`ClusterHealth::restart_set`] of size one for a caller without a journal. The brokers in the
@@ -175,8 +150,8 @@ impl ClusterHealth {
             .iter()
             .filter(|(_, broker)| Some(broker.mode) == mode);
         let pending: Vec<NodeId> = pending.map(|(id, _)| *id).collect();
-        let mut next = self.restart_set(&pending, zookeeper_controller, NonZeroUsize::MIN);
-        next.pop_first().ok_or(Unhealthy::NoBrokers)
+        let mut next = self.restart_set(&pending, zookeeper_controller, Parallel::default());
+        next.pop().ok_or(Unhealthy::NoBrokers)
     }
 
     fn is_in_sync(&self, partition: &PartitionHealth, replica: NodeId) -> bool {

@@ -171,6 +171,7 @@ fn live_broker(broker: &BrokerRegistration) -> LiveBroker {
     let host = broker.end_points.first().map(|listener| &listener.host);
     LiveBroker {
         host: host.cloned().unwrap_or_default(),
+        rack: broker.rack.clone(),
         mode: if broker.is_migrating_zk_broker {
             BrokerMode::Migration
         } else {

@@ -19,6 +19,7 @@ fn ids(ids: &[i32]) -> Vec<NodeId> {
 fn cluster(live: &[i32], partitions: &[(&[i32], &[i32], usize)]) -> ClusterHealth {
     let broker = LiveBroker {
         host: "host".to_owned(),
+        rack: None,
         mode: BrokerMode::Zookeeper,
         version: None,
     };
@@ -111,6 +112,20 @@ fn next_broker_is_chosen_by_mode_with_the_controller_last() {
     assert_eq!(migrate_and_choose(2, Phase::Shadow), 3);
     assert_eq!(migrate_and_choose(3, Phase::Shadow), 1);
     assert_eq!(migrate_and_choose(3, Phase::RolledBack), 2);
+}
+
+#[test]
+fn batches_follow_the_assignment_and_leave_enough_brokers() {
+    let all = [1, 2, 3, 4, 5, 6];
+    let assert_batches = |replicas: &[i32], expected: &[&[i32]]| {
+        let health = cluster(&all, &[(replicas, &[1], 1)]);
+        let batches = health.restart_batches(&ids(&all), None, "6".parse().unwrap());
+        itertools::assert_equal(batches, expected.iter().map(|batch| ids(batch)));
+    };
+    assert_batches(&[1], &[&[1, 2, 3], &[4, 5, 6]]);
+    // Replica 2 is not in sync, like the target of a reassignment.
+    assert_batches(&[1, 2], &[&[1, 3, 4], &[2, 5, 6]]);
+    assert_batches(&[1, 2, 3, 4], &[&[1, 5], &[2, 6], &[3], &[4]]);
 }
 
 #[test]

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, PartitionHealth};
+use itertools::Itertools;
+use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, Parallel, PartitionHealth};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
 
 use crate::sequencer::step::{Group, Step, migration_steps};
@@ -17,6 +19,11 @@ pub struct Cost {
     pub broker_restarts: usize,
     /// The total number of restarts of the other controllers, without their first start.
     pub controller_restarts: usize,
+    /// The brokers that `--parallel rack` restarts together, with the present assignment. Empty for an offline
+    /// migration.
+    pub rack_batches: Vec<Vec<NodeId>>,
+    /// The total number of restarts of those batches.
+    pub rack_rounds: usize,
     /// The topics that a rolling restart takes offline or below `min.insync.replicas`. Empty for an offline
     /// migration, whose outage affects all topics.
     pub unavailable_topics: BTreeSet<String>,
@@ -37,10 +44,25 @@ impl Cost {
             }
         }
         if manifest.method == Method::Online {
-            cost.unavailable_topics = unavailable_topics(health().partitions.unwrap_or_default());
+            let (health, brokers) = (health(), Group::Brokers.ids(manifest));
+            cost.rack_batches = health.restart_batches(&brokers, None, Parallel::Rack);
+            cost.rack_rounds = cost.broker_restarts / brokers.len().max(1) * cost.rack_batches.len();
+            cost.unavailable_topics = unavailable_topics(health.partitions.unwrap_or_default());
         }
         cost
     }
+}
+
+/// Formats `2 batches: [1, 3], [2, 4]`.
+pub fn batch_list(batches: &[Vec<NodeId>]) -> String {
+    let mut lists = batches
+        .iter()
+        .map(|batch| format!("[{}]", batch.iter().sorted().join(", ")));
+    format!(
+        "{}: {}",
+        counted(batches.len(), "batch", "batches"),
+        lists.join(", ")
+    )
 }
 
 /// Returns the topics that a restart affects even when all replicas are in sync, which `apply` waits for.
@@ -56,6 +78,7 @@ fn unavailable_topics(mut partitions: Vec<PartitionHealth>) -> BTreeSet<String> 
     let most_replicas = partitions.iter().map(|partition| partition.replicas.len()).max();
     let live = LiveBroker {
         host: String::new(),
+        rack: None,
         mode: BrokerMode::Zookeeper,
         version: None,
     };

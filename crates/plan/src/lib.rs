@@ -26,7 +26,7 @@ mod running;
 pub mod sequencer;
 
 pub use alerts::alert_rules;
-pub use cost::Cost;
+pub use cost::{Cost, batch_list};
 pub use directory::{Plan, PlanError, quoted};
 pub use generate::TESTED_PAIRS;
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage, Upgrade};

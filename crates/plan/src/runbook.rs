@@ -16,6 +16,8 @@ const ROLLING_RESTARTS: &str = "\
    parity check has passed, except in a rollback.
 2. Before it starts, its port is closed and it is no longer registered.
 3. Before the next broker stops, it is live in the expected mode and back in its ISRs.
+
+With `--parallel rack`, brokers that share a rack and no partition restart together.
 ";
 
 /// Returns the runbook of a plan, as Markdown.

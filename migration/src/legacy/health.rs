@@ -15,6 +15,7 @@ impl LegacyCluster {
             let host = broker.endpoints.values().next().map(|endpoint| &endpoint.host);
             let live = LiveBroker {
                 host: host.cloned().unwrap_or_default(),
+                rack: broker.rack.clone(),
                 mode: BrokerMode::Zookeeper,
                 version: broker.release_line().map(str::to_owned),
             };

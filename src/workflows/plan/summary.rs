@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_config::keys::KRAFT_BRIDGE_METRICS_ADDRESS;
 use kraft_bridge_plan::generate::Generated;
-use kraft_bridge_plan::{Cost, Manifest, Method, Upgrade, quoted};
+use kraft_bridge_plan::{Cost, Manifest, Method, Upgrade, batch_list, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
@@ -89,6 +89,7 @@ impl Summary {
                 .map(|order| ("upgrade:", format!("Kafka {to} {order}"))),
         );
         fields.extend((!self.is_adopted).then(|| ("restarts:", self.restarts())));
+        fields.extend(self.rounds().map(|rounds| ("rounds:", rounds)));
         fields.extend(manifest.controllers().filter_map(|node| {
             let url = self.status_pages.get(&node.id)?;
             Some(("status page:", format!("{url} on {}", node.host)))
@@ -107,6 +108,19 @@ impl Summary {
             Method::Offline => format!("{brokers}, in one outage of all topics"),
             Method::Online => format!("{brokers} and {controllers}, rolling"),
         }
+    }
+
+    /// Describes the effect of `--parallel rack`, if it has one.
+    fn rounds(&self) -> Option<String> {
+        let cost = &self.cost;
+        (!self.is_adopted && cost.rack_batches.iter().any(|batch| batch.len() > 1)).then(|| {
+            let (single, rack, batches) = (
+                cost.broker_restarts,
+                cost.rack_rounds,
+                batch_list(&cost.rack_batches),
+            );
+            format!("{single}, or {rack} with `apply --parallel rack`, in {batches}")
+        })
     }
 
     fn unavailable_topics(&self) -> Option<Diagnostic> {

@@ -201,6 +201,7 @@ pub(super) mod tests {
         let ids = |ids: &[i32]| ids.iter().copied().map(NodeId).collect::<Vec<_>>();
         let broker = |id: NodeId| LiveBroker {
             host: format!("host-{id}"),
+            rack: None,
             mode: if id.0 == 1 {
                 BrokerMode::Kraft
             } else {

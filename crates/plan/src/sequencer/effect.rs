@@ -1,6 +1,5 @@
 //! The inputs and effects of the sequencer.
 
-use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use kraft_bridge_migration::revert::ZkRelease;
@@ -25,24 +24,12 @@ pub enum Goal {
 }
 
 /// The settings of a run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Options {
     /// The timeout of each gate; `None` waits without a limit, for an operator who executes the actions.
     pub timeout: Option<Duration>,
     /// True if the questions were answered in advance, so that the run does not pause there.
     pub is_confirmed: bool,
-    /// The largest number of brokers that a rolling restart stops together. The default is one.
-    pub restart_size: NonZeroUsize,
-}
-
-impl Default for Options {
-    fn default() -> Options {
-        Options {
-            timeout: None,
-            is_confirmed: false,
-            restart_size: NonZeroUsize::MIN,
-        }
-    }
 }
 
 /// The result of the last effect.

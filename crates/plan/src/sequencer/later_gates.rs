@@ -3,14 +3,16 @@
 //! A run evaluates them before the confirmation, and a dry run before its first change. A node that the current
 //! step is about to start or restart anyway closes no gate.
 
+use kraft_bridge_health::Parallel;
 use kraft_bridge_protocol::NodeId;
 
 use super::Operation;
-use super::gates::{Gate, Wait, named, partition_list, require};
+use super::gates::{Gate, Wait, named, partition_list, require, select};
 use super::history::Process;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step, combined_nodes_needed};
 use super::table::Condition;
+use crate::batch_list;
 
 impl Situation<'_> {
     /// Opens if no remaining step is known to wait for a repair. Returns the warnings of the restarts.
@@ -94,11 +96,31 @@ impl Situation<'_> {
                 named("broker", &down)
             )]);
         }
-        let pending = others
-            .into_iter()
-            .filter(|&broker| !self.is_restarted(broker, setup));
-        pending
-            .filter_map(|broker| self.can_stop_brokers(&[broker]).transpose())
-            .collect()
+        self.can_stop_in_turn(&select(&others, |broker| !self.is_restarted(broker, setup)))
+    }
+
+    /// Opens if each batch of these live brokers could stop now. Returns the warnings.
+    fn can_stop_in_turn(&self, brokers: &[NodeId]) -> Gate<Vec<String>> {
+        if brokers.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.is_healthy_without(brokers)?;
+        self.partitions()?;
+        let (health, parallel) = (self.health()?, self.pacer.parallel());
+        let batches = health.restart_batches(brokers, self.observation.zookeeper_controller, parallel);
+        let mut warnings = Vec::from_iter(self.rack_warning(brokers));
+        if parallel != Parallel::default() {
+            warnings.push(format!(
+                "--parallel {parallel} restarts the brokers in {}",
+                batch_list(&batches)
+            ));
+        }
+        for (batch, risk) in batches
+            .iter()
+            .zip(health.restart_risks(&batches).unwrap_or_default())
+        {
+            warnings.extend(self.can_take_risk(batch, &risk)?);
+        }
+        Ok(warnings)
     }
 }

@@ -15,6 +15,7 @@
 
 mod action;
 mod attempt;
+mod batch;
 mod catch_up;
 mod comparisons;
 mod drift;

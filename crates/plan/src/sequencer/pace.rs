@@ -4,6 +4,7 @@ use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_health::Parallel;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::history::{History, Process};
@@ -12,15 +13,17 @@ use super::step::{Group, Step};
 use super::{Progress, Rejection};
 use crate::{Manifest, Method};
 
-/// The limits of one run. The default has none.
+/// The pace of one run. The default restarts one broker at a time, without pauses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Pace {
     /// The number of broker restarts after which the run pauses.
     pub limit: Option<NonZeroUsize>,
     /// The step before which the run pauses: its number, or a part of its title.
     pub until: Option<String>,
-    /// The time from the end of one broker's restart to the next stop.
+    /// The time from the end of one restart to the next stop.
     pub interval: Duration,
+    /// The brokers that may restart together.
+    pub parallel: Parallel,
 }
 
 /// The state of a run's [`Pace`].
@@ -33,6 +36,8 @@ pub(super) struct Pacer {
     /// The number of broker restarts that this run has completed, and their total duration in milliseconds.
     restarts: usize,
     restarts_ms: i64,
+    /// The number of batches that they were in.
+    rounds: usize,
     /// The time at which the last of them ended.
     last_ready: Option<Timestamp>,
 }
@@ -44,6 +49,13 @@ impl Pacer {
                 "an offline migration stops all brokers together; omit --limit and --interval",
             ));
         }
+        if (manifest.method == Method::Offline || history.revert.is_some())
+            && pace.parallel != Parallel::default()
+        {
+            return Err(Rejection::Unsupported(
+                "an offline migration and a revert stop all brokers together; omit --parallel",
+            ));
+        }
         let until = pace.until.as_ref().map(|name| find_step(name, manifest, history));
         Ok(Pacer {
             until: until.transpose()?,
@@ -52,10 +64,21 @@ impl Pacer {
         })
     }
 
+    pub(super) fn parallel(&self) -> Parallel {
+        self.pace.parallel
+    }
+
+    /// Returns the number of brokers that this run may still restart.
+    pub(super) fn restarts_left(&self) -> usize {
+        self.pace
+            .limit
+            .map_or(usize::MAX, |limit| limit.get().saturating_sub(self.restarts))
+    }
+
     /// Returns true if the run pauses instead of making its next decision.
     pub(super) fn is_pause_due(&self, situation: &Situation<'_>) -> bool {
         let history = situation.history;
-        let is_at_limit = self.pace.limit.is_some_and(|limit| self.restarts >= limit.get())
+        let is_at_limit = self.restarts_left() == 0
             // A step whose last restart reaches the limit is still recorded as finished.
             && situation.restarts_in_step() != Some(0);
         let is_at_step = self.until.is_some_and(|index| history.procedure().next >= index);
@@ -85,13 +108,15 @@ impl Pacer {
         let elapsed_ms = now.0.saturating_sub(allowed_at.max(step_since.0));
         self.restarts += brokers.len();
         self.restarts_ms += elapsed_ms;
+        self.rounds += 1;
+        let remaining_rounds = (remaining * self.rounds).div_ceil(self.restarts);
         let count = |number: usize| i64::try_from(number).unwrap_or(i64::MAX);
-        let each_ms = (self.restarts_ms / count(self.restarts)).saturating_add(interval_ms);
+        let each_ms = (self.restarts_ms / count(self.rounds)).saturating_add(interval_ms);
         Progress::Restarted {
             brokers,
             elapsed_ms,
             remaining,
-            estimated_ms: each_ms.saturating_mul(count(remaining)),
+            estimated_ms: each_ms.saturating_mul(count(remaining_rounds)),
         }
     }
 }

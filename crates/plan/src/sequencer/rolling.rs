@@ -1,6 +1,8 @@
 //! Rolling restarts of the brokers and of the controllers.
 
-use kraft_bridge_health::{BrokerMode, Phase};
+use std::collections::BTreeSet;
+
+use kraft_bridge_health::{BrokerMode, Phase, RestartRisk};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_protocol::NodeId;
 
@@ -14,7 +16,7 @@ use crate::Stage;
 use crate::restart::recovery_order;
 
 /// The next part of a node's restart.
-enum Part {
+pub(super) enum Part {
     Stop,
     /// Start it, once it is observed to be down.
     Start,
@@ -54,21 +56,15 @@ impl Situation<'_> {
         ) else {
             return Ok(Decision::Finish);
         };
-        let brokers = self.restart_set(first, pending)?;
-        let are_serving = self.are_serving(&brokers, setup.stage);
-        // The brokers of a set stop and start in the same actions, so they are all at the same part.
-        match self.next_part(first, setup, are_serving.is_err()) {
+        let (part, brokers) = self.next_batch(first, &pending, setup)?;
+        match part {
             Part::Stop => {
-                self.can_interrupt(
-                    first,
-                    setup,
-                    self.are_live(vec![first]).is_ok() || self.is_rejected(first),
-                )?;
-                Ok(self.stop(&brokers, self.can_stop_brokers(&brokers)?))
+                let warnings = self.can_stop_brokers(&brokers)?.into_iter();
+                Ok(self.stop(&brokers, warnings.chain(self.rack_warning(&brokers))))
             }
             Part::Start => self.start_stopped_brokers(&brokers, setup),
             Part::Await => {
-                are_serving?;
+                self.are_serving(&brokers, setup.stage)?;
                 self.are_in_sync(&brokers)?;
                 Ok(Decision::Record(Event::Ready { nodes: brokers }))
             }
@@ -81,7 +77,7 @@ impl Situation<'_> {
     }
 
     /// Returns true if a broker runs in a mode that the controllers no longer accept, so that it serves no clients.
-    fn is_rejected(&self, broker: NodeId) -> bool {
+    pub(super) fn is_rejected(&self, broker: NodeId) -> bool {
         let mode = self
             .observation
             .zookeeper_processes
@@ -93,24 +89,11 @@ impl Situation<'_> {
         )
     }
 
-    /// Returns the brokers to restart together, given the most urgent one. A broker that is down, or whose restart
-    /// was interrupted, restarts alone.
-    fn restart_set(&self, first: NodeId, mut pending: Vec<NodeId>) -> Gate<Vec<NodeId>> {
-        if self.done.includes(first) {
-            pending.retain(|&broker| self.done.includes(broker));
-            return Ok(pending);
-        }
-        if self.history.process(first) != Process::Ready || self.are_live(vec![first]).is_err() {
-            return Ok(vec![first]);
-        }
-        let (controller, size) = (self.observation.zookeeper_controller, self.options.restart_size);
-        let set = self.health()?.restart_set(&pending, controller, size);
-        // If no broker can stop, the gate of the first one reports the reason.
-        Ok(if set.is_empty() {
-            vec![first]
-        } else {
-            Vec::from_iter(set)
-        })
+    /// Returns true if a broker is not live, and its stop need not wait for the other brokers.
+    pub(super) fn is_down(&self, broker: NodeId) -> bool {
+        self.health()
+            .is_ok_and(|health| !health.brokers.contains_key(&broker))
+            && (self.policy.repairs_brokers || !self.is_listening(broker) || self.is_rejected(broker))
     }
 
     /// Opens if the services that a broker needs in `stage` are available.
@@ -137,14 +120,18 @@ impl Situation<'_> {
 
     /// Opens if stopping `brokers` takes no partition below `min.insync.replicas` that waiting could save.
     /// Returns a warning for the other partitions.
-    pub(super) fn can_stop_brokers(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
-        let health = self.health()?;
-        if let [broker] = *brokers
-            && !health.brokers.contains_key(&broker)
-            && (self.policy.repairs_brokers || !self.is_listening(broker) || self.is_rejected(broker))
-        {
-            return self.degraded_warning(broker);
+    fn can_stop_brokers(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
+        if brokers.iter().all(|&broker| self.is_down(broker)) {
+            return self.degraded_warning(brokers);
         }
+        self.is_healthy_without(brokers)?;
+        self.partitions()?;
+        let risk = self.health()?.restart_risk(&brokers.iter().copied().collect());
+        self.can_take_risk(brokers, &risk.unwrap_or_default())
+    }
+
+    /// Opens if the other brokers and the controller are ready for a stop of `brokers`.
+    pub(super) fn is_healthy_without(&self, brokers: &[NodeId]) -> Gate {
         let mut others = Group::Brokers.ids(self.manifest);
         others.retain(|other| !brokers.contains(other));
         none_are(
@@ -161,20 +148,20 @@ impl Situation<'_> {
             }
             _ => {}
         }
-        self.partitions()?;
-        let risk = health
-            .restart_risk(&brokers.iter().copied().collect())
-            .unwrap_or_default();
+        Ok(())
+    }
+
+    /// Opens if waiting cannot reduce the risk of stopping `brokers`. Returns a warning for the risk that remains.
+    pub(super) fn can_take_risk(&self, brokers: &[NodeId], risk: &RestartRisk) -> Gate<Option<String>> {
         let stopped = named("broker", brokers);
-        let causes = self.lag_causes(&risk.lagging)?;
-        require(risk.lagging.is_empty(), || {
-            let partitions = partition_list(&risk.lagging);
-            format!(
+        if !risk.lagging.is_empty() {
+            let (partitions, causes) = (partition_list(&risk.lagging), self.lag_causes(&risk.lagging)?);
+            let reason = format!(
                 "stopping {stopped} would take {partitions} below min.insync.replicas, because other \
                  replicas are out of sync{causes}"
-            )
-        })
-        .map_err(Wait::for_partitions)?;
+            );
+            return Err(Wait::new(reason).for_partitions());
+        }
         Ok((!risk.unavoidable.is_empty()).then(|| {
             let partitions = partition_list(&risk.unavoidable);
             format!(
@@ -186,17 +173,21 @@ impl Situation<'_> {
 
     /// Returns a warning for the partitions that need a broker which is not live. If it is booting, it can
     /// rejoin their ISRs before its stop takes effect.
-    fn degraded_warning(&self, broker: NodeId) -> Gate<Option<String>> {
-        let health = self.health()?;
+    fn degraded_warning(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
+        let (health, down) = (self.health()?, BTreeSet::from_iter(brokers));
         let hosted = self
             .partitions()?
             .iter()
-            .filter(|partition| partition.replicas.contains(&broker));
+            .filter(|partition| partition.replicas.iter().any(|id| down.contains(id)));
         let degraded = hosted.filter(|partition| health.live_isr(partition) < partition.min_isr.max(1));
         let names: Vec<&String> = degraded.map(|partition| &partition.name).collect();
         Ok((!names.is_empty()).then(|| {
             let partitions = partition_list(&names);
-            format!("broker {broker} is not live, which leaves {partitions} below min.insync.replicas")
+            let (subject, verb) = (
+                named("broker", brokers),
+                if brokers.len() == 1 { "is" } else { "are" },
+            );
+            format!("{subject} {verb} not live, which leaves {partitions} below min.insync.replicas")
         }))
     }
 
@@ -282,7 +273,7 @@ impl Situation<'_> {
     }
 
     /// Opens unless the node is booting. A rollback does not wait for a start that it reverts, which may hang.
-    fn can_interrupt(&self, node: NodeId, setup: Setup, is_up: bool) -> Gate {
+    pub(super) fn can_interrupt(&self, node: NodeId, setup: Setup, is_up: bool) -> Gate {
         let was_stopped = matches!(self.history.process(node), Process::Stopping | Process::Stopped);
         if is_up || was_stopped || (self.policy.repairs_brokers && !self.history.has_launch(node, setup)) {
             return Ok(());
@@ -331,7 +322,7 @@ impl Situation<'_> {
     }
 
     /// Returns the next part of a restart. `is_down` is true if the node is known not to run with `setup`.
-    fn next_part(&self, node: NodeId, setup: Setup, is_down: bool) -> Part {
+    pub(super) fn next_part(&self, node: NodeId, setup: Setup, is_down: bool) -> Part {
         match self.history.process(node) {
             Process::Starting { .. } if self.history.has_launch(node, setup) => {
                 if is_down && self.is_overdue(node) {
@@ -345,13 +336,13 @@ impl Situation<'_> {
         }
     }
 
-    fn stop(&self, nodes: &[NodeId], warning: Option<String>) -> Decision {
+    fn stop(&self, nodes: &[NodeId], warnings: impl IntoIterator<Item = String>) -> Decision {
         let starting = select(nodes, |node| {
             matches!(self.history.process(node), Process::Starting { .. })
         });
         let repeats = starting
             .iter()
             .map(|node| format!("node {node} has not been ready since its last start; stopping it"));
-        Decision::Execute(Action::Stop(nodes.to_vec()), repeats.chain(warning).collect())
+        Decision::Execute(Action::Stop(nodes.to_vec()), repeats.chain(warnings).collect())
     }
 }

@@ -9,6 +9,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use super::gates::{Gate, Wait, require};
 use super::history::{History, Process};
 use super::journal::Event;
+use super::pace::Pacer;
 use super::policy::Policy;
 use super::step::{Group, Step};
 use super::table::Condition;
@@ -58,6 +59,7 @@ impl Done {
 pub(super) struct Situation<'a> {
     pub(super) manifest: &'a Manifest,
     pub(super) options: Options,
+    pub(super) pacer: &'a Pacer,
     pub(super) policy: Policy,
     pub(super) history: &'a History,
     pub(super) done: &'a Done,

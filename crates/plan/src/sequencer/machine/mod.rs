@@ -310,6 +310,7 @@ impl Sequencer {
         Situation {
             manifest: &self.manifest,
             options: self.options,
+            pacer: &self.pacer,
             policy: self.history.goal().policy(),
             history: &self.history,
             done: &self.done,

@@ -19,6 +19,8 @@ pub(super) enum Violation {
     AvoidableOutage,
     /// A broker was stopped while another was down, or before the previous one had caught up.
     OverlappingRestart,
+    /// A rolling restart stopped two replicas of one partition together.
+    SharedPartition,
     /// A broker was stopped during the migration's dual write, while parity was not confirmed.
     MissingParity,
     /// A node was started with directories that are not valid for its stage.
@@ -69,7 +71,7 @@ impl Cluster {
     pub(super) fn apply(&mut self, action: &Action, context: &Context) -> Result<(), String> {
         self.reach_hosts(&action.nodes())?;
         match action {
-            Action::Stop(nodes) => nodes.iter().for_each(|&node| self.stop(node, context)),
+            Action::Stop(nodes) => self.stop_together(nodes, context),
             Action::Start(launches) => launches.iter().for_each(|&launch| self.start(launch)),
             Action::Run(Task::Revert(task), nodes) => self.run_revert(*task, nodes)?,
             Action::Cluster(Operation::Revert(operation)) => self.operate_revert(*operation),
@@ -79,6 +81,14 @@ impl Cluster {
         }
         self.advance(0);
         Ok(())
+    }
+
+    fn stop_together(&mut self, nodes: &[NodeId], context: &Context) {
+        let is_rolling = self.manifest.method == Method::Online && !context.is_revert;
+        let mut partitions = self.partitions.iter();
+        let is_shared = partitions.any(|it| it.replicas.iter().filter(|id| nodes.contains(id)).count() > 1);
+        self.check(!(is_rolling && is_shared), Violation::SharedPartition);
+        nodes.iter().for_each(|&node| self.stop(node, context));
     }
 
     fn stop(&mut self, node: NodeId, context: &Context) {

@@ -10,7 +10,7 @@ use super::driver::{Driver, Fault, RUNS_MAX};
 use super::dry_runs::REVERT;
 use super::procedures::migrated;
 use crate::sequencer::testing::manifest;
-use crate::sequencer::{Action, Effect, Ending, Goal, Rejection, Remedy};
+use crate::sequencer::{Action, Effect, Ending, Goal, Pace, Rejection, Remedy};
 use crate::{Method, Stage};
 
 const CHANGES: [Change; 12] = [
@@ -49,7 +49,7 @@ fn scenario(method: Method) -> Scenario {
 impl Driver {
     /// Runs `goal` and the printed commands. A rollback that is too late becomes a revert. Returns `None` if a
     /// command reports that data is gone.
-    fn operate(&mut self, mut goal: Goal) -> Result<Option<Ending>, String> {
+    pub(super) fn operate(&mut self, mut goal: Goal) -> Result<Option<Ending>, String> {
         let (mut next, mut log) = (goal, Vec::new());
         for _ in 0..RUNS_MAX {
             self.pause();
@@ -79,6 +79,7 @@ impl Driver {
                 Err(Rejection::PastRollback) => {
                     // The state of a revert has the only backup of ZooKeeper, which no command can replace.
                     self.changes.clear();
+                    self.pace = Pace::default();
                     goal = REVERT;
                     goal
                 }

@@ -60,6 +60,7 @@ pub(super) struct Cluster {
     pub(super) processes: BTreeMap<NodeId, Process>,
     pub(super) sessions: BTreeMap<NodeId, Session>,
     pub(super) partitions: Vec<PartitionHealth>,
+    pub(super) racks: BTreeMap<NodeId, String>,
     pub(super) zookeeper_controller: Option<NodeId>,
     pub(super) leader: Option<NodeId>,
     /// The time at which the next parity check passes. Each election of a controller delays it.
@@ -115,6 +116,7 @@ impl Cluster {
             processes: brokers.into_iter().map(|id| (id, process(id))).collect(),
             sessions: BTreeMap::new(),
             partitions: scenario.topics.iter().enumerate().map(partition).collect(),
+            racks: BTreeMap::new(),
             zookeeper_controller: None,
             leader: None,
             parity_at: 0,
@@ -279,6 +281,7 @@ impl Cluster {
         };
         let broker = |id: &NodeId, mode| LiveBroker {
             host: String::new(),
+            rack: self.racks.get(id).cloned(),
             mode,
             version: self
                 .revert

@@ -2,14 +2,16 @@
 
 use std::num::NonZeroUsize;
 
+use kraft_bridge_health::Parallel;
+
 use super::driver::{Driver, Fault};
 use super::{CONTROLLERS, Scenario};
 use crate::Method;
 use crate::sequencer::{Ending, Goal};
 
-const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];
+pub(super) const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];
 
-fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -> (Driver, Ending) {
+pub(super) fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -> (Driver, Ending) {
     let (kills, faults) = (driver.kills.clone(), driver.faults.clone());
     let ending = driver.complete(recovery).unwrap_or_else(|violation| {
         let entries = driver
@@ -81,20 +83,6 @@ fn online_rollback_survives_every_interruption() {
     interrupt_rollback(&Scenario::standard(Method::Online));
 }
 
-#[test]
-fn restarts_of_several_brokers_survive_every_interruption() {
-    let mut driver = Driver::paused(&Scenario::two_pairs());
-    driver.options.restart_size = NonZeroUsize::MAX;
-    interrupt_everywhere(&driver, &driver, &[Goal::Migrate]);
-
-    driver.finish(Goal::Migrate);
-    let transcript = driver.transcript();
-    assert!(
-        transcript.contains("Finalize, stop 1 3, start 1 3, stop 2 4, start 2 4"),
-        "{transcript}"
-    );
-}
-
 /// Set `SEQUENCER_SEEDS` for a longer run.
 #[test]
 fn random_clusters_survive_several_faults_and_another_attempt() {
@@ -104,11 +92,9 @@ fn random_clusters_survive_several_faults_and_another_attempt() {
         let scenario = Scenario::random(&mut rng);
         let mut driver = Driver::new(&scenario, seed);
         driver.cluster.hides_closed_ports = seed % 4 == 0;
-        driver.options.restart_size = if seed % 3 == 0 {
-            NonZeroUsize::MAX
-        } else {
-            NonZeroUsize::MIN
-        };
+        if seed % 3 == 0 && scenario.manifest.method == Method::Online {
+            driver.pace.parallel = Parallel::Count(NonZeroUsize::MAX);
+        }
         let scale = if scenario.manifest.method == Method::Online {
             3
         } else {

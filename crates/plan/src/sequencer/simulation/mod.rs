@@ -15,6 +15,7 @@ mod journals;
 mod mismatches;
 mod mutants;
 mod pace;
+mod parallel;
 mod preconditions;
 mod procedures;
 mod processes;

@@ -12,6 +12,7 @@ fn cluster(mode: BrokerMode, replicas: &[i32], isr: &[i32]) -> ClusterHealth {
     let ids = |ids: &[i32]| ids.iter().copied().map(NodeId).collect();
     let broker = LiveBroker {
         host: "host".to_owned(),
+        rack: None,
         mode,
         version: None,
     };
