@@ -11,7 +11,8 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::messages::Message;
 use kraft_bridge_protocol::rpc::{
     APIS, AnyResponse, Api, ApiVersionsRequest, ApiVersionsResponse, BrokerRegistrationRequest,
-    LeaderAndIsrRequest, RequestHeader, StopReplicaRequest, SupportedFeature, UpdateMetadataRequest,
+    DescribeConfigsRequest, LeaderAndIsrRequest, RequestHeader, StopReplicaRequest, SupportedFeature,
+    UpdateMetadataRequest,
 };
 use kraft_bridge_protocol::wire::Reader;
 
@@ -20,7 +21,17 @@ const METADATA_VERSION: i16 = MetadataVersion::LAST_WITH_ZOOKEEPER.0;
 
 /// Starts `count` brokers, registers them with the controllers at these ports, and unfences them.
 pub(crate) fn start(controllers: &[u16], cluster_id: &str, count: i32) -> anyhow::Result<Vec<NodeId>> {
-    let registered = (0..count).map(NodeId).map(|id| {
+    let ports: Vec<u16> = (0..count).map(|_| listen()).collect::<anyhow::Result<_>>()?;
+    register_all(controllers, cluster_id, &ports)
+}
+
+/// Registers the brokers at `ports` with the controllers, with ids from 0, and unfences them.
+pub(crate) fn register_all(
+    controllers: &[u16],
+    cluster_id: &str,
+    ports: &[u16],
+) -> anyhow::Result<Vec<NodeId>> {
+    let registered = (0..).map(NodeId).zip(ports).map(|(id, port)| {
         let mut broker = BrokerRegistrationRequest {
             is_migrating_zk_broker: true,
             features: vec![SupportedFeature::new(
@@ -30,7 +41,7 @@ pub(crate) fn start(controllers: &[u16], cluster_id: &str, count: i32) -> anyhow
             )],
             ..registration(id, cluster_id)
         };
-        broker.listeners[0].port = listen()?;
+        broker.listeners[0].port = *port;
         register(controllers, broker)?;
         Ok(id)
     });
@@ -38,7 +49,7 @@ pub(crate) fn start(controllers: &[u16], cluster_id: &str, count: i32) -> anyhow
 }
 
 /// Listens until the process exits. Returns the port.
-fn listen() -> anyhow::Result<u16> {
+pub(crate) fn listen() -> anyhow::Result<u16> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let port = listener.local_addr()?.port();
     spawn(move || {
@@ -76,6 +87,7 @@ fn success_response(api_key: i16) -> anyhow::Result<AnyResponse> {
             api_keys: APIS.iter().filter_map(Api::versions).collect(),
             ..Default::default()
         }),
+        DescribeConfigsRequest::KEY => AnyResponse::DescribeConfigs(Default::default()),
         LeaderAndIsrRequest::KEY => AnyResponse::LeaderAndIsr(Default::default()),
         StopReplicaRequest::KEY => AnyResponse::StopReplica(Default::default()),
         UpdateMetadataRequest::KEY => AnyResponse::UpdateMetadata(Default::default()),

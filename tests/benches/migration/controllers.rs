@@ -26,8 +26,21 @@ pub(crate) struct Controllers {
 }
 
 impl Controllers {
+    /// Returns a port for each controller.
+    pub(crate) fn free_ports() -> anyhow::Result<Vec<u16>> {
+        (0..COUNT).map(|_| free_port()).collect()
+    }
+
     pub(crate) fn start(program: Program, dir: &Path, ensemble: &Ensemble) -> anyhow::Result<Controllers> {
-        let ports: Vec<u16> = (0..COUNT).map(|_| free_port()).collect::<anyhow::Result<_>>()?;
+        Controllers::start_at(program, Controllers::free_ports()?, dir, ensemble)
+    }
+
+    pub(crate) fn start_at(
+        program: Program,
+        ports: Vec<u16>,
+        dir: &Path,
+        ensemble: &Ensemble,
+    ) -> anyhow::Result<Controllers> {
         let settings = Properties::new()
             .with(
                 "listener.security.protocol.map",

@@ -7,6 +7,7 @@
 //! cargo bench --bench migration -- --runs N …     runs per size (default 3)
 //! cargo bench --bench migration -- --dir DIR …    data directory (default: below target/)
 //! cargo bench --bench migration -- --binary FILE …  another build of kraft-bridge
+//! cargo bench --bench migration -- --scaling …    `plan` and one observation instead, with 100 brokers
 //! ```
 //!
 //! Three controllers migrate a cluster from a real ZooKeeper. Simulated brokers register and acknowledge
@@ -31,6 +32,7 @@ mod clients;
 mod controllers;
 mod dual_write;
 mod ensemble;
+mod scaling;
 mod warmup;
 
 use std::fmt::Debug;
@@ -58,6 +60,9 @@ const IDLE: Duration = Duration::from_secs(5);
 /// Command-line options.
 struct Options {
     programs: Vec<Program>,
+    /// The build of kraft-bridge that is measured.
+    binary: &'static str,
+    is_scaling: bool,
     sizes: Vec<u32>,
     /// Number of runs per size, each on a new cluster.
     runs: usize,
@@ -66,6 +71,9 @@ struct Options {
 
 fn main() -> anyhow::Result<()> {
     let options = parse_options(std::env::args().skip(1))?;
+    if options.is_scaling {
+        return scaling::run(&options);
+    }
     let mut table = "| controllers | partitions | | each run | median |\n|---|---|---|---|---|\n".to_owned();
     let mut baseline = |label: &str, is_watched| {
         let runs: Vec<DualWrite> = (0..options.runs)
@@ -97,12 +105,13 @@ fn main() -> anyhow::Result<()> {
 fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<Options> {
     let mut options = Options {
         programs: vec![Program::Kafka(KAFKA)],
+        binary: KRAFT_BRIDGE,
+        is_scaling: false,
         sizes: Vec::new(),
         runs: 3,
         // Use a real disk: /tmp may be a tmpfs.
         data_dir: PathBuf::from(env!("CARGO_TARGET_TMPDIR")),
     };
-    let mut binary = KRAFT_BRIDGE;
     while let Some(argument) = arguments.next() {
         let mut value = || {
             arguments
@@ -113,7 +122,8 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
             // `cargo bench` passes this to every benchmark.
             "--bench" => {}
             "--kraft-bridge-only" => options.programs.clear(),
-            "--binary" => binary = value()?.leak(),
+            "--scaling" => options.is_scaling = true,
+            "--binary" => options.binary = value()?.leak(),
             "--runs" => options.runs = value()?.parse::<NonZeroUsize>().context("--runs")?.get(),
             "--dir" => options.data_dir = value()?.into(),
             size => {
@@ -124,8 +134,8 @@ fn parse_options(mut arguments: impl Iterator<Item = String>) -> anyhow::Result<
             }
         }
     }
-    options.programs.push(Program::KraftBridge(binary));
-    if options.sizes.is_empty() {
+    options.programs.push(Program::KraftBridge(options.binary));
+    if options.sizes.is_empty() && !options.is_scaling {
         options.sizes = vec![1_000, 10_000, 100_000];
     }
     Ok(options)

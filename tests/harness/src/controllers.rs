@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use crate::{Process, Properties, QuorumConfig, Voters, kafka};
 
 /// Node id of the first controller. Ids are consecutive and do not overlap with broker ids.
-const FIRST_ID: i32 = 3000;
+pub const FIRST_ID: i32 = 3000;
 
 /// Writes a configuration file with the extra `settings` for each port and formats each log directory.
 pub fn format(

@@ -38,7 +38,7 @@ use overlay::Overlay;
 use scan::{Delivery, Scan};
 pub use snapshot::{SnapshotReader, StoredZnode};
 pub use snapshot_file::SnapshotFile;
-pub use synthetic::write_synthetic;
+pub use synthetic::{write_synthetic, write_synthetic_with_brokers};
 pub use txn::{Multi, Paths, Txn, TxnHeader};
 pub use txn_log::TxnLogReader;
 

@@ -1,7 +1,7 @@
 //! Generates a data directory of any size for benchmarks: a snapshot in the 3.8 format and a log.
 //!
-//! The cluster has five brokers. Each topic has ten partitions with three in-sync replicas, and every tenth
-//! topic has config overrides. The output depends only on the partition count.
+//! Each topic has ten partitions with three in-sync replicas, and every tenth
+//! topic has config overrides. The output depends only on the counts.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -14,12 +14,21 @@ const PARTITIONS_PER_TOPIC: u32 = 10;
 /// 2024-01-01, in milliseconds since the Unix epoch.
 const CREATED_AT_MS: i64 = 1_704_067_200_000;
 
-/// Writes the data directory of a cluster with `partitions` partitions, creating `dir` if needed.
+/// Writes the data directory of five brokers with `partitions` partitions, creating `dir` if needed.
 ///
 /// # Errors
 ///
 /// Any file system error.
 pub fn write_synthetic(dir: &Path, partitions: u32) -> io::Result<()> {
+    write_synthetic_with_brokers(dir, partitions, BROKERS)
+}
+
+/// Writes the data directory like [`write_synthetic`], for three or more `brokers` with ids from 0.
+///
+/// # Errors
+///
+/// Any file system error.
+pub fn write_synthetic_with_brokers(dir: &Path, partitions: u32, brokers: u32) -> io::Result<()> {
     let version_dir = dir.join("version-2");
     fs::create_dir_all(&version_dir)?;
     // Each znode uses one zxid, and there are at most four znodes per partition.
@@ -32,13 +41,13 @@ pub fn write_synthetic(dir: &Path, partitions: u32) -> io::Result<()> {
         zxid: 0,
     };
     writer.header()?;
-    write_tree(&mut writer, partitions)?;
+    write_tree(&mut writer, partitions, brokers)?;
     writer.finish()?;
     let mut log = File::create(version_dir.join(format!("log.{:x}", zxid + 1)))?;
     log.write_all(&[txn_log::MAGIC.as_slice(), &[0, 0, 0, 2], &[0; 8]].concat())
 }
 
-fn write_tree(writer: &mut SnapshotWriter, partitions: u32) -> io::Result<()> {
+fn write_tree(writer: &mut SnapshotWriter, partitions: u32, brokers: u32) -> io::Result<()> {
     let topics = partitions.div_ceil(PARTITIONS_PER_TOPIC);
     for path in ["", "/zookeeper", "/zookeeper/quota", "/cluster"] {
         writer.znode(path, b"", 1)?;
@@ -54,7 +63,7 @@ fn write_tree(writer: &mut SnapshotWriter, partitions: u32) -> io::Result<()> {
     writer.znode("/brokers/topics", b"", topics)?;
     for topic in 0..topics {
         let remaining = partitions - topic * PARTITIONS_PER_TOPIC;
-        write_topic(writer, topic, remaining.min(PARTITIONS_PER_TOPIC))?;
+        write_topic(writer, topic, remaining.min(PARTITIONS_PER_TOPIC), brokers)?;
     }
     writer.znode("/config", b"", 1)?;
     writer.znode("/config/topics", b"", topics)?;
@@ -70,9 +79,9 @@ fn write_tree(writer: &mut SnapshotWriter, partitions: u32) -> io::Result<()> {
     Ok(())
 }
 
-fn write_topic(writer: &mut SnapshotWriter, topic: u32, partitions: u32) -> io::Result<()> {
+fn write_topic(writer: &mut SnapshotWriter, topic: u32, partitions: u32, brokers: u32) -> io::Result<()> {
     let replicas = |partition: u32| {
-        let replica = |index: u32| (topic + partition + index) % BROKERS;
+        let replica = |index: u32| (topic + partition + index) % brokers;
         format!("{},{},{}", replica(0), replica(1), replica(2))
     };
     let assigned: Vec<String> = (0..partitions)
@@ -87,7 +96,7 @@ fn write_topic(writer: &mut SnapshotWriter, topic: u32, partitions: u32) -> io::
     writer.znode(&base, data.as_bytes(), 1)?;
     writer.znode(&format!("{base}/partitions"), b"", partitions)?;
     for partition in 0..partitions {
-        let leader = (topic + partition) % BROKERS;
+        let leader = (topic + partition) % brokers;
         let state = format!(
             r#"{{"controller_epoch":1,"leader":{leader},"version":1,"leader_epoch":0,"isr":[{}]}}"#,
             replicas(partition)
