@@ -108,7 +108,12 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
     Ok(match (task.row().capture, plan.manifest.method) {
         (None, _) | (Some(Capture::LiveIfOnline), Method::Offline) => None,
         // Without either, the node reports what it has not checked.
-        (Some(Capture::Stored), _) if task != Task::Prepare && !plan.capture().exists() => {
+        (Some(Capture::Stored), _) if !plan.capture().exists() => {
+            ensure!(
+                task != Task::Prepare,
+                "{} is missing; restore it, or roll back and apply the plan again",
+                plan.capture().display()
+            );
             let taken = operations::capture(plan, &live);
             let source = Source::new(live.to_string_lossy());
             taken

@@ -134,7 +134,7 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
     };
     match step {
         Step::Cluster(_) | Step::Await(_) | Step::ConfirmFeatures | Step::ConfirmOutage | Step::Resume(_) => step.row().details.to_owned(),
-        Step::Run(task, group) => format!("On {}. {}", ids(group.nodes(manifest)), task.row().details),
+        Step::Run(_, group) => format!("On {}. {}", ids(group.nodes(manifest)), step.row().details),
         Step::Confirm => match manifest.method {
             Method::Offline => {
                 "**A rollback is impossible once a broker starts;** only a [revert](#revert) remains. The outage \
@@ -162,7 +162,11 @@ fn details(manifest: &Manifest, step: Step, is_rollback: bool) -> String {
                 0 => "Wait for a leader.",
                 _ => "The quorum forms when the combined nodes start.",
             };
-            format!("Start {controllers} {}. {gate}", with(Group::Controllers, setup))
+            let meanwhile = match manifest.method {
+                Method::Offline => "Meanwhile, each broker's directories are prepared, and its offsets are recorded. ",
+                Method::Online => "",
+            };
+            format!("Start {controllers} {}. {meanwhile}{gate}", with(Group::Controllers, setup))
         }
         Step::RestartBrokers(setup) => {
             let note = match setup.stage {

@@ -11,7 +11,9 @@ use super::gates::select;
 use super::journal::{Event, Order};
 use super::procedure::Procedure;
 use super::revert::Revert;
-use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
+use super::step::{
+    Changes, Group, PREPARE_ALL, PREPARE_VOTERS, Setup, Step, migration_steps, rollback_steps,
+};
 use super::{Action, Entry, Goal, Launch, Rejection, Task};
 use crate::{Manifest, Method, Stage};
 
@@ -116,6 +118,8 @@ impl History {
             Event::Began(header) => header.misfit(manifest),
             Event::Observed { .. } => None,
             _ if is_first => Some("the beginning of the journal is missing".to_owned()),
+            // The builds that did not record their steps prepared all nodes at this point.
+            Event::Finished { step: PREPARE_ALL } if self.step() == Some(PREPARE_VOTERS) => None,
             Event::Finished { step } => (self.step() != Some(*step))
                 .then(|| format!("\"{}\" is not the next step", step.title(manifest))),
             Event::Changed { .. }

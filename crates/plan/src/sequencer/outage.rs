@@ -8,8 +8,8 @@ use super::gates::{Gate, Wait, named, partition_list, require, select};
 use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
-use super::step::{Group, Setup, combined_nodes_needed};
-use super::{Action, Launch};
+use super::step::{Group, PREPARE_VOTERS, Setup, combined_nodes_needed};
+use super::{Action, Launch, Task};
 use crate::restart::recovery_order;
 use crate::{Manifest, Stage};
 
@@ -129,13 +129,26 @@ impl Situation<'_> {
 
     pub(super) fn start_controllers(&self, setup: Setup) -> Gate<Decision> {
         let controllers = Group::Controllers.ids(self.manifest);
-        if let Some(decision) = self.start_together("controller", &controllers, &|node| setup.launch(node))? {
+        let started = self.start_together("controller", &controllers, &|node| setup.launch(node));
+        if let Ok(Some(decision)) = started {
             return Ok(decision);
         }
+        if let Some(prepare) = self.prepare_brokers() {
+            return Ok(Decision::Execute(prepare, Vec::new()));
+        }
+        started?;
         if combined_nodes_needed(self.manifest) == 0 {
             self.controllers()?;
         }
         Ok(self.finish_start(&controllers))
+    }
+
+    /// Returns the action that prepares the brokers of an offline migration, unless this run has done that.
+    fn prepare_brokers(&self) -> Option<Action> {
+        let is_due = self.history.procedure().steps.contains(&PREPARE_VOTERS) && !self.done.has_prepared;
+        let brokers = self.manifest.brokers().filter(|node| node.controller.is_none());
+        let brokers = brokers.map(|node| node.id).collect_vec();
+        (is_due && !brokers.is_empty()).then_some(Action::Run(Task::Prepare, brokers))
     }
 
     /// Starts the nodes that a revert or a failure has stopped, as they ran before.

@@ -46,6 +46,8 @@ pub(super) struct Done {
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
     pub(super) intact: BTreeSet<NodeId>,
     pub(super) has_ordered: bool,
+    /// True once [`Task::Prepare`] has succeeded.
+    pub(super) has_prepared: bool,
 }
 
 impl Done {

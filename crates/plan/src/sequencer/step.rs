@@ -30,6 +30,10 @@ pub(crate) enum Step {
     Resume(Group),
 }
 
+pub(super) const PREPARE_ALL: Step = Step::Run(Task::Prepare, Group::All);
+/// The step before [`Step::StartControllers`], which prepares the other nodes while the controllers boot.
+pub(super) const PREPARE_VOTERS: Step = Step::Run(Task::Prepare, Group::Voters);
+
 /// A set of nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -173,7 +177,8 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
         (true, check_transactions(RestartPoint::OfflineStop)),
         (true, Step::StopBrokers),
         (true, Step::Cluster(Operation::Capture)),
-        (true, Step::Run(Task::Prepare, Group::All)),
+        (!has_controllers, PREPARE_ALL),
+        (has_controllers, PREPARE_VOTERS),
         (
             has_controllers,
             Step::StartControllers(Setup::final_controller(manifest)),
@@ -273,6 +278,9 @@ impl Step {
     pub(crate) fn row(self) -> Row {
         match self {
             Step::Cluster(operation) => operation.row(),
+            PREPARE_VOTERS => change("Write the metadata log").details(
+                "The written log is read back and verified. Combined nodes are also prepared as brokers.",
+            ),
             Step::Run(task, _) => task.row(),
             Step::Await(condition) => condition.row(),
             Step::Confirm => check("Confirm the point of no return"),
@@ -284,6 +292,9 @@ impl Step {
             Step::StopBrokers => change("Stop the brokers"),
             Step::StopControllers => change("Stop the controllers"),
             Step::StartBrokers(_) => change("Start the brokers with PROGRAM"),
+            Step::StartControllers(setup) if setup.stage == Stage::Final => {
+                change("Start the controllers with PROGRAM, and prepare the brokers")
+            }
             Step::StartControllers(_) => change("Start the controllers with PROGRAM"),
             Step::RestartBrokers(setup) => change(match setup.stage {
                 Stage::Migration => "Restart the brokers in migration mode",

@@ -96,6 +96,21 @@ fn run_that_has_made_other_changes_keeps_its_steps() {
 }
 
 #[test]
+fn run_that_prepared_all_nodes_together_is_resumed() {
+    let driver = Driver::paused(&Scenario::standard(Method::Offline));
+    let text = json!(driver.journal).to_string();
+    let text = text.replace(r#"["prepare","voters"]"#, r#"["prepare","all"]"#);
+    let journal: Vec<Entry> = serde_json::from_str(&text).unwrap();
+    for records_steps in [true, false] {
+        let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
+        driver.journal = without(&journal, &[], records_steps);
+
+        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        assert!(driver.transcript().starts_with("VerifyMetadata"));
+    }
+}
+
+#[test]
 fn newer_format_is_rejected() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
     let mut header = json!(driver.journal[0]);

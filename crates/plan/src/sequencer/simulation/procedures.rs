@@ -76,8 +76,8 @@ pub(super) fn migrated(scenario: &Scenario) -> Driver {
 fn offline_migration_handles_all_nodes_together() {
     assert_eq!(
         migrated(&Scenario::standard(Method::Offline)).transcript(),
-        "Preflight, Check, stop 1 2 3, Capture, Prepare, start 3000 3001 3002, VerifyMetadata, Recheck, \
-         confirm, CheckPrepared, start 1 2 3, VerifyData"
+        "Preflight, Check, stop 1 2 3, Capture, Prepare, start 3000 3001 3002, Prepare, VerifyMetadata, \
+         Recheck, confirm, CheckPrepared, start 1 2 3, VerifyData"
     );
 }
 
