@@ -28,6 +28,12 @@ pub(super) fn offsets(plan: &Plan) -> PathBuf {
     plan.state().join("offsets")
 }
 
+/// Returns the file with the samples of a broker's segments. Another build may sample differently.
+pub(super) fn samples(plan: &Plan, node: &Node) -> PathBuf {
+    let build = hex::encode(Sha256::digest(env!("KRAFT_BRIDGE_BUILD_ID")));
+    plan.state().join(format!("samples-{}-{build:.8}.json", node.id))
+}
+
 /// Returns the directory with the requests and responses of the current task.
 pub(super) fn tasks(plan: &Plan) -> PathBuf {
     plan.state().join("tasks")

@@ -34,7 +34,11 @@ impl Driver<'_> {
         }
         let responses = self.send_task(task, &nodes)?;
         match task {
-            Task::Check => check_owners(&responses).and_then(|()| check_earlier_logs(plan, &responses)),
+            Task::Check => {
+                check_owners(&responses)?;
+                check_earlier_logs(plan, &responses)?;
+                store_samples(plan, &responses)
+            }
             Task::Join => self.format_replacements(&responses),
             Task::Prepare => {
                 check_digests(&responses).and_then(|()| store_offsets(&files::offsets(plan), &responses))
@@ -235,6 +239,15 @@ fn check_digests(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
             .map(|(id, digest)| format!("node {id}: {digest}"))
             .join(", ")
     );
+    Ok(())
+}
+
+fn store_samples(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    for (node, response) in responses {
+        if let Some(samples) = &response.samples {
+            atomic_file::replace(&files::samples(plan, node), samples.as_bytes())?;
+        }
+    }
     Ok(())
 }
 

@@ -5,13 +5,16 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_log_dir::SegmentSamples;
 use kraft_bridge_metadata::release::Release;
 
 use super::Outcome;
 use super::source::SourceArgs;
 use crate::Source;
 use crate::output::Output;
-use crate::workflows::prepare_broker::{PrepareMode, check_offsets, prepare_broker, undo_prepare};
+use crate::workflows::prepare_broker::{
+    FormatCheck, PrepareMode, check_offsets, prepare_broker, undo_prepare,
+};
 
 /// Prepare a broker's log directories for KRaft mode.
 ///
@@ -72,7 +75,16 @@ impl PrepareBroker {
             (_, _, true) => PrepareMode::Online,
             _ => PrepareMode::Preview,
         };
-        let output = prepare_broker(&self.config, &source, self.release_version, &self.accept, mode)?;
+        let mut samples = SegmentSamples::default();
+        let formats = FormatCheck::Sampled(&mut samples);
+        let output = prepare_broker(
+            &self.config,
+            &source,
+            self.release_version,
+            &self.accept,
+            mode,
+            formats,
+        )?;
         out.print(&output)?;
         Ok(Outcome::from_success(
             !output.plan.is_blocked() && !output.failed_check,

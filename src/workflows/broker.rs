@@ -2,7 +2,7 @@
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
-use kraft_bridge_log_dir::{BrokerNode, LogDir, lock, probe_locks};
+use kraft_bridge_log_dir::{BrokerNode, LogDir, lock, probe_locks, scan_all};
 
 /// Returns the id and the roles of a broker.
 pub(crate) fn broker_node(config: &KafkaConfig) -> BrokerNode {
@@ -25,6 +25,6 @@ pub(crate) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Resu
         probe_locks(directories)?;
         Vec::new()
     };
-    directories.iter_mut().try_for_each(LogDir::scan)?;
+    scan_all(directories)?;
     Ok(locks)
 }

@@ -16,7 +16,7 @@ use crate::output::Diagnostic;
 #[serde(rename_all = "camelCase")]
 pub(crate) struct RecordOffsetsOutput {
     broker_id: NodeId,
-    pub(crate) file: PathBuf,
+    file: PathBuf,
     replicas: usize,
     groups: usize,
 }

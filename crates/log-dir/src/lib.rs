@@ -38,10 +38,12 @@ pub mod old_formats;
 pub mod ownership;
 mod plan;
 mod producers;
+mod readers;
 mod recording;
 mod records;
 mod replica_name;
 pub mod revert;
+mod samples;
 mod scan;
 mod segments;
 mod step;
@@ -68,9 +70,10 @@ pub use plan::{DirectoryPlan, PreparePlan, ran_in_kraft_mode};
 pub use recording::require_zookeeper_mode;
 pub use records::RecordError;
 pub use replica_name::{ReplicaKind, ReplicaName};
+pub use samples::SegmentSamples;
 pub use scan::{
     HIGH_WATERMARKS, JournalState, LogDir, MetadataPartition, ReplicaDir, ScanError, lock, log_dir_paths,
-    log_dirs, probe_locks,
+    log_dirs, probe_locks, scan_all,
 };
 pub use segments::Segments;
 pub use step::{FileChange, FileContent, FileStep};

@@ -10,24 +10,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{self, BufReader, Read};
+use std::io::BufReader;
 use std::path::Path;
-use std::time::UNIX_EPOCH;
 
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
-use kraft_bridge_protocol::batch::{HEADER_LENGTH, Header};
-use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
+use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::coordinator::read_transactions;
 use super::groups::GroupReplay;
 use super::plan::topic_id;
+use super::readers::read_all;
 use super::records::{self, RecordError};
 use super::replica_name::ReplicaKind;
-use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, file_names, leader_epochs, read};
+use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, leader_epochs, read};
 use super::segments::SegmentFile;
-use super::{BrokerDirError, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
+use super::{BrokerDirError, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets, SegmentSamples};
 
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 
@@ -39,18 +38,24 @@ type Checkpoint = BTreeMap<(String, PartitionId), Offset>;
 /// # Errors
 ///
 /// [`BrokerDirError`] names the file that cannot be read or decoded.
-pub(crate) fn replica_offsets(directory: &LogDir) -> Result<Vec<ReplicaOffsets>, BrokerDirError> {
+pub(crate) fn replica_offsets(
+    directory: &LogDir,
+    samples: &SegmentSamples,
+) -> Result<Vec<ReplicaOffsets>, BrokerDirError> {
     let log_starts = checkpoint(&directory.path.join(LOG_START_OFFSETS))?;
     let high_watermarks = checkpoint(&directory.path.join(HIGH_WATERMARKS))?;
     let replicas = directory.replicas.iter();
-    replicas
-        .filter(|replica| replica.name.kind == ReplicaKind::Current)
-        .map(|replica| {
-            let key = (replica.name.topic.clone(), replica.name.partition);
-            let checkpointed = [&log_starts, &high_watermarks].map(|offsets| offsets.get(&key).copied());
-            offsets(&directory.path.join(&replica.directory), replica, checkpointed)
-        })
-        .collect()
+    let current = Vec::from_iter(replicas.filter(|replica| replica.name.kind == ReplicaKind::Current));
+    read_all(current, |replica| {
+        let key = (replica.name.topic.clone(), replica.name.partition);
+        let checkpointed = [&log_starts, &high_watermarks].map(|offsets| offsets.get(&key).copied());
+        offsets(
+            &directory.path.join(&replica.directory),
+            replica,
+            checkpointed,
+            samples,
+        )
+    })
 }
 
 /// Returns the exclusive end of the records up to `epoch` in the replica directory `name`; 0 if it does not
@@ -72,14 +77,15 @@ fn offsets(
     path: &Path,
     replica: &ReplicaDir,
     [log_start, high_watermark]: [Option<Offset>; 2],
+    samples: &SegmentSamples,
 ) -> Result<ReplicaOffsets, BrokerDirError> {
-    let files = SegmentFile::list(path, &file_names(path)?);
+    let files = &replica.segments.files;
     let local_start = files.first().map_or(Offset(0), |first| first.base_offset);
     let log_end_offset = replica.segments.end_offset.unwrap_or(local_start);
     let log_start_offset = log_start.unwrap_or(local_start).min(log_end_offset);
     // With tiered storage, the oldest records are not on this disk.
     let first = files.first().filter(|_| log_start_offset >= local_start);
-    let oldest = first.map(|first| oldest_timestamp(&first.path).map_err(FileError::at(&first.path, "read")));
+    let oldest = first.map(|first| samples.get(&first.path)).transpose()?;
     Ok(ReplicaOffsets {
         topic: replica.name.topic.clone(),
         partition: replica.name.partition,
@@ -91,9 +97,9 @@ fn offsets(
         high_watermark: high_watermark.unwrap_or_default().max(log_start_offset),
         log_end_offset,
         leader_epoch: replica.last_leader_epoch,
-        oldest_timestamp: oldest.transpose()?.flatten(),
+        oldest_timestamp: oldest.and_then(|(sample, _)| sample.time),
         groups: match replica.name.topic.as_str() {
-            OFFSETS_TOPIC => group_offsets(&files)?,
+            OFFSETS_TOPIC => group_offsets(files)?,
             _ => BTreeMap::new(),
         },
         pending_markers: match replica.name.topic.as_str() {
@@ -114,20 +120,6 @@ fn checkpoint(path: &Path) -> Result<Checkpoint, BrokerDirError> {
         })
     });
     entries.collect()
-}
-
-/// Returns the timestamp of a segment's first batch. Without one, retention uses the modification time of the
-/// file.
-fn oldest_timestamp(segment: &Path) -> io::Result<Option<Timestamp>> {
-    let file = File::open(segment)?;
-    let mut prefix = Vec::new();
-    (&file).take(HEADER_LENGTH as u64).read_to_end(&mut prefix)?;
-    let Some(header) = Header::decode(&prefix) else {
-        return Ok(None);
-    };
-    let modified = file.metadata()?.modified()?.duration_since(UNIX_EPOCH).ok();
-    let modified = modified.and_then(|time| time.as_millis().try_into().ok());
-    Ok(header.timestamp.or(modified.map(Timestamp)))
 }
 
 fn group_offsets(files: &[SegmentFile]) -> Result<BTreeMap<String, GroupOffsets>, BrokerDirError> {

@@ -31,8 +31,8 @@ type OpenTransactions = BTreeMap<ProducerId, Offset>;
 /// [`FileError`] if a snapshot or a segment cannot be read.
 pub(super) fn open_transactions(directory: &Path) -> Result<OpenTransactions, FileError> {
     let names = file_names(directory)?;
-    let files = SegmentFile::list(directory, &names);
-    let segments = Segments::scan(&files)?;
+    let segments = Segments::scan(SegmentFile::list(directory, &names))?;
+    let files = &segments.files;
     let (Some(log_end), Some(Format::V2)) = (segments.end_offset, segments.last_format) else {
         return Ok(OpenTransactions::new());
     };

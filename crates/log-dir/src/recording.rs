@@ -11,7 +11,8 @@ use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::offsets::replica_offsets;
-use super::{BrokerDirError, BrokerOffsets, LogDir, OFFSETS_VERSION};
+use super::readers::read_all;
+use super::{BrokerDirError, BrokerOffsets, LogDir, OFFSETS_VERSION, SegmentSamples};
 
 impl BrokerOffsets {
     /// Reads the log directories of the broker with the configuration file `config`.
@@ -31,17 +32,35 @@ impl BrokerOffsets {
             .collect::<Result<Vec<_>, _>>()
             .map_err(|error| BrokerDirError::Configured(config.to_owned(), Box::new(error)))?;
         let (broker_id, cluster_id) = identity(&directories, &properties)?;
-        let mut offsets = BrokerOffsets {
+        BrokerOffsets::read(
+            broker_id,
+            cluster_id,
+            time,
+            &directories,
+            &SegmentSamples::default(),
+        )
+    }
+
+    /// Reads the offsets in the scanned directories of a stopped broker.
+    ///
+    /// # Errors
+    ///
+    /// [`BrokerDirError`] names the file that cannot be read or decoded.
+    pub fn read(
+        broker_id: NodeId,
+        cluster_id: Option<String>,
+        time: Timestamp,
+        directories: &[LogDir],
+        samples: &SegmentSamples,
+    ) -> Result<BrokerOffsets, BrokerDirError> {
+        let replicas = read_all(directories, |directory| replica_offsets(directory, samples))?;
+        Ok(BrokerOffsets {
             version: OFFSETS_VERSION,
             cluster_id,
             broker_id,
             time: rfc3339(time),
-            replicas: Vec::new(),
-        };
-        for directory in &directories {
-            offsets.replicas.extend(replica_offsets(directory)?);
-        }
-        Ok(offsets)
+            replicas: replicas.into_iter().flatten().collect(),
+        })
     }
 }
 

@@ -12,15 +12,14 @@ use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA, parse_snapshot,
 };
-use rayon::prelude::*;
 use serde::Deserialize;
 
-use super::commits::expiring_groups;
+use super::ListedVoters;
 use super::journal::{FILE_NAME as JOURNAL, Journal, JournalError};
+use super::readers::read_all;
 use super::replica_name::{ReplicaKind, ReplicaName};
 use super::segments::{SegmentFile, Segments};
 use super::step::FileChange;
-use super::{ListedVoters, OFFSETS_TOPIC};
 
 /// The clean shutdown marker file.
 pub(crate) const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
@@ -76,7 +75,7 @@ pub struct ReplicaDir {
     /// Summary of its segments; the default for a deleted replica.
     pub segments: Segments,
     /// Groups whose committed offsets expire at a fixed time, with the earliest one. Empty except in
-    /// `__consumer_offsets`.
+    /// `__consumer_offsets`, and until [`crate::SegmentSamples::inspect`].
     pub expiring_groups: BTreeMap<String, Timestamp>,
 }
 
@@ -197,8 +196,17 @@ pub fn probe_locks(directories: &mut [LogDir]) -> Result<(), FileError> {
     Ok(())
 }
 
+/// Scans the directories concurrently, because each is usually on its own disk.
+///
+/// # Errors
+///
+/// [`ScanError`] if a relevant file cannot be read.
+pub fn scan_all(directories: &mut [LogDir]) -> Result<(), ScanError> {
+    read_all(directories, LogDir::scan).map(drop)
+}
+
 impl LogDir {
-    /// Reads the contents of the directory.
+    /// Reads the contents of the directory, and the end of each log.
     ///
     /// # Errors
     ///
@@ -220,12 +228,7 @@ impl LogDir {
                 self.other_directories.push(name);
             }
         }
-        let replicas = replicas
-            .into_par_iter()
-            .map(|(directory, name)| self.read_replica(directory, name));
-        // Collecting in two steps makes the error that of the first replica, whichever thread fails first.
-        let replicas: Vec<_> = replicas.collect();
-        self.replicas = replicas.into_iter().collect::<Result<_, _>>()?;
+        self.replicas = read_all(replicas, |(directory, name)| self.read_replica(directory, name))?;
         Ok(())
     }
 
@@ -277,11 +280,8 @@ impl LogDir {
             metadata: read(&path.join(PARTITION_METADATA))?,
             has_leader_epochs,
             last_leader_epoch: leader_epochs.as_deref().and_then(last_leader_epoch),
-            segments: Segments::scan(&files)?,
-            expiring_groups: match name.topic.as_str() {
-                OFFSETS_TOPIC => expiring_groups(&files)?,
-                _ => BTreeMap::new(),
-            },
+            segments: Segments::scan(files)?,
+            expiring_groups: BTreeMap::new(),
             directory,
             name,
         })

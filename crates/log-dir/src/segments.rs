@@ -1,21 +1,20 @@
-//! Message formats and the log end offset of a replica, read from a sample of its batch headers.
+//! The segments of a replica and the end of its log.
 //!
-//! The cost depends on the number of segments, not on their size: the sample is the start of each segment and
-//! the last batch of the log, which the offset index locates. A running broker may append to or delete a
-//! segment at any time.
+//! The cost depends on neither the number nor the size of the segments: only the last batch is read, which the
+//! offset index locates. A running broker may append to or delete a segment at any time.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::batch::{Format, HEADER_LENGTH, Header};
 use kraft_bridge_raft::storage::file_names::parse_segment;
+use serde::{Deserialize, Serialize};
 
-/// Batches that start within this many bytes of the start of a segment are sampled.
-const SAMPLE_BYTES: u64 = 64 * 1024;
 /// Size of an offset index entry: a relative offset and a position.
 const INDEX_ENTRY_BYTES: u64 = 8;
 /// Size of a time index entry: a timestamp and a relative offset.
@@ -24,15 +23,17 @@ const TIME_INDEX_ENTRY_BYTES: u64 = 12;
 /// Summary of a replica's segments.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Segments {
+    /// The log files, in offset order.
+    pub(super) files: Vec<SegmentFile>,
     /// Log end offset (exclusive); `None` if there is no segment.
     pub end_offset: Option<Offset>,
     /// True unless every segment is an empty file at offset 0.
     pub was_written: bool,
     /// Format of the last complete batch; `None` if there is none.
     pub last_format: Option<Format>,
-    /// True if a sampled batch is older than v2.
+    /// True if the last batch, or one that [`crate::SegmentSamples::inspect`] has sampled, is older than v2.
     pub has_old_format: bool,
-    /// True if a sampled batch has no timestamp in a time index.
+    /// True if such a batch has no timestamp in a time index.
     pub has_untimed: bool,
     /// True if that applies to the last batch, and the batch is in the active segment.
     pub is_active_untimed: bool,
@@ -41,22 +42,36 @@ pub struct Segments {
 }
 
 /// A segment's log file.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
     pub(super) base_offset: Offset,
     /// True if it has an offset index but no time index. Kafka then creates an empty one instead of
     /// rebuilding it.
-    lacks_time_index: bool,
+    pub(super) lacks_time_index: bool,
+}
+
+/// A hash that changes when a file is written or replaced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Fingerprint(u64);
+
+impl Fingerprint {
+    pub(super) fn new(file: &Metadata) -> Fingerprint {
+        let mut hasher = DefaultHasher::new();
+        // The log cleaner restores the modification time, but no program can set the change time.
+        let times = [file.mtime(), file.mtime_nsec(), file.ctime(), file.ctime_nsec()];
+        (file.dev(), file.ino(), file.len(), times).hash(&mut hasher);
+        Fingerprint(hasher.finish())
+    }
 }
 
 impl Segments {
-    /// Samples the segments, which are in offset order.
+    /// Reads the end of the log. `files` are in offset order.
     ///
     /// # Errors
     ///
     /// [`FileError`] if a file exists and cannot be read.
-    pub(super) fn scan(files: &[SegmentFile]) -> Result<Segments, FileError> {
+    pub(super) fn scan(files: Vec<SegmentFile>) -> Result<Segments, FileError> {
         let mut segments = Segments {
             end_offset: files.last().map(|active| active.base_offset),
             ..Segments::default()
@@ -65,8 +80,11 @@ impl Segments {
             segments
                 .add(file, age == 0)
                 .map_err(FileError::at(&file.path, "read"))?;
+            if segments.last_format.is_some() {
+                break;
+            }
         }
-        Ok(segments)
+        Ok(Segments { files, ..segments })
     }
 
     /// Returns true if the last batch carries no leader epoch.
@@ -83,22 +101,14 @@ impl Segments {
         if is_active {
             self.untrimmed_indexes = segment.untrimmed_indexes()?;
         }
-        let is_untimed = |header: Header| header.timestamp.is_none() || segment.lacks_time_index;
-        let mut sample = Vec::new();
-        walk(&file, 0, SAMPLE_BYTES, |header| sample.push(header))?;
-        if self.last_format.is_none()
-            && let Some(last) = segment.last_header(&file)?
-        {
+        if let Some(last) = segment.last_header(&file)? {
             self.last_format = Some(last.format);
             self.end_offset = self
                 .end_offset
                 .max(Some(Offset(last.last_offset.saturating_add(1))));
-            self.is_active_untimed = is_active && last.format < Format::V2 && is_untimed(last);
-            sample.push(last);
-        }
-        for header in sample.into_iter().filter(|header| header.format < Format::V2) {
-            self.has_old_format = true;
-            self.has_untimed |= is_untimed(header);
+            self.has_old_format = last.format < Format::V2;
+            self.has_untimed = self.has_old_format && (last.timestamp.is_none() || segment.lacks_time_index);
+            self.is_active_untimed = is_active && self.has_untimed;
         }
         Ok(())
     }
@@ -228,6 +238,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::SegmentSamples;
     use crate::testing::batch;
 
     /// Scans files that are given as base offset, extension and content.
@@ -240,7 +251,9 @@ mod tests {
             names.push(name);
         }
         names.sort();
-        Segments::scan(&SegmentFile::list(dir.path(), &names)).unwrap()
+        let mut segments = Segments::scan(SegmentFile::list(dir.path(), &names)).unwrap();
+        SegmentSamples::default().add_formats(&mut segments).unwrap();
+        segments
     }
 
     fn end(segments: &Segments) -> (Option<Format>, Option<Offset>) {
@@ -315,7 +328,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let files = SegmentFile::list(dir.path(), &[format!("{:020}.log", 0)]);
 
-        assert_eq!(Segments::scan(&files).unwrap().last_format, None);
+        assert_eq!(Segments::scan(files).unwrap().last_format, None);
     }
 
     proptest! {

@@ -1,5 +1,8 @@
 //! Test builders for log directories and expected state.
 
+use std::fs;
+use std::path::{Path, PathBuf};
+
 use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_protocol::batch::{BatchBuilder, BatchHeader};
 use kraft_bridge_protocol::{Epoch, LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
@@ -77,6 +80,21 @@ pub(super) fn with_replica(mut directory: LogDir, replica: &str, metadata: Optio
         segments: Default::default(),
         expiring_groups: Default::default(),
     });
+    directory
+}
+
+/// Writes a segment of the replica `audit-0`, and returns its path.
+pub(super) fn write_segment(log_dir: &Path, base_offset: i64, content: &[u8]) -> PathBuf {
+    let path = log_dir.join(format!("audit-0/{base_offset:020}.log"));
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(&path, content).unwrap();
+    path
+}
+
+/// Scans a log directory.
+pub(super) fn scanned(path: &Path) -> LogDir {
+    let mut directory = log_dir(path.to_str().unwrap());
+    directory.scan().unwrap();
     directory
 }
 

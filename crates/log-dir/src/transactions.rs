@@ -1,6 +1,5 @@
 //! Reads the transactions in the log directories of a broker, which may be running.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -8,11 +7,11 @@ use kraft_bridge_files::DirLock;
 use kraft_bridge_network::clock::{pause, wall};
 use kraft_bridge_plan::restart::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC};
 use kraft_bridge_protocol::Timestamp;
-use rayon::prelude::*;
 
 use super::BrokerDirError;
 use super::coordinator::read_transactions;
 use super::producers::open_transactions;
+use super::readers::read_all;
 use super::replica_name::{ReplicaKind, ReplicaName};
 use super::scan::entries;
 
@@ -42,19 +41,18 @@ pub fn read_logs(log_dirs: &[PathBuf], with_producers: bool) -> Result<BrokerLog
 fn read_once(log_dirs: &[PathBuf], with_producers: bool) -> Result<BrokerLogs, BrokerDirError> {
     let active_after = Timestamp(wall().0.saturating_sub(ACTIVE_MS));
     let mut logs = BrokerLogs::default();
+    let mut replicas = Vec::new();
     for directory in log_dirs {
         logs.is_running |= DirLock::is_held(directory)?;
-        let replicas = entries(directory)?
-            .into_par_iter()
-            .filter_map(|(name, is_directory)| {
-                let parsed =
-                    ReplicaName::parse(&name).filter(|it| is_directory && it.kind == ReplicaKind::Current)?;
-                let replica = read_replica(&directory.join(&name), &parsed, active_after, with_producers);
-                Some(replica.map(|replica| (name, replica)))
-            });
-        logs.replicas
-            .extend(replicas.collect::<Result<BTreeMap<_, _>, _>>()?);
+        for (name, is_directory) in entries(directory)? {
+            let parsed =
+                ReplicaName::parse(&name).filter(|it| is_directory && it.kind == ReplicaKind::Current);
+            replicas.extend(parsed.map(|parsed| (directory.join(&name), name, parsed)));
+        }
     }
+    logs.replicas.extend(read_all(replicas, |(path, name, parsed)| {
+        read_replica(&path, &parsed, active_after, with_producers).map(|replica| (name, replica))
+    })?);
     Ok(logs)
 }
 

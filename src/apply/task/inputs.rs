@@ -14,6 +14,8 @@ use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::properties::escape;
 
+use crate::apply::files::samples;
+
 /// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
 const REQUIRED_KEYS: [&str; 5] = [
     ALLOW_EVERYONE,
@@ -43,6 +45,11 @@ pub(super) fn collect(
     let (is_broker, is_online) = (node.broker.is_some(), plan.manifest.method == Method::Online);
     if let Some(path) = capture.filter(|_| is_broker || !is_online) {
         files.insert(plan.capture(), read(path)?);
+    }
+    if task == Task::Prepare {
+        // The task only takes longer without them.
+        let path = samples(plan, node);
+        files.extend(read(&path).ok().map(|content| (path, content)));
     }
     if let Some(path) = plan.existing_zookeeper_jaas() {
         let content = read(&path)?;

@@ -7,6 +7,7 @@
 //!
 //! A request contains every file that its task needs, so the node needs nothing but the binary.
 
+mod broker;
 mod directories;
 mod format;
 mod inputs;
@@ -75,6 +76,8 @@ pub(crate) struct Response {
     pub(crate) log: String,
     /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
     pub(crate) is_owned_by_root: Option<bool>,
+    /// [`Task::Check`] on a broker, offline: the samples of its segments, which [`Task::Prepare`] receives.
+    pub(crate) samples: Option<String>,
     /// [`Task::Check`] and [`Task::Join`]: true if a controller's directory is formatted for it.
     #[serde(default)]
     pub(crate) is_formatted: bool,

@@ -21,8 +21,7 @@ use super::revert::RevertInput;
 use super::{CommandLine, Response, directories, process, start};
 use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::migrate_in_plan;
-use crate::workflows::prepare_broker::{PrepareMode, prepare_broker, undo_prepare};
-use crate::workflows::record_offsets::record_offsets;
+use crate::workflows::prepare_broker::{PrepareMode, undo_prepare};
 use crate::{MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
@@ -59,7 +58,7 @@ impl<'a> Runner<'a> {
             }
             Task::Format => self.format(),
             Task::Join => self.join(may_format),
-            Task::CheckKraft => self.prepare_broker(Stage::Kraft, PrepareMode::Online),
+            Task::CheckKraft => self.check_sampled(Stage::Kraft, PrepareMode::Online),
             Task::Undo => self.undo(),
             Task::ReadSettings => {
                 let settings = self.read_settings(last);
@@ -80,7 +79,7 @@ impl<'a> Runner<'a> {
         self.require_no_blockers(findings)?;
         self.check_controller_port()?;
         if self.node.broker.is_some() {
-            self.prepare_broker(Stage::Final, PrepareMode::Preview)?;
+            self.check_sampled(Stage::Final, PrepareMode::Preview)?;
         } else if directories::is_formatted(&config, &self.plan.manifest.cluster_id)? {
             process::require_stopped(&config, Duration::ZERO)?;
             self.response.is_formatted = true;
@@ -112,7 +111,7 @@ impl<'a> Runner<'a> {
         self.require_no_blockers(on_host(&config))?;
         directories::check_access(&config)?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
-            (Method::Online, true) => self.prepare_broker(Stage::Final, PrepareMode::Online),
+            (Method::Online, true) => self.check_sampled(Stage::Final, PrepareMode::Online),
             // `CheckPrepared` reads the directories just before the start.
             (Method::Offline, true) => self.check_controller_port(),
             (_, false) => Ok(()),
@@ -135,10 +134,7 @@ impl<'a> Runner<'a> {
     fn prepare(&mut self) -> anyhow::Result<()> {
         // The broker comes first, so that its undo journal has the original meta.properties.
         if self.node.broker.is_some() {
-            self.prepare_broker(Stage::Final, PrepareMode::Apply)?;
-            let output = record_offsets(&self.config(Stage::Final), &self.plan.path.join("offsets"))?;
-            self.log(&output);
-            self.response.offsets = Some(read(&output.file)?);
+            self.prepare_and_record()?;
         }
         if self.node.controller.is_some() {
             self.clear_controller(&self.load(Stage::Final)?)?;
@@ -206,25 +202,6 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    pub(super) fn prepare_broker(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
-        let release = (stage == Stage::Final).then_some(self.plan.manifest.release);
-        let accepted = &self.plan.manifest.accepted;
-        let output = prepare_broker(&self.config(stage), &self.source(), release, accepted, mode)?;
-        self.report(output.plan.findings)?;
-        // A broker that was added since has nothing to prepare. Missing replicas are findings.
-        let is_new = output
-            .plan
-            .directories
-            .iter()
-            .all(|directory| directory.replicas == 0);
-        ensure!(
-            !output.failed_check || is_new,
-            "the broker is not prepared, because its directories have changed; do not start it in KRaft mode. \
-             Restore them, or roll back"
-        );
-        Ok(())
-    }
-
     /// Adds the text of a result to the node's log.
     pub(super) fn log(&mut self, output: &impl Display) {
         self.response.log += &output.to_string();
@@ -238,7 +215,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
-    fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
+    pub(super) fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
         let text = FindingsText::for_run(&findings).to_string();
         self.response
             .remedies
@@ -263,7 +240,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Returns the capture in the request.
-    fn source(&self) -> Source {
+    pub(super) fn source(&self) -> Source {
         Source {
             old_config: Some(match self.node.broker {
                 Some(_) => self.config(Stage::Original),

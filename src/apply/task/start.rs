@@ -13,13 +13,15 @@ use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use super::runner::Runner;
 use super::{directories, process};
 use crate::workflows::broker::broker_node;
-use crate::workflows::prepare_broker::PrepareMode;
+use crate::workflows::prepare_broker::{FormatCheck, PrepareMode};
 
 impl Runner<'_> {
     /// Fails unless the broker is prepared. Without a capture, it checks `meta.properties`, which is written last.
     pub(super) fn check_prepared(&mut self) -> anyhow::Result<()> {
         if self.plan.capture().exists() {
-            return self.prepare_broker(Stage::Final, PrepareMode::Check);
+            return self
+                .prepare_broker(Stage::Final, PrepareMode::Check, FormatCheck::Skipped)
+                .map(drop);
         }
         let config = self.load(Stage::Final)?;
         let identities = directories::identities(&config, &self.plan.manifest.cluster_id)?;

@@ -11,7 +11,10 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
 use kraft_bridge_log_dir::old_formats::{self, LOG_CLEANUP_POLICY};
-use kraft_bridge_log_dir::{Disk, ExpectedState, LogDir, PreparePlan, UndoPlan, lock, ownership};
+use kraft_bridge_log_dir::{
+    BrokerOffsets, Disk, ExpectedState, LogDir, PreparePlan, SegmentSamples, UndoPlan, lock, ownership,
+    probe_locks, require_zookeeper_mode,
+};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -20,12 +23,14 @@ use kraft_bridge_migration::translate::ids;
 use kraft_bridge_plan::check;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use serde::Serialize;
 
 use self::phase::Phase;
 pub(crate) use self::restored::check_offsets;
 use super::broker::{broker_node, scan};
 use crate::Source;
+use crate::clock::report_time;
 use crate::workflows::source::CapturedCluster;
 
 /// The purpose of a call of [`prepare_broker`].
@@ -39,6 +44,15 @@ pub(crate) enum PrepareMode {
     Online,
     /// Makes the changes unless there are blockers. No other mode writes.
     Apply,
+}
+
+/// The extent of the search for old message formats.
+#[derive(Debug)]
+pub(crate) enum FormatCheck<'a> {
+    /// None, because the warnings were reported when the stopped broker was prepared.
+    Skipped,
+    /// The start of each segment. The samples that are missing or out of date are read and added.
+    Sampled(&'a mut SegmentSamples),
 }
 
 /// The result of [`prepare_broker`].
@@ -57,6 +71,44 @@ pub(crate) struct PrepareOutput {
     pub(crate) failed_check: bool,
     #[serde(flatten)]
     pub(crate) plan: PreparePlan,
+    /// The directories before any change.
+    #[serde(skip)]
+    scanned: Vec<LogDir>,
+}
+
+impl PrepareOutput {
+    /// Returns the offsets of the broker with the file `config`, after [`PrepareMode::Apply`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker is running or has run in KRaft mode, or if a file cannot be read.
+    pub(crate) fn into_offsets(
+        self,
+        config: &Path,
+        samples: &SegmentSamples,
+    ) -> anyhow::Result<BrokerOffsets> {
+        let mut directories = self.scanned;
+        let mut steps = self
+            .plan
+            .directories
+            .iter()
+            .flat_map(|directory| &directory.steps);
+        if steps.any(|step| step.file != META_PROPERTIES) {
+            (_, directories) = load(config)?;
+            scan(&mut directories, false)?;
+        }
+        directories.iter().try_for_each(require_zookeeper_mode)?;
+        let offsets = BrokerOffsets::read(
+            self.node_id,
+            Some(self.cluster_id),
+            report_time()?,
+            &directories,
+            samples,
+        )?;
+        probe_locks(&mut directories)?;
+        require_stopped(&directories)?;
+        Ok(offsets)
+    }
 }
 
 /// The result of [`undo_prepare`].
@@ -80,6 +132,7 @@ pub(crate) fn prepare_broker(
     release: Option<Release>,
     accepted: &[Acceptance],
     mode: PrepareMode,
+    formats: FormatCheck<'_>,
 ) -> anyhow::Result<PrepareOutput> {
     let (is_apply, is_online) = (mode == PrepareMode::Apply, mode == PrepareMode::Online);
     let (config, mut directories) = load(config)?;
@@ -100,7 +153,13 @@ pub(crate) fn prepare_broker(
     let mut findings = Vec::from_iter(voter::read(&config, &mut directories)?);
     let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
     let policy = config.properties.get(LOG_CLEANUP_POLICY);
-    findings.extend(old_formats::findings(cluster, node.id, policy, &directories));
+    match formats {
+        FormatCheck::Skipped => {}
+        FormatCheck::Sampled(samples) => {
+            samples.inspect(&mut directories)?;
+            findings.extend(old_formats::findings(cluster, node.id, policy, &directories));
+        }
+    }
     let old_id = old.and_then(|old| old.broker_id);
     findings.extend(ownership::findings(&expected, node.id, old_id, &directories));
     // An online migration restarts the brokers on the release that they run, which supports ZooKeeper.
@@ -132,6 +191,7 @@ pub(crate) fn prepare_broker(
         dual_write,
         failed_check,
         plan,
+        scanned: directories,
     })
 }
 
@@ -144,12 +204,7 @@ pub(crate) fn undo_prepare(config: &Path) -> anyhow::Result<UndoOutput> {
     let (config, mut directories) = load(config)?;
     let node = broker_node(&config);
     let _locks = lock(&mut directories)?;
-    if let Some(running) = directories.iter().find(|directory| directory.in_use) {
-        anyhow::bail!(
-            "{}: the directory is locked by a running Kafka process; stop the broker first",
-            running.path.display()
-        );
-    }
+    require_stopped(&directories)?;
     directories.iter_mut().try_for_each(LogDir::scan)?;
     let undo = UndoPlan::new(node, &directories)?;
     undo.apply(&mut Disk)
@@ -158,6 +213,16 @@ pub(crate) fn undo_prepare(config: &Path) -> anyhow::Result<UndoOutput> {
         node_id: node.id,
         undone: undo,
     })
+}
+
+fn require_stopped(directories: &[LogDir]) -> anyhow::Result<()> {
+    if let Some(running) = directories.iter().find(|directory| directory.in_use) {
+        anyhow::bail!(
+            "{}: the directory is locked by a running Kafka process; stop the broker first",
+            running.path.display()
+        );
+    }
+    Ok(())
 }
 
 /// Returns a broker's configuration, and its directories unscanned.

@@ -1,0 +1,73 @@
+//! The tasks that run `prepare-broker`.
+
+use std::mem;
+
+use anyhow::ensure;
+use kraft_bridge_log_dir::SegmentSamples;
+use kraft_bridge_plan::{Method, Stage};
+use kraft_bridge_protocol::text::counted;
+
+use super::runner::Runner;
+use crate::apply::files;
+use crate::workflows::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
+
+impl Runner<'_> {
+    /// Checks a running broker. Before an outage, the response gets the samples of its segments.
+    pub(super) fn check_sampled(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
+        let mut samples = SegmentSamples::default();
+        self.prepare_broker(stage, mode, FormatCheck::Sampled(&mut samples))?;
+        if self.plan.manifest.method == Method::Offline {
+            self.response.samples = Some(serde_json::to_string(&samples)?);
+        }
+        Ok(())
+    }
+
+    /// Prepares a stopped broker, and adds its offsets to the response.
+    pub(super) fn prepare_and_record(&mut self) -> anyhow::Result<()> {
+        // Without valid samples, all segments are read again.
+        let known = files::read_json(&files::samples(self.plan, self.node));
+        let mut samples: SegmentSamples = known.ok().flatten().unwrap_or_default();
+        let output = self.prepare_broker(
+            Stage::Final,
+            PrepareMode::Apply,
+            FormatCheck::Sampled(&mut samples),
+        )?;
+        let offsets = output.into_offsets(&self.config(Stage::Final), &samples)?;
+        let replicas = counted(offsets.replicas.len(), "replica", "replicas");
+        self.log(&format!("recorded the offsets of {replicas}\n"));
+        self.response.offsets = Some(serde_json::to_string_pretty(&offsets)?);
+        Ok(())
+    }
+
+    /// Runs `prepare-broker` with the file of `stage`, and moves its findings to the response.
+    pub(super) fn prepare_broker(
+        &mut self,
+        stage: Stage,
+        mode: PrepareMode,
+        formats: FormatCheck<'_>,
+    ) -> anyhow::Result<PrepareOutput> {
+        let release = (stage == Stage::Final).then_some(self.plan.manifest.release);
+        let accepted = &self.plan.manifest.accepted;
+        let mut output = prepare_broker(
+            &self.config(stage),
+            &self.source(),
+            release,
+            accepted,
+            mode,
+            formats,
+        )?;
+        self.report(mem::take(&mut output.plan.findings))?;
+        // A broker that was added since has nothing to prepare. Missing replicas are findings.
+        let is_new = output
+            .plan
+            .directories
+            .iter()
+            .all(|directory| directory.replicas == 0);
+        ensure!(
+            !output.failed_check || is_new,
+            "the broker is not prepared, because its directories have changed; do not start it in KRaft mode. \
+             Restore them, or roll back"
+        );
+        Ok(output)
+    }
+}
