@@ -5,9 +5,11 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
 
@@ -53,6 +55,15 @@ pub(super) fn read_json<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Opti
     let bytes = if_exists(fs::read(path)).map_err(FileError::at(path, "read"))?;
     let value = bytes.map(|bytes| serde_json::from_slice(&bytes)).transpose();
     value.with_context(|| format!("{} is invalid; restore or delete it", path.display()))
+}
+
+/// Replaces a private JSON file of the plan. An unchanged one is not written, because syncs extend an outage.
+pub(super) fn write_json(path: &Path, value: &impl Serialize) -> anyhow::Result<()> {
+    let content = serde_json::to_vec(value)?;
+    if !fs::read(path).is_ok_and(|old| old == content) {
+        replace_with_mode(path, &content, FILE_MODE)?;
+    }
+    Ok(())
 }
 
 /// Returns the latest parity report.

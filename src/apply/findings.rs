@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_diagnostics::{Finding, Severity};
-use kraft_bridge_files::atomic_file;
 use kraft_bridge_plan::sequencer::Remedy;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
@@ -41,10 +40,7 @@ impl Findings {
     }
 
     pub(super) fn save(&self) -> anyhow::Result<()> {
-        Ok(atomic_file::replace(
-            &self.path,
-            &serde_json::to_vec(&self.by_source)?,
-        )?)
+        files::write_json(&self.path, &self.by_source)
     }
 
     /// Drops the earlier findings of a step that runs again. The first step drops those of an earlier attempt.

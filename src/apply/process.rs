@@ -100,8 +100,10 @@ impl Supervisor {
         let mut waiting = jobs.into_iter().map(|job| self.spawn(job?)).enumerate();
         let mut running = waiting.by_ref().take(concurrency).collect_vec();
         let mut results = BTreeMap::new();
+        let clock = Clock::start();
         while !running.is_empty() {
-            pause(POLL_INTERVAL);
+            // Most jobs of an outage take a few milliseconds.
+            pause((clock.elapsed() / 20).clamp(POLL_INTERVAL / 10, POLL_INTERVAL));
             let ended =
                 running.extract_if(.., |(_, job)| !job.as_mut().is_ok_and(|job| self.is_pending(job)));
             results.extend(ended.map(|(index, job)| (index, job.and_then(|job| self.finish(job)))));

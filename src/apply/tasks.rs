@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{self, FileError};
+use kraft_bridge_files::private::write_transient;
 use kraft_bridge_log_dir::offsets_file;
 use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
@@ -142,7 +143,7 @@ fn write_requests<'a>(
     let exchange = |node: &&'a Node| {
         let request = request(node)?;
         let path = directory.join(format!("request-{}.json", node.id));
-        atomic_file::write_new(&path, &serde_json::to_vec(&request)?)?;
+        write_transient(&path, &serde_json::to_vec(&request)?)?;
         Ok(Exchange {
             node,
             id: request.id,

@@ -3,7 +3,7 @@
 //! A metadata log contains SCRAM credentials, delegation tokens and the passwords of dynamic configs.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
-use std::io;
+use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
@@ -22,6 +22,17 @@ const DIRECTORY_MODE: u32 = 0o700;
 /// [`FileError`].
 pub fn create_file(path: &Path) -> Result<File, FileError> {
     open_file(path, OpenOptions::new().write(true).create_new(true))
+}
+
+/// Creates and writes a file with mode 0600, without a sync. It is for files that are not read after a crash.
+///
+/// # Errors
+///
+/// [`FileError`], also if the path exists.
+pub fn write_transient(path: &Path, content: &[u8]) -> Result<(), FileError> {
+    create_file(path)?
+        .write_all(content)
+        .map_err(FileError::at(path, "write"))
 }
 
 /// Opens a file with `options` that may create it, and sets its mode to 0600. Does not follow a symbolic

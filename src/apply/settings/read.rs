@@ -11,8 +11,6 @@ use std::path::Path;
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_files::atomic_file;
-use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::sequencer::{Launch, Restart};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
@@ -136,7 +134,7 @@ impl Driver<'_> {
         }
         for reading in &readings {
             let path = self.plan.last_settings(reading.launch.node);
-            atomic_file::replace_with_mode(&path, &serde_json::to_vec(reading)?, FILE_MODE)?;
+            files::write_json(&path, reading)?;
             self.read_nodes.insert(reading.launch.node);
         }
         Ok(readings)

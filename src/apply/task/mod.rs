@@ -26,7 +26,7 @@ use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kraft_bridge_diagnostics::Finding;
-use kraft_bridge_files::atomic_file::write_new;
+use kraft_bridge_files::private::write_transient;
 use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::sequencer::{Remedy, Task};
 use kraft_bridge_plan::{Manifest, Node, Plan};
@@ -225,7 +225,7 @@ impl Request {
             );
             let path = directory.join(name);
             fs::create_dir_all(path.parent().unwrap_or(directory))?;
-            write_new(&path, &STANDARD.decode(content)?)?;
+            write_transient(&path, &STANDARD.decode(content)?)?;
         }
         Ok(())
     }
