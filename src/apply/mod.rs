@@ -16,6 +16,7 @@ mod files;
 mod findings;
 mod interrupt;
 mod operations;
+mod parts;
 mod preview;
 mod process;
 mod programs;
@@ -50,6 +51,7 @@ use self::dry_run::DryRun;
 pub(crate) use self::executor::ExecutorOptions;
 use self::executor::{Executor, Service, Verb};
 use self::findings::Findings;
+use self::parts::CaptureParts;
 pub(crate) use self::preview::Preview;
 pub(crate) use self::remedy::parallel_argument;
 use self::revert::{Revert, RevertChanges};
@@ -86,6 +88,7 @@ struct Driver<'a> {
     dry_run: Option<DryRun>,
     /// The nodes whose settings this run has read.
     read_nodes: BTreeSet<NodeId>,
+    capture: CaptureParts,
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
@@ -168,6 +171,7 @@ impl<'a> Driver<'a> {
         let driver = Driver {
             plan,
             read_nodes: BTreeSet::new(),
+            capture: CaptureParts::default(),
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
             executor: Executor::new(plan, &options.executor, options.hook_timeout),

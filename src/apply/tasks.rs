@@ -57,7 +57,11 @@ impl Driver<'_> {
         let plan = self.plan;
         files::recreate(&files::tasks(plan))?;
         let capture = capture_for(plan, task)?;
-        let request = |node: &Node| Request::new(plan, task, node, capture.as_deref());
+        if let Some(path) = &capture {
+            self.capture.load(plan, path, nodes)?;
+        }
+        let parts = capture.and(Some(&self.capture));
+        let request = |node: &Node| Request::new(plan, task, node, parts.map(|parts| parts.get(node)));
         exchange(plan, &self.executor, nodes, &request, &mut self.console)
     }
 

@@ -13,6 +13,7 @@ pub mod acl_store;
 pub mod chroot;
 pub mod data_dir;
 pub mod file;
+pub mod parts;
 pub mod redact;
 mod staleness;
 

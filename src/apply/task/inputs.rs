@@ -30,7 +30,7 @@ pub(super) fn collect(
     plan: &Plan,
     task: Task,
     node: &Node,
-    capture: Option<&Path>,
+    capture: Option<&[u8]>,
 ) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
     let mut files = BTreeMap::new();
     for path in other_configs(plan, task, node) {
@@ -43,8 +43,8 @@ pub(super) fn collect(
         files.insert(path.clone(), read(&path)?);
     }
     let (is_broker, is_online) = (node.broker.is_some(), plan.manifest.method == Method::Online);
-    if let Some(path) = capture.filter(|_| is_broker || !is_online) {
-        files.insert(plan.capture(), read(path)?);
+    if let Some(content) = capture.filter(|_| is_broker || !is_online) {
+        files.insert(plan.capture(), content.to_vec());
     }
     if task == Task::Prepare {
         // The task only takes longer without them.

@@ -123,7 +123,7 @@ impl Request {
         plan: &Plan,
         task: Task,
         node: &Node,
-        capture: Option<&Path>,
+        capture: Option<&[u8]>,
     ) -> anyhow::Result<Request> {
         let mut files = BTreeMap::new();
         for (path, content) in inputs::collect(plan, task, node, capture)? {
