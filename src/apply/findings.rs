@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     fn warning(path: &str, problem: &str) -> Finding {
-        Code::OldFormatCompacted.at(path, problem)
+        Code::OldFormatRetention.at(path, problem)
     }
 
     fn problems(findings: Vec<Finding>) -> Vec<String> {

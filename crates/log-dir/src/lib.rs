@@ -34,6 +34,7 @@ mod groups;
 mod journal;
 mod offsets;
 mod offsets_file;
+mod old_batches;
 pub mod old_formats;
 pub mod ownership;
 mod plan;

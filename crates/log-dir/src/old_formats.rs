@@ -3,10 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
+use super::old_batches::has_old_batch;
+use super::readers::read_all;
 use super::replica_name::ReplicaKind;
 use super::scan::{LogDir, ReplicaDir};
 use super::{OFFSETS_TOPIC, Segments};
@@ -56,6 +59,51 @@ pub fn findings(
     findings
 }
 
+/// Like [`findings`], if Kafka 4 will run before a possible rollback, which does not undo the work of its log cleaner.
+/// `old-format-compacted` is then a blocker, from every batch header of the compacted topics.
+///
+/// # Errors
+///
+/// [`FileError`] if a replica of such a topic cannot be read completely.
+pub fn strict_findings(
+    cluster: &LegacyCluster,
+    node: NodeId,
+    static_policy: Option<&str>,
+    directories: &mut [LogDir],
+) -> Result<Vec<Finding>, FileError> {
+    let paths = Vec::from_iter(directories.iter().map(|directory| directory.path.clone()));
+    let replicas = directories
+        .iter_mut()
+        .flat_map(|directory| &mut directory.replicas);
+    let undecided = replicas.filter(|replica| {
+        let policy = cleanup_policy(cluster, node, &replica.name.topic).or(static_policy);
+        policy.is_some_and(|policy| policy.contains("compact"))
+            && replica.name.kind == ReplicaKind::Current
+            && !replica.segments.has_old_format
+    });
+    read_all(Vec::from_iter(undecided), |replica| {
+        has_old_batch(&paths, &replica.directory).map(|is_found| replica.segments.has_old_format = is_found)
+    })?;
+    let mut findings = findings(cluster, node, static_policy, directories);
+    for finding in findings
+        .iter_mut()
+        .filter(|finding| finding.code == Code::OldFormatCompacted)
+    {
+        finding.severity = Severity::Blocker;
+        finding.impact =
+            "once the log cleaner of Kafka 4 has rewritten them, a new or replaced replica stays empty, \
+                          even after a rollback"
+                .into();
+        finding.fix = format!(
+            "to start Kafka 4 only after the point of no return, run `kraft-bridge plan --refresh PLAN \
+             --upgrade-after-finalize`. In either order: {}",
+            finding.fix
+        )
+        .into();
+    }
+    Ok(findings)
+}
+
 /// Returns the topic's effective `cleanup.policy`, if ZooKeeper determines it.
 fn cleanup_policy<'a>(cluster: &'a LegacyCluster, node: NodeId, topic: &str) -> Option<&'a str> {
     let configs = cluster.topic_configs.get(topic);
@@ -102,7 +150,10 @@ fn warning<'a>(
 ) -> Option<Finding> {
     let partitions: BTreeSet<_> = affected.map(|replica| replica.name.partition).collect();
     let names: Vec<String> = partitions.iter().map(|id| format!("{topic}-{id}")).collect();
-    (!names.is_empty()).then(|| code.at(names.join(", "), problem))
+    (!names.is_empty()).then(|| {
+        code.at(names.join(", "), problem)
+            .with_severity(Severity::Warning)
+    })
 }
 
 #[cfg(test)]
@@ -111,11 +162,10 @@ mod tests {
     use kraft_bridge_protocol::PartitionId;
 
     use super::*;
-    use crate::testing::{BROKER, log_dir, with_replica};
+    use crate::SegmentSamples;
+    use crate::testing::{BROKER, batch, batch_with, log_dir, scanned, with_replica, write_segment};
 
-    /// Returns the codes for a v0 replica, with these policies of the topic, the cluster and the
-    /// configuration file.
-    fn codes(topic: &str, policies: [Option<&str>; 3]) -> Vec<&'static str> {
+    fn cluster(topic: &str, policies: [Option<&str>; 2]) -> LegacyCluster {
         let configs = |key: &str, policy: Option<&str>| -> ConfigMap {
             policy
                 .map(|policy| (key.to_owned(), policy.to_owned()))
@@ -130,17 +180,50 @@ mod tests {
             partitions: [(PartitionId(0), partition)].into_iter().collect(),
             ..Topic::default()
         };
-        let cluster = LegacyCluster {
+        LegacyCluster {
             topics: [(topic.to_owned(), assigned)].into(),
             topic_configs: [(topic.to_owned(), configs("cleanup.policy", policies[0]))].into(),
             broker_configs: [(None, configs(LOG_CLEANUP_POLICY, policies[1]))].into(),
             ..LegacyCluster::default()
-        };
+        }
+    }
+
+    /// Returns the codes for a v0 replica, with these policies of the topic, the cluster and the
+    /// configuration file.
+    fn codes(topic: &str, policies: [Option<&str>; 3]) -> Vec<&'static str> {
+        let cluster = cluster(topic, [policies[0], policies[1]]);
         let mut directory = with_replica(log_dir("/d"), &format!("{topic}-0"), None);
         directory.replicas[0].segments.has_old_format = true;
         directory.replicas[0].segments.is_active_untimed = true;
         let findings = findings(&cluster, BROKER.id, policies[2], &[directory]);
         findings.iter().map(|finding| finding.code.name()).collect()
+    }
+
+    #[test]
+    fn old_batch_beyond_the_sample_blocks_a_compacted_topic() {
+        for (magic, policy, expected) in [(1, "compact", 1), (1, "delete", 0), (2, "compact", 0)] {
+            let dir = tempfile::tempdir().unwrap();
+            let log = [
+                batch_with(2, 0, b"key", &vec![0; 70_000]),
+                batch(magic, 1),
+                batch(2, 2),
+            ];
+            write_segment(dir.path(), 0, &log.concat());
+            let (cluster, mut directories) = (cluster("audit", [Some(policy), None]), [scanned(dir.path())]);
+            SegmentSamples::default().inspect(&mut directories).unwrap();
+            assert_eq!(findings(&cluster, BROKER.id, None, &directories), []);
+
+            let findings = strict_findings(&cluster, BROKER.id, None, &mut directories).unwrap();
+
+            assert_eq!(findings.len(), expected);
+            for finding in findings {
+                assert_eq!(
+                    (finding.code, finding.severity),
+                    (Code::OldFormatCompacted, Severity::Blocker)
+                );
+                assert!(finding.fix.contains("--upgrade-after-finalize"));
+            }
+        }
     }
 
     #[test]

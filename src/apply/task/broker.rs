@@ -4,6 +4,7 @@ use std::mem;
 
 use anyhow::ensure;
 use kraft_bridge_log_dir::SegmentSamples;
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
 
@@ -12,6 +13,18 @@ use crate::apply::files;
 use crate::workflows::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
 
 impl Runner<'_> {
+    /// Checks a running broker that has yet to start in KRaft mode.
+    pub(super) fn check_before_kraft(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
+        let manifest = &self.plan.manifest;
+        if manifest.method == Method::Online
+            && manifest.upgrades_in_dual_write
+            && manifest.release >= Release::V4_0
+        {
+            return self.prepare_broker(stage, mode, FormatCheck::Strict).map(drop);
+        }
+        self.check_sampled(stage, mode)
+    }
+
     /// Checks a running broker. Before an outage, the response gets the samples of its segments.
     pub(super) fn check_sampled(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
         let mut samples = SegmentSamples::default();

@@ -58,7 +58,7 @@ impl<'a> Runner<'a> {
             }
             Task::Format => self.format(),
             Task::Join => self.join(may_format),
-            Task::CheckKraft => self.check_sampled(Stage::Kraft, PrepareMode::Online),
+            Task::CheckKraft => self.check_before_kraft(self.first_kraft_stage(), PrepareMode::Online),
             Task::Undo => self.undo(),
             Task::ReadSettings => {
                 let settings = self.read_settings(last);
@@ -79,7 +79,7 @@ impl<'a> Runner<'a> {
         self.require_no_blockers(findings)?;
         self.check_controller_port()?;
         if self.node.broker.is_some() {
-            self.check_sampled(Stage::Final, PrepareMode::Preview)?;
+            self.check_before_kraft(Stage::Final, PrepareMode::Preview)?;
         } else if directories::is_formatted(&config, &self.plan.manifest.cluster_id)? {
             process::require_stopped(&config, Duration::ZERO)?;
             self.response.is_formatted = true;
@@ -234,6 +234,7 @@ impl<'a> Runner<'a> {
     fn first_kraft_stage(&self) -> Stage {
         match (self.plan.manifest.method, self.node.broker.is_some()) {
             (Method::Offline, _) => Stage::Final,
+            (Method::Online, true) if self.plan.manifest.upgrades_in_dual_write => Stage::Final,
             (Method::Online, true) => Stage::Kraft,
             (Method::Online, false) => Stage::Migration,
         }

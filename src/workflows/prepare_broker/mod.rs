@@ -53,6 +53,8 @@ pub(crate) enum FormatCheck<'a> {
     Skipped,
     /// The start of each segment. The samples that are missing or out of date are read and added.
     Sampled(&'a mut SegmentSamples),
+    /// Also every batch of the compacted topics, where an old format is a blocker.
+    Strict,
 }
 
 /// The result of [`prepare_broker`].
@@ -158,6 +160,15 @@ pub(crate) fn prepare_broker(
         FormatCheck::Sampled(samples) => {
             samples.inspect(&mut directories)?;
             findings.extend(old_formats::findings(cluster, node.id, policy, &directories));
+        }
+        FormatCheck::Strict => {
+            SegmentSamples::default().inspect(&mut directories)?;
+            findings.extend(old_formats::strict_findings(
+                cluster,
+                node.id,
+                policy,
+                &mut directories,
+            )?);
         }
     }
     let old_id = old.and_then(|old| old.broker_id);

@@ -188,17 +188,19 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "pass the files that `kraft-bridge step record-offsets` wrote on all brokers after the last \
             shutdown",
         is_inconclusive: true;
-    OldFormatCompacted = "old-format-compacted", Warning,
+    OldFormatCompacted = "old-format-compacted", Blocker(ByCode),
         summary: "a compacted topic contains batches in message format v0 or v1",
         impact: "Kafka 4 cannot replicate them once its log cleaner has rewritten them: a new or replaced \
             replica stays empty. Kafka 3.9 is not affected",
         fix: "before Kafka 4 starts, set message.format.version to 0.11.0 or later (or migrate to 3.9 \
             first), write the current value of every key again (for __consumer_offsets, commit or delete \
-            every group), and wait until compaction has removed the old batches and this warning is gone. \
+            every group), and wait until compaction has removed the old batches and this finding is gone. \
             Until then, min.compaction.lag.ms=9223372036854775807 on the topic keeps it replicable under \
             Kafka 4, but the topic grows",
-        note: "the check samples the start of each segment and the last batch of each replica, so it can \
-            miss old batches in the middle of a segment";
+        note: "it is a blocker only if the plan starts Kafka 4 during dual write, because a rollback does not repair \
+            the topic. `apply` then reads every batch header of the compacted topics, which can require a longer \
+            --hook-timeout. Otherwise it is a warning from the start of each segment and the last batch of each \
+            replica, which can miss old batches in the middle of a segment";
     OldFormatRetention = "old-format-retention", Warning,
         summary: "the active segment has no indexed timestamps (message format v0, or Kafka 0.10.0)",
         impact: "the first new record sets the age of the whole segment, so one record with an old \
