@@ -5,6 +5,8 @@
 //! cargo bench --bench downtime -- --runs N           another number of runs
 //! cargo bench --bench downtime -- --controllers N    controllers per cluster (default 3)
 //! cargo bench --profile dev --bench downtime         with the debug build of kraft-bridge
+//! cargo bench --profile dev --bench downtime -- --baseline BINARY --candidate BINARY [--runs N]
+//!                                                    compares the steps of two builds; see `steps`
 //! ```
 //!
 //! Downtime is the longest gap between two acknowledgements for a producer that writes 100 records per second
@@ -13,6 +15,9 @@
 //! already migrated copy of their directories.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
+
+mod steps;
+mod timings;
 
 use std::fs;
 use std::num::NonZeroUsize;
@@ -30,18 +35,34 @@ const BROKERS: usize = 3;
 const APPLY: &str = "apply plan --hook ./hook";
 
 fn main() -> anyhow::Result<()> {
-    let (mut runs, mut controllers) = (3, 3);
+    let (mut runs, mut controllers) = (None, 3);
+    let (mut baseline, mut candidate) = (None, None);
     // `cargo bench` passes --bench to every benchmark.
     let mut arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
     while let Some(name) = arguments.next() {
-        let value = arguments.next().unwrap_or_default().parse::<NonZeroUsize>();
+        let text = arguments.next().unwrap_or_default();
+        let path = fs::canonicalize(&text).with_context(|| format!("{name} needs an existing path"));
+        let value = text.parse::<NonZeroUsize>();
         let value = value.with_context(|| format!("{name} needs a positive number"));
         match name.as_str() {
-            "--runs" => runs = value?.get(),
+            "--runs" => runs = Some(value?.get()),
+            "--baseline" => baseline = Some(path?),
+            "--candidate" => candidate = Some(path?),
+            "--evict" => return steps::evict(&path?),
             "--controllers" => controllers = value?.get(),
-            _ => bail!("unknown option {name}; the options are --runs and --controllers"),
+            _ => bail!(
+                "unknown option {name}; the options are --runs, --controllers, --baseline and --candidate"
+            ),
         }
     }
+    match (baseline, candidate) {
+        (Some(baseline), Some(candidate)) => steps::compare([&baseline, &candidate], runs.unwrap_or(1)),
+        (None, None) => compare_with_restart(runs.unwrap_or(3), controllers),
+        _ => bail!("--baseline and --candidate require each other"),
+    }
+}
+
+fn compare_with_restart(runs: usize, controllers: usize) -> anyhow::Result<()> {
     let controllers: Vec<i32> = (3000..).take(controllers).collect();
 
     println!("| run | baseline | `apply` | ratio |\n|---|---|---|---|");
