@@ -176,6 +176,10 @@ impl Situation<'_> {
             && (is_idle || !history.has_begun_to_roll_back())
         {
             written = select(&all, |node| !history.attempt.written.contains(&node));
+            // Their directories are reverted, and only a closed port shows that they do not run.
+            nodes.extend(select(&Group::Controllers.ids(manifest), |node| {
+                is_unrecorded(node) && self.observation.unreachable.contains(&node)
+            }));
         }
         (!nodes.is_empty() || !written.is_empty()).then_some(Event::Suspected { nodes, written })
     }
