@@ -4,7 +4,6 @@ use std::mem;
 
 use anyhow::ensure;
 use kraft_bridge_log_dir::SegmentSamples;
-use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
 
@@ -16,10 +15,7 @@ impl Runner<'_> {
     /// Checks a running broker that has yet to start in KRaft mode.
     pub(super) fn check_before_kraft(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
         let manifest = &self.plan.manifest;
-        if manifest.method == Method::Online
-            && manifest.upgrades_in_dual_write
-            && manifest.release >= Release::V4_0
-        {
+        if manifest.upgrades_in_dual_write && manifest.release.is_at_least_4() {
             return self.prepare_broker(stage, mode, FormatCheck::Strict).map(drop);
         }
         self.check_sampled(stage, mode)

@@ -233,10 +233,8 @@ impl<'a> Runner<'a> {
     /// Returns the first stage in which the node runs in KRaft mode.
     fn first_kraft_stage(&self) -> Stage {
         match (self.plan.manifest.method, self.node.broker.is_some()) {
-            (Method::Offline, _) => Stage::Final,
-            (Method::Online, true) if self.plan.manifest.upgrades_in_dual_write => Stage::Final,
-            (Method::Online, true) => Stage::Kraft,
             (Method::Online, false) => Stage::Migration,
+            _ => self.plan.manifest.kraft_stage(),
         }
     }
 
