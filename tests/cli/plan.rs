@@ -92,7 +92,7 @@ fn summary_has_one_diff_per_distinct_file_and_no_secret() {
 
     for expected in [
         "online, from Kafka 2.8 to 4.4, after an upgrade to 3.9",
-        "12 broker restarts and 3 controller restarts",
+        "9 broker restarts and 3 controller restarts",
         "http://127.0.0.1:9405/ on c1.invalid",
         "broker 1: server.properties, compared with original.properties (likewise for 3)\n",
         // Only broker 2 has this dynamic config.

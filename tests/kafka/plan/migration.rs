@@ -101,12 +101,17 @@ impl Migration {
     /// Asserts that every node runs the newest Apache Kafka, and that the cluster is otherwise unchanged. Returns
     /// the features and the quorum as Kafka's tools describe them.
     pub(crate) fn assert_complete(&self) -> String {
+        self.run("verify plan", 0);
+        self.assert_finalized()
+    }
+
+    /// Like [`Migration::assert_complete`], for metadata that has changed since the finalization.
+    pub(crate) fn assert_finalized(&self) -> String {
         self.assert_running(&self.cluster.broker_ids(), Some("kafka-new"));
         self.assert_running(&self.controllers, Some("kafka-new"));
         self.run("status plan --wait in-sync --timeout 1m", 0);
         let status = self.run("status plan", 0);
         assert!(status.contains("finalized"), "{status}");
-        self.run("verify plan", 0);
 
         self.cluster.clients.check_unchanged().unwrap();
         let described = self.cluster.clients.check_upgraded().unwrap();

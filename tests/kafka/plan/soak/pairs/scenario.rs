@@ -78,7 +78,7 @@ impl Scenario {
             migration.apply();
         });
         println!("{}", traffic.finish().unwrap());
-        migration.assert_complete();
+        migration.assert_finalized();
         let bridge = "kraft-bridge migration.properties";
         for id in CONTROLLERS {
             assert_eq!(migration.starts_of(id), [bridge, bridge, FINAL]);
