@@ -28,6 +28,10 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
         Remedy::MoveController(id) => {
             format!("if controller {id} needs another host, `{refresh} --controller {id}@HOST:PORT`")
         }
+        Remedy::StopLeader(id) => format!(
+            "if the log of broker {id} says that its alter-partition-channel-manager has stopped, it cannot change its \
+             ISRs; shut it down, and the next run starts it again"
+        ),
         Remedy::StartControllers => format!(
             "start each controller as it last ran: in dual write with `kraft-bridge serve --config \
              {path}/nodes/ID/migration.properties`, and after the migration with its server file"

@@ -76,6 +76,8 @@ pub(super) struct Cluster {
     pub(super) is_confirmed: bool,
     /// A node that exits when it is started with this stage.
     pub(super) broken: Option<(NodeId, Stage)>,
+    /// A broker that cannot expand its ISRs while it is in migration mode, in this phase.
+    pub(super) stalled: Option<(NodeId, Phase)>,
     /// The duration of the log recovery at a node's next start.
     pub(super) recovery_ms: BTreeMap<NodeId, i64>,
     /// The nodes whose ports the observer cannot reach.
@@ -126,6 +128,7 @@ impl Cluster {
             has_new_features: false,
             is_confirmed: false,
             broken: None,
+            stalled: None,
             recovery_ms: BTreeMap::new(),
             unreachable: BTreeSet::new(),
             hides_closed_ports: false,
@@ -261,7 +264,13 @@ impl Cluster {
                     self.violation.get_or_insert(Violation::UncleanElection);
                 }
             }
-            if partition.leader.is_some_and(|id| self.is_serving(id)) {
+            let is_stalled = |id| {
+                self.stalled == Some((id, self.phase)) && self.sessions[&id].mode == BrokerMode::Migration
+            };
+            if partition
+                .leader
+                .is_some_and(|id| self.is_serving(id) && !is_stalled(id))
+            {
                 for &id in &partition.replicas {
                     let can_join = self.is_serving(id) && self.processes[&id].catches_up_at <= self.now;
                     if can_join && !partition.isr.contains(&id) {

@@ -1,12 +1,13 @@
 //! The releases that the brokers pass through, and those that a rollback returns to.
 
 use itertools::{Itertools, iproduct};
+use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
 use crate::restart::RestartPoint;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation};
+use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation, Remedy};
 use crate::{Manifest, Method, Program, Stage, Upgrade};
 
 const UPGRADES: [Upgrade; 4] = [
@@ -161,4 +162,35 @@ fn order_can_change_during_dual_write() {
 
     assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
     assert_eq!(stages(&driver), [Stage::Migration, Stage::Kraft, Stage::Final]);
+}
+
+#[test]
+fn leader_that_cannot_expand_its_isr_is_named_and_restarted() {
+    for (goal, phase) in [
+        (Goal::Migrate, Phase::DualWrite),
+        (Goal::RollBack, Phase::RolledBack),
+    ] {
+        let scenario = direct(Upgrade::None);
+        let mut failures = 0;
+        for leader in [1, 2, 3].map(NodeId) {
+            let mut driver = if goal == Goal::Migrate {
+                Driver::new(&scenario, 1)
+            } else {
+                Driver::paused(&scenario)
+            };
+            driver.cluster.stalled = Some((leader, phase));
+            if let Ending::Failed { remedies, .. } = driver.finish(goal) {
+                assert_eq!(remedies, [Remedy::StopLeader(leader)]);
+                driver.cluster.kill(leader);
+                driver.cluster.stalled = None;
+                driver.advance(10_000);
+                assert!(matches!(
+                    driver.finish(goal),
+                    Ending::Migrated { .. } | Ending::RolledBack
+                ));
+                failures += 1;
+            }
+        }
+        assert!(failures > 0);
+    }
 }
