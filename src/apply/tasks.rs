@@ -17,7 +17,7 @@ use super::executor::{Exchange, Executor};
 use super::verification::require_cluster;
 use super::{Driver, files, in_revert, operations};
 use crate::Source;
-use crate::apply::task::{Request, Response};
+use crate::apply::task::{Request, Response, blocker_report};
 
 /// Creates a node's request.
 pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<Request>;
@@ -34,6 +34,7 @@ impl Driver<'_> {
             return in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console);
         }
         let responses = self.send_task(task, &nodes)?;
+        self.confirm_blockers(task, &responses)?;
         match task {
             Task::Check => {
                 check_owners(&responses)?;
@@ -46,6 +47,25 @@ impl Driver<'_> {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Repeats a task with a new capture where it has unconfirmed blockers, and reports those that it finds again.
+    fn confirm_blockers(&mut self, task: Task, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+        let doubtful = responses
+            .iter()
+            .filter(|(_, response)| !response.unconfirmed.is_empty());
+        let (nodes, first): (Vec<_>, Vec<_>) = doubtful
+            .map(|(node, response)| (*node, &response.unconfirmed))
+            .unzip();
+        if nodes.is_empty() {
+            return Ok(());
+        }
+        let mut repeated = self.send_task(task, &nodes)?;
+        for ((_, second), first) in repeated.iter_mut().zip(first) {
+            second.problem =
+                blocker_report(&Vec::from_iter(first.intersection(&second.unconfirmed).cloned()));
+        }
+        require_success(&repeated)
     }
 
     /// Sends a task with the capture that it reads, and returns the responses.

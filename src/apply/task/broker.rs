@@ -3,6 +3,7 @@
 use std::mem;
 
 use anyhow::ensure;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_log_dir::SegmentSamples;
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
@@ -10,6 +11,15 @@ use kraft_bridge_protocol::text::counted;
 use super::runner::Runner;
 use crate::apply::files;
 use crate::workflows::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
+
+/// The blockers that a replica can cause if it has changed since the capture.
+const CHANGED_REPLICAS: [Code; 5] = [
+    Code::DuplicateReplicaDirectory,
+    Code::MalformedPartitionMetadata,
+    Code::OnlyReplicaMissing,
+    Code::ReplicaInSyncMissing,
+    Code::TopicIdDiffers,
+];
 
 impl Runner<'_> {
     /// Checks a running broker that has yet to start in KRaft mode.
@@ -65,6 +75,13 @@ impl Runner<'_> {
             mode,
             formats,
         )?;
+        if matches!(mode, PrepareMode::Preview | PrepareMode::Online) {
+            let may_be_outdated =
+                |it: &mut Finding| it.severity == Severity::Blocker && CHANGED_REPLICAS.contains(&it.code);
+            self.response
+                .unconfirmed
+                .extend(output.plan.findings.extract_if(.., may_be_outdated));
+        }
         self.report(mem::take(&mut output.plan.findings))?;
         // A broker that was added since has nothing to prepare. Missing replicas are findings.
         let is_new = output

@@ -18,7 +18,7 @@ mod settings;
 mod start;
 mod workspace;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
@@ -35,6 +35,7 @@ use serde::{Deserialize, Serialize};
 
 use self::revert::{DirectoryChanges, RevertInput, Stamp};
 use self::runner::Runner;
+pub(crate) use self::runner::blocker_report;
 pub(crate) use self::settings::{CommandLine, ProcessConfig};
 use self::workspace::Workspace;
 use crate::output::error_message;
@@ -99,6 +100,9 @@ pub(crate) struct Response {
     /// The findings that the run shows to the operator. A blocker fails the step.
     #[serde(default)]
     pub(crate) findings: Vec<Finding>,
+    /// The blockers that a topic's creation, deletion or reassignment since a live capture can also cause.
+    #[serde(default)]
+    pub(crate) unconfirmed: BTreeSet<Finding>,
     /// The remedies for the blockers in `problem`.
     #[serde(default)]
     pub(crate) remedies: Vec<Remedy>,

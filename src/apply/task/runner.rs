@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
@@ -216,12 +216,13 @@ impl<'a> Runner<'a> {
 
     /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
     pub(super) fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
-        let text = FindingsText::for_run(&findings).to_string();
         self.response
             .remedies
             .extend(findings.iter().filter_map(Remedy::for_finding));
-        ensure!(count_blockers(&findings) == 0, "blockers were found:\n{text}");
-        self.response.log += &text;
+        if let Some(problem) = blocker_report(&findings) {
+            bail!(problem);
+        }
+        self.log(&FindingsText::for_run(&findings));
         // Preflight reports those that are not the principal of a node.
         findings.retain(|finding| finding.code != Code::SuperUsersAdded);
         self.response
@@ -258,6 +259,12 @@ impl<'a> Runner<'a> {
         let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
         Ok(KafkaConfig::decode(properties)?)
     }
+}
+
+/// Returns the problem of a task with these findings; `None` if there is no blocker.
+pub(crate) fn blocker_report(findings: &[Finding]) -> Option<String> {
+    (count_blockers(findings) > 0)
+        .then(|| format!("blockers were found:\n{}", FindingsText::for_run(findings)))
 }
 
 pub(super) fn read(file: &Path) -> Result<String, FileError> {

@@ -26,9 +26,17 @@ fn changes_during_a_pause_are_detected_before_a_broker_starts() {
         migration.assert_running(&[1], None);
     };
     let confirmed = format!("{APPLY} --yes");
-    script("node-hook", &format!("shift 2\nexec {PROGRAM} \"$@\""));
     script("cannot-start", "[ $1 = stop ] && exec ./hook \"$@\"");
     migration.plan("offline", "");
+    let (replica, away) = (
+        cluster.brokers[0].log_dir.join("orders-0"),
+        cluster.dir.join("away"),
+    );
+    fs::rename(&replica, &away).unwrap();
+    assert!(migration.run(APPLY, 1).contains("only-replica-missing"));
+    // A replica that is missing only once, like that of a topic being created, does not block.
+    let restore = format!("[ $1 != 1 ] || [ ! -e away ] || mv away {}", replica.display());
+    script("node-hook", &format!("{PROGRAM} $3\n{restore}"));
     assert_fails(&format!("{APPLY} --node-hook ./node-hook"), 1, "paused");
 
     let file = cluster.dir.join("plan/nodes/3000/server.properties");
@@ -53,10 +61,6 @@ fn changes_during_a_pause_are_detected_before_a_broker_starts() {
         "apply plan --hook ./cannot-start --timeout 20s --yes",
         1,
         "cannot-start start 1",
-    );
-    let (replica, away) = (
-        cluster.brokers[0].log_dir.join("orders-0"),
-        cluster.dir.join("away"),
     );
     fs::rename(&replica, &away).unwrap();
     assert_fails(
