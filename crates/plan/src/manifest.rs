@@ -203,6 +203,14 @@ impl Manifest {
             .collect()
     }
 
+    /// Returns true if a node starts with the file of `stage` while `kraft.version` is 0. An online migration raises
+    /// it after the brokers' last restart, and the voters in the log then take precedence.
+    pub(crate) fn needs_static_voters(&self, node: NodeId, stage: Stage) -> bool {
+        let is_online_broker =
+            self.method == Method::Online && self.brokers().any(|broker| broker.id == node);
+        !self.has_dynamic_quorum || stage != Stage::Final || is_online_broker
+    }
+
     /// Returns the stages for which a node has a file.
     pub fn stages(&self, node: &Node) -> Vec<Stage> {
         let (is_online, is_broker) = (self.method == Method::Online, node.broker.is_some());

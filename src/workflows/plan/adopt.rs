@@ -91,7 +91,7 @@ pub(super) fn adopt(
     let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas)?;
 
     let mut options = options(request, &quorum, voters, &running)?;
-    options.has_dynamic_quorum |= configured.iter().any(|(id, _)| id.is_none());
+    options.has_dynamic_quorum |= adoption.has_dynamic_quorum();
     let mut origin = origin(request, &quorum, zookeeper);
     let mut generated = adoption.generate(&cluster, &options, &origin)?;
     let for_brokers = match &request.command_config {

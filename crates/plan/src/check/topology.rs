@@ -174,8 +174,7 @@ fn most_common<T: Ord>(items: impl Iterator<Item = T>) -> Option<T> {
 fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<Problem> {
     let voters = manifest.voters();
     let (quorum, addresses) = (&config.quorum, BTreeSet::from_iter(voters.values()));
-    // The voters of an online migration become dynamic only at its end.
-    if !manifest.has_dynamic_quorum || file.stage != Stage::Final {
+    if manifest.needs_static_voters(file.id, file.stage) {
         let expected = voters
             .iter()
             .map(|(id, endpoint)| format!("{id}@{endpoint}"))

@@ -86,6 +86,15 @@ impl<'a> Adoption<'a> {
         entries.collect()
     }
 
+    /// Returns true if the files are for a quorum that is dynamic, or will be at the end of the migration.
+    pub fn has_dynamic_quorum(&self) -> bool {
+        self.files
+            .iter()
+            .map(|file| file.values())
+            .chain([&self.node])
+            .any(|file| file.non_empty(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).is_some())
+    }
+
     /// Returns the client properties for the controller at `endpoint`.
     ///
     /// # Errors

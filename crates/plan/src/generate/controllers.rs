@@ -34,7 +34,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     document.set(NODE_ID, &node.id.to_string());
     set_cluster_id(&mut document, context);
     document.set(LOG_DIRS, &log_dir(context, node));
-    quorum.add_addresses(&mut document, context.options, stage);
+    quorum.add_addresses(&mut document, &context.manifest, node.id, stage);
     let endpoint = &context.options.controllers[&node.id];
     document.set(LISTENERS, &format!("{}://{endpoint}", quorum.listener.name));
     document.set(LISTENER_SECURITY_PROTOCOL_MAP, &quorum.listener.map_entry());

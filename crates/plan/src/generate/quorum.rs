@@ -12,6 +12,7 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{Properties, SaslMechanism, listener_prefix, login_module_option, super_users};
 use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyCluster, ResourceType};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::Secret;
 
 use super::broker::Broker;
@@ -19,7 +20,7 @@ use super::original::controller_listeners;
 use super::{Generator, Options, clients};
 use crate::check::addresses::protocol;
 use crate::document::Document;
-use crate::{Method, Stage};
+use crate::{Manifest, Method, Stage};
 
 /// The start of the name of the generated user.
 pub(super) const USER_PREFIX: &str = "kraft-node-";
@@ -141,15 +142,23 @@ impl Quorum {
     }
 
     /// Sets the listener's name and the controllers' addresses.
-    pub(super) fn add_addresses(&self, document: &mut Document, options: &Options, stage: Stage) {
-        // An online migration starts with `kraft.version` 0, which needs static voters.
-        if options.has_dynamic_quorum && stage == Stage::Final {
+    pub(super) fn add_addresses(
+        &self,
+        document: &mut Document,
+        manifest: &Manifest,
+        node: NodeId,
+        stage: Stage,
+    ) {
+        let controllers = manifest.voters();
+        if manifest.has_dynamic_quorum && stage == Stage::Final {
             document.remove(|key| key == CONTROLLER_QUORUM_VOTERS);
-            let servers = options.controllers.values().join(",");
-            document.set(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, &servers);
-        } else {
-            let mut voters = options
-                .controllers
+            document.set(
+                CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
+                &controllers.values().join(","),
+            );
+        }
+        if manifest.needs_static_voters(node, stage) {
+            let mut voters = controllers
                 .iter()
                 .map(|(id, endpoint)| format!("{id}@{endpoint}"));
             document.set(CONTROLLER_QUORUM_VOTERS, &voters.join(","));

@@ -81,7 +81,7 @@ fn migration_mode(document: &mut Document, context: &Context<'_>, broker: &Broke
 
 fn connect_to_controllers(document: &mut Document, context: &Context<'_>, broker: &Broker, stage: Stage) {
     let quorum = &context.quorum;
-    quorum.add_addresses(document, context.options, stage);
+    quorum.add_addresses(document, &context.manifest, broker.id, stage);
     // The key replaces a default, which maps each protocol's name to itself.
     if document
         .values()

@@ -88,7 +88,7 @@ fn cluster_without_topics_rolls_back_and_migrates() {
         ..HookedOptions::new(KAFKA_3_9, 1)
     };
     let migration = Migration::start("plan-no-topics", options, &[3000]);
-    migration.plan("online", "");
+    migration.plan("online", "--dynamic-quorum");
     migration.run(APPLY, 1);
     migration.run("rollback plan --apply", 0);
 

@@ -235,17 +235,14 @@ fn dynamic_quorum_has_static_voters_until_the_final_stage() {
 
     let generated = setup.generate();
 
-    for (node, before) in [(1, Kraft), (3000, Migration)] {
-        generated.assert(node, before, &["controller.quorum.voters=3000@c1:9093"]);
-        generated.assert(
-            node,
-            Final,
-            &[
-                "controller.quorum.voters",
-                "controller.quorum.bootstrap.servers=c1:9093",
-            ],
-        );
-    }
+    let (voters, servers) = (
+        "controller.quorum.voters=3000@c1:9093",
+        "controller.quorum.bootstrap.servers=c1:9093",
+    );
+    generated.assert(1, Kraft, &[voters]);
+    generated.assert(1, Final, &[voters, servers]);
+    generated.assert(3000, Migration, &[voters]);
+    generated.assert(3000, Final, &["controller.quorum.voters", servers]);
 }
 
 #[test]

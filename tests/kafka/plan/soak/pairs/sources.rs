@@ -52,7 +52,7 @@ pub(super) const SOURCES: [Source; 7] = [
     },
     Source {
         version: "3.6.2",
-        plan_options: "--source-release 3.6.2",
+        plan_options: "--source-release 3.6.2 --dynamic-quorum",
         ..RECENT
     },
     Source {
