@@ -269,7 +269,7 @@ impl<'a> Driver<'a> {
             Check::Programs(programs) => self.check_programs(&programs),
             Check::Settings(restarts) => self.compare_settings(goal, &restarts),
             Check::Started(launches) => self.check_started(&launches),
-            Check::TopicConfigs => operations::check_topic_configs(self.plan, &mut self.console.findings),
+            Check::TopicConfigs { with_batches } => self.check_topic_configs(with_batches),
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
@@ -288,6 +288,16 @@ impl<'a> Driver<'a> {
             }
         };
         self.conclude(result)
+    }
+
+    fn check_topic_configs(&mut self, with_batches: bool) -> anyhow::Result<()> {
+        if with_batches {
+            self.run_task(
+                Task::CheckKraft,
+                self.plan.manifest.brokers().map(|node| node.id).collect(),
+            )?;
+        }
+        operations::check_topic_configs(self.plan, &mut self.console.findings)
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<()> {

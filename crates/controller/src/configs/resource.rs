@@ -17,7 +17,7 @@ use kraft_bridge_protocol::wire::STRING_BYTES_MAX;
 
 use super::effective::MIN_INSYNC_REPLICAS;
 use super::value::VALUE_TOO_LONG;
-use super::zk_compat::check_zk_compatible;
+use super::zk_compat::{check_compaction, check_zk_compatible};
 use super::{check_client_metrics, check_group, check_topic, client_metrics, group, remote_storage, topic};
 use crate::decision::{ApiError, invalid_config, invalid_request};
 use crate::distinct::{DUPLICATE_RESOURCE, distinct};
@@ -140,6 +140,7 @@ fn check_changes(
     changes: &Changes,
 ) -> Result<(), ApiError> {
     check_lengths(changes)?;
+    check_compaction(draft, kind, name, changes)?;
     match kind {
         ConfigResource::Broker | ConfigResource::BrokerLogger => {
             check_min_insync_replicas(draft, name, changes)?;

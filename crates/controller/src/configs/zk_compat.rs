@@ -1,6 +1,10 @@
-//! Broker configs that cannot be set while the migration can still be rolled back.
+//! Configs that cannot be set while the migration can still be rolled back.
+
+use kraft_bridge_metadata::records::ConfigResource;
+use kraft_bridge_metadata::release::MetadataVersion;
 
 use super::broker::is_password;
+use super::known::newest_supported;
 use super::resource::Changes;
 use crate::decision::{ApiError, invalid_config};
 use crate::draft::Draft;
@@ -33,6 +37,39 @@ pub(super) fn check_zk_compatible(draft: &Draft<'_>, changes: &Changes) -> Resul
             _ => continue,
         };
         return Err(invalid_config(format!("{name} {problem}")));
+    }
+    Ok(())
+}
+
+/// Checks that Kafka 4 does not begin to compact an existing topic. Only the compacted topics were searched for old
+/// message formats, which cannot be replicated once its log cleaner has rewritten them.
+pub(super) fn check_compaction(
+    draft: &Draft<'_>,
+    kind: ConfigResource,
+    name: &str,
+    changes: &Changes,
+) -> Result<(), ApiError> {
+    const DEFAULT: &str = "log.cleanup.policy";
+    let key = if kind == ConfigResource::Topic {
+        "cleanup.policy"
+    } else {
+        DEFAULT
+    };
+    let Some(new) = changes.get(key).filter(|_| draft.can_roll_back()) else {
+        return Ok(());
+    };
+    let current = |kind, name, key| draft.image.configs.get(kind, name)?.get::<str>(key);
+    let inherited = current(ConfigResource::Broker, "", DEFAULT).filter(|_| !name.is_empty());
+    let inherited = inherited.or(draft.settings.inherited.get(DEFAULT));
+    let compacts = |policy: Option<&String>| policy.or(inherited).is_some_and(|it| it.contains("compact"));
+    if compacts(new.as_ref())
+        && !compacts(current(kind, name, key))
+        && newest_supported(draft.image) >= MetadataVersion::KAFKA_4
+    {
+        return Err(invalid_config(format!(
+            "{key} cannot enable compaction until the migration from ZooKeeper is finalized, because a rollback would \
+             not undo what Kafka 4 does to old message formats; new topics can be compacted"
+        )));
     }
     Ok(())
 }

@@ -515,3 +515,28 @@ fn elr_requires_a_cluster_wide_min_isr() {
     assert_eq!(fixture.configure(broker("", DELETE)), ErrorCode::InvalidConfig);
     assert_eq!(fixture.configure(broker("", SET)), ErrorCode::None);
 }
+
+#[test]
+fn compaction_is_not_enabled_while_kafka_4_can_be_rolled_back() {
+    let mut fixture = ControllerFixture::pre_migration(&[1]);
+    fixture.copy(zk_topic("late", &[1], &[1], Some(1))).unwrap();
+    fixture.create(topic("early", &[&[1]]));
+    let policy = |name, value| change(TOPIC, name, "cleanup.policy", SET, Some(value));
+    assert_eq!(fixture.configure(policy("early", "compact")), ErrorCode::None);
+    fixture.fence(1);
+    fixture.join_as(registration(1, 2));
+
+    assert_eq!(
+        fixture.configure(policy("early", "compact,delete")),
+        ErrorCode::None
+    );
+    for resource in [
+        policy("late", "compact"),
+        change(BROKER, "", "log.cleanup.policy", SET, Some("compact")),
+    ] {
+        assert_eq!(fixture.configure(resource), ErrorCode::InvalidConfig);
+    }
+
+    fixture.finalize().unwrap();
+    assert_eq!(fixture.configure(policy("late", "compact")), ErrorCode::None);
+}

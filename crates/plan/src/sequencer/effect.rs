@@ -89,7 +89,10 @@ pub enum Check {
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
     /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.
-    TopicConfigs,
+    TopicConfigs {
+        /// True if topics may have become compacted since their batches were searched.
+        with_batches: bool,
+    },
     /// The plan's files were not edited during a pause, or still pass `preflight`.
     Edits,
     /// Offline: ZooKeeper still has the metadata of the capture.

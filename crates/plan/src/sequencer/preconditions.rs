@@ -15,7 +15,7 @@ use crate::{Method, Stage};
 pub(super) struct Preconditions {
     /// True if the cluster can have been unobserved for a while: between two runs, or during the question.
     pub(super) has_paused: bool,
-    /// True once [`Task::CheckPrepared`] has passed.
+    /// True once [`Task::CheckPrepared`] or [`Task::CheckKraft`] has passed.
     pub(super) has_checked_brokers: bool,
     /// The precondition that was checked since the last action or wait.
     pub(super) recent: Option<Check>,
@@ -55,7 +55,9 @@ impl Situation<'_> {
     pub(super) fn precondition(&self, action: &Action, run: &Preconditions) -> Option<Check> {
         match action {
             Action::Start(_) if matches!(self.history.goal(), Goal::Revert(_)) => Some(Check::RevertConfigs),
-            Action::Start(launches) if self.is_first_upgrade(launches) => Some(Check::TopicConfigs),
+            Action::Start(launches) if self.is_first_upgrade(launches) => Some(Check::TopicConfigs {
+                with_batches: !run.has_checked_brokers,
+            }),
             _ if self.manifest.method == Method::Online || self.history.is_repairing() => None,
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {
                 (run.has_paused && !self.history.is_past_rollback()).then_some(Check::Capture)

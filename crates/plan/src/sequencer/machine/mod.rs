@@ -408,7 +408,9 @@ impl Sequencer {
                 .extend(launches.iter().map(|launch| launch.node)),
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
             Action::Run(Task::Prepare, _) => self.done.has_prepared = true,
-            Action::Run(Task::CheckPrepared, _) => self.preconditions.has_checked_brokers = true,
+            Action::Run(Task::CheckPrepared | Task::CheckKraft, _) => {
+                self.preconditions.has_checked_brokers = true
+            }
             Action::Run(Task::Join, nodes) => self.done.intact.extend(nodes),
             Action::Run(..) | Action::Cluster(_) => {}
         }

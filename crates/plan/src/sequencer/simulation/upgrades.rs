@@ -128,8 +128,10 @@ fn rollback_keeps_a_raised_protocol_version() {
 #[test]
 fn topic_configs_are_checked_before_the_first_start_of_the_target_release() {
     let mut driver = Driver::new(&direct(Upgrade::None), 1);
-    driver.failing_check = Some(Check::TopicConfigs);
-    assert_eq!(driver.fail(Goal::Migrate), ("TopicConfigs".to_owned(), true));
+    for with_batches in [false, true] {
+        driver.failing_check = Some(Check::TopicConfigs { with_batches });
+        assert!(driver.fail(Goal::Migrate).0.starts_with("TopicConfigs"));
+    }
     assert!(
         driver
             .cluster
