@@ -92,6 +92,12 @@ pub(super) fn adopt(
 
     let mut options = options(request, &quorum, voters, &running)?;
     options.has_dynamic_quorum |= adoption.has_dynamic_quorum();
+    let has_upgraded_broker = oldest_release(&quorum).is_some_and(|it| it.line() > Release::V3_9.line());
+    ensure!(
+        request.source_release.is_some() || quorum.phase != Phase::DualWrite || !has_upgraded_broker,
+        "brokers run Kafka 4, so the cluster no longer shows which release a rollback has to start; add \
+         --source-release with the release from before the migration, such as 3.6.2"
+    );
     let mut origin = origin(request, &quorum, zookeeper);
     let mut generated = adoption.generate(&cluster, &options, &origin)?;
     let for_brokers = match &request.command_config {
@@ -107,14 +113,13 @@ pub(super) fn adopt(
         brokers.iter().copied(),
         ClientConfig::decode(&for_brokers),
     )));
-    // Until its restart in migration mode, a broker can be older than the metadata version.
-    let oldest = versions::query(brokers, &cluster, &for_brokers)
-        .into_values()
-        .min();
+    // A broker's release or protocol version can be older than the metadata version.
+    let releases = versions::query(brokers, &cluster, &for_brokers).into_values();
+    let oldest = releases.chain(adoption.migration_protocol()).min();
     if let Some(oldest) =
-        oldest.filter(|oldest| *oldest < origin.protocol && quorum.phase != Phase::DualWrite)
+        oldest.filter(|oldest| *oldest < origin.protocol && request.source_release.is_none())
     {
-        (origin.release, origin.protocol) = (request.source_release.unwrap_or(oldest), oldest);
+        origin.release = oldest;
         generated = adoption.generate(&cluster, &options, &origin)?;
     }
     report_gaps(&mut generated, request, &origin, &running);

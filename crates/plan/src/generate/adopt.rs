@@ -16,7 +16,7 @@ use kraft_bridge_protocol::properties::list_elements;
 
 use super::broker::Broker;
 use super::quorum::{Listener, Quorum, USER_PREFIX};
-use super::releases::Releases;
+use super::releases::{MIGRATION_MIN, Releases, lowest_protocol};
 use super::translate::ZOOKEEPER_ONLY;
 use super::{BrokerFile, GenerateError, Generated, Generator, Options, clients, invalid, original};
 use crate::check::Mode;
@@ -44,7 +44,7 @@ pub struct Origin {
     pub release: KafkaVersion,
     /// False if `release` is an assumption.
     pub is_exact: bool,
-    /// The `inter.broker.protocol.version` in migration mode, unless a broker's file shows it.
+    /// The release of the metadata version during dual write.
     pub protocol: KafkaVersion,
 }
 
@@ -204,16 +204,24 @@ impl<'a> Adoption<'a> {
         Ok(generated)
     }
 
-    fn protocol(&self, origin: &Origin) -> KafkaVersion {
+    /// Returns the `inter.broker.protocol.version` in the files for migration mode, if there are any.
+    pub fn migration_protocol(&self) -> Option<KafkaVersion> {
         let migrating = self
             .files
             .iter()
             .filter(|file| file.resolved.is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));
         let protocols =
             migrating.filter_map(|file| file.resolved.get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
-        protocols
-            .max()
-            .map_or(origin.protocol, KafkaVersion::first_of_line)
+        protocols.max().map(KafkaVersion::first_of_line)
+    }
+
+    /// Returns the protocol version of migration mode, which is below the metadata version for Kafka 3.4 and 3.5.
+    fn protocol(&self, origin: &Origin) -> KafkaVersion {
+        let own = origin.release.first_of_line();
+        let is_usable = own >= lowest_protocol(self.files.iter().map(|file| &file.resolved), origin.release);
+        let is_kept = is_usable && own < MIGRATION_MIN.first_of_line();
+        self.migration_protocol()
+            .unwrap_or(if is_kept { own } else { origin.protocol })
     }
 
     /// Returns the super users that the lost plan has added: its own user, and those that an old file lacks.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
-use kraft_bridge_config::log_dirs;
+use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -202,16 +202,23 @@ fn migration_protocol(
         .values()
         .map(|release| release.protocol.first_of_line())
         .max()?;
-    let has_several_dirs = |broker: &Broker| log_dirs(&broker.resolved).is_ok_and(|dirs| dirs.len() > 1);
-    let lowest = if brokers.iter().any(has_several_dirs) {
+    let lowest = lowest_protocol(brokers.iter().map(|broker| &broker.resolved), oldest);
+    [current, oldest.first_of_line()]
+        .into_iter()
+        .find(|protocol| (lowest.max(current)..=oldest).contains(protocol))
+}
+
+/// Returns the lowest protocol version with which brokers that have these files can enter migration mode.
+pub(super) fn lowest_protocol<'a>(
+    mut files: impl Iterator<Item = &'a Properties>,
+    oldest: KafkaVersion,
+) -> KafkaVersion {
+    if files.any(|file| log_dirs(file).is_ok_and(|dirs| dirs.len() > 1)) {
         KafkaVersion(3, 7, 0)
     } else if oldest >= MIGRATION_MIN {
         MIGRATION_MIN.first_of_line()
     } else {
         // The controllers accept this only from Kafka 3.9, which these brokers are upgraded to.
         KafkaVersion(3, 4, 0)
-    };
-    [current, oldest.first_of_line()]
-        .into_iter()
-        .find(|protocol| (lowest.max(current)..=oldest).contains(protocol))
+    }
 }

@@ -102,7 +102,9 @@ impl Drift<'_> {
             }
             _ if self.has_apache_controller() => Setup::FINAL,
             // A rollback from this stage includes the steps for the earlier one.
-            (_, Phase::DualWrite | Phase::Finalized) => Setup::online_broker(manifest, Stage::Kraft),
+            (_, Phase::DualWrite | Phase::Finalized) => {
+                Setup::online_broker(manifest, manifest.kraft_stage())
+            }
             _ if self.observation.is_running(node.id) => return None,
             _ => Setup::online_broker(manifest, Stage::Migration),
         };

@@ -43,7 +43,7 @@ fn changed_cluster_rolls_back_without_its_plan() {
     brokers::lose_and_unregister(&mut migration);
     brokers::replace_host(&mut migration);
     plans::lose_state(&migration, "rollback");
-    plans::lose_and_adopt(&migration, "");
+    plans::lose_and_adopt(&migration, "--source-release 3.9");
 
     return_to_zookeeper(&migration, "rollback", "");
     assert_no_loss(load);
@@ -59,7 +59,7 @@ fn changed_cluster_migrates_and_reverts_without_its_plan() {
     brokers::lose_with_replicas(&mut migration);
     brokers::restore_old_file(&migration);
     plans::lose_state(&migration, "finalize");
-    plans::lose_and_adopt(&migration, "");
+    plans::lose_and_adopt(&migration, "--source-release 3.9");
     migration.apply();
     migration.assert_complete();
 
