@@ -8,7 +8,7 @@ use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
 use kraft_bridge_files::{DirLock, private};
-use kraft_bridge_log_dir::{LogDir, aside_name, log_dir_paths};
+use kraft_bridge_log_dir::{LogDir, ReplicaKind, ReplicaName, aside_name, log_dir_paths};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{
     ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
@@ -117,7 +117,7 @@ pub(super) fn remove_unused_metadata_log(config: &KafkaConfig, cluster_id: &str)
 pub(super) fn restore_zookeeper_mode(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<()> {
     for (path, identity) in identities(config, cluster_id)? {
         let _lock = lock(&path)?;
-        set_aside_metadata_log(&path)?;
+        set_aside(&path, METADATA_PARTITION)?;
         if identity.version != 0 {
             let restored = MetaProperties {
                 version: 0,
@@ -129,16 +129,30 @@ pub(super) fn restore_zookeeper_mode(config: &KafkaConfig, cluster_id: &str) -> 
     Ok(())
 }
 
-/// Moves the files of the metadata log into `log_dir` itself, where Kafka allows no unknown subdirectory.
-fn set_aside_metadata_log(log_dir: &Path) -> Result<(), FileError> {
-    let log = log_dir.join(METADATA_PARTITION);
-    let names = if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?;
-    for name in names.into_iter().flatten() {
-        let file = format!("rollback/{METADATA_PARTITION}/{name}");
-        let aside = aside_name(&file, |name| log_dir.join(name).exists());
-        atomic_file::rename(&log.join(name), &log_dir.join(aside))?;
+/// Sets aside the `-stray` directories of a stopped broker, with which releases before 3.6 do not start. Kafka 3.9
+/// and 4 leave one for each replica that was deleted or moved while the broker was down.
+pub(super) fn set_aside_strays(config: &KafkaConfig, cluster_id: &str) -> anyhow::Result<()> {
+    for (path, _) in identities(config, cluster_id)? {
+        let _lock = lock(&path)?;
+        for name in list_names(&path).map_err(FileError::at(&path, "list"))? {
+            if ReplicaName::parse(&name).is_some_and(|replica| replica.kind == ReplicaKind::Stray) {
+                set_aside(&path, &name)?;
+            }
+        }
     }
-    if_exists(fs::remove_dir(&log)).map_err(FileError::at(&log, "remove"))?;
+    Ok(())
+}
+
+/// Moves the files of a subdirectory into `log_dir` itself, where Kafka allows no unknown subdirectory.
+fn set_aside(log_dir: &Path, subdirectory: &str) -> Result<(), FileError> {
+    let path = log_dir.join(subdirectory);
+    let names = if_exists(list_names(&path)).map_err(FileError::at(&path, "list"))?;
+    for name in names.into_iter().flatten() {
+        let file = format!("rollback/{subdirectory}/{name}");
+        let aside = aside_name(&file, |name| log_dir.join(name).exists());
+        atomic_file::rename(&path.join(name), &log_dir.join(aside))?;
+    }
+    if_exists(fs::remove_dir(&path)).map_err(FileError::at(&path, "remove"))?;
     sync_directory(log_dir)
 }
 
@@ -232,6 +246,22 @@ mod tests {
         config.log_dirs.push(foreign.path().to_owned());
         assert!(restore_zookeeper_mode(&config, "c").is_err());
         assert!(own.path().join(METADATA_PARTITION).is_dir());
+    }
+
+    #[test]
+    fn only_strays_are_set_aside_with_their_files() {
+        let (directory, config) = formatted(7);
+        let (path, stray) = (directory.path(), format!("orders-0.{}-stray", "a".repeat(32)));
+        for name in ["orders-0", &stray] {
+            fs::create_dir(path.join(name)).unwrap();
+            fs::write(path.join(name).join("0.log"), "").unwrap();
+        }
+        set_aside_strays(&config, "c").unwrap();
+        assert!(path.join("orders-0/0.log").is_file() && !path.join(&stray).exists());
+        assert!(
+            path.join(format!(".kraft-bridge-aside.rollback.{stray}.0.log"))
+                .is_file()
+        );
     }
 
     #[test]

@@ -13,7 +13,7 @@ use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::{Remedy, Task};
-use kraft_bridge_plan::{Method, Node, Plan, Stage};
+use kraft_bridge_plan::{Method, Node, Plan, Stage, Upgrade};
 use kraft_bridge_raft::format::FormatError;
 
 use super::inputs::voter_configs;
@@ -167,7 +167,11 @@ impl<'a> Runner<'a> {
         let config = self.load(self.first_kraft_stage())?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
             (Method::Online, true) => {
-                directories::restore_zookeeper_mode(&config, &self.plan.manifest.cluster_id)?
+                let manifest = &self.plan.manifest;
+                directories::restore_zookeeper_mode(&config, &manifest.cluster_id)?;
+                if matches!(manifest.upgrade, Upgrade::Reversible | Upgrade::Permanent) {
+                    directories::set_aside_strays(&config, &manifest.cluster_id)?;
+                }
             }
             (Method::Offline, true)
                 if log_dir_paths(&config)
