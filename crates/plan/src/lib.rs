@@ -28,7 +28,6 @@ pub mod sequencer;
 pub use alerts::alert_rules;
 pub use cost::{Cost, batch_list};
 pub use directory::{Plan, PlanError, quoted};
-pub use generate::TESTED_PAIRS;
 pub use manifest::{Form, Manifest, Method, Node, Program, Stage, Upgrade};
 pub use replaced::Replaced;
 pub use revert_target::RevertTargetError;

@@ -5,7 +5,7 @@
 //! cargo bench --bench downtime -- --runs N           another number of runs
 //! cargo bench --bench downtime -- --controllers N    controllers per cluster (default 3)
 //! cargo bench --profile dev --bench downtime         with the debug build of kraft-bridge
-//! cargo bench --profile dev --bench downtime -- --baseline BINARY --candidate BINARY [--runs N]
+//! cargo bench --profile dev --bench downtime -- --baseline BINARY --binary BINARY [--runs N]
 //!                                                    compares the steps of two builds; see `steps`
 //! ```
 //!
@@ -47,18 +47,18 @@ fn main() -> anyhow::Result<()> {
         match name.as_str() {
             "--runs" => runs = Some(value?.get()),
             "--baseline" => baseline = Some(path?),
-            "--candidate" => candidate = Some(path?),
+            "--binary" => candidate = Some(path?),
             "--evict" => return steps::evict(&path?),
             "--controllers" => controllers = value?.get(),
-            _ => bail!(
-                "unknown option {name}; the options are --runs, --controllers, --baseline and --candidate"
-            ),
+            _ => {
+                bail!("unknown option {name}; the options are --runs, --controllers, --baseline and --binary")
+            }
         }
     }
     match (baseline, candidate) {
         (Some(baseline), Some(candidate)) => steps::compare([&baseline, &candidate], runs.unwrap_or(1)),
         (None, None) => compare_with_restart(runs.unwrap_or(3), controllers),
-        _ => bail!("--baseline and --candidate require each other"),
+        _ => bail!("--baseline and --binary require each other"),
     }
 }
 

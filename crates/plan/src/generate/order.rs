@@ -41,6 +41,9 @@ pub enum Order {
 impl Generator<'_> {
     /// Chooses the order; `None` for an offline migration.
     pub(super) fn order(&self, options: &Options, releases: &Releases) -> Option<Order> {
+        if options.method == Method::Offline {
+            return None;
+        }
         let target = options.release;
         let sources = Vec::from_iter(releases.brokers.values().map(|release| release.earliest.line()));
         let (migrating, rolled_back) = match releases.upgrade {
@@ -53,7 +56,6 @@ impl Generator<'_> {
             .chain(&migrating)
             .find(|line| !TESTED_PAIRS.contains(&(**line, target)));
         Some(match untested {
-            _ if options.method == Method::Offline => return None,
             _ if migrating.iter().all(|line| *line == target.line()) => Order::SameRelease,
             _ if options.upgrades_after_finalize => Order::AfterFinalize("that order was chosen".to_owned()),
             Some((major, minor)) => Order::AfterFinalize(format!(

@@ -83,8 +83,9 @@ impl Drift<'_> {
             program: Program::KafkaBridge,
             stage,
         };
-        let seen = self.is_upgraded(broker, Setup::ORIGINAL, upgraded);
-        let seen = seen.map(|is_upgraded| if is_upgraded { upgraded } else { Setup::ORIGINAL });
+        let seen = self
+            .is_upgraded(broker, Setup::ORIGINAL, upgraded)
+            .map(|is_upgraded| if is_upgraded { upgraded } else { Setup::ORIGINAL });
         let recorded = recorded.filter(|setup| seen.is_none_or(|seen| seen.program == setup.program));
         recorded.or(seen).unwrap_or(Setup::ORIGINAL)
     }

@@ -2,7 +2,7 @@
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_metadata::version::release_line;
-use kraft_bridge_plan::TESTED_PAIRS;
+use kraft_bridge_plan::generate::TESTED_PAIRS;
 
 /// A cluster before its migration. A start is a program and a file, as in the hook's history.
 pub(super) struct Source {
