@@ -22,7 +22,7 @@ const METADATA_VERSION: i16 = MetadataVersion::LAST_WITH_ZOOKEEPER.0;
 /// Starts `count` brokers, registers them with the controllers at these ports, and unfences them.
 pub(crate) fn start(controllers: &[u16], cluster_id: &str, count: i32) -> anyhow::Result<Vec<NodeId>> {
     let ports: Vec<u16> = (0..count).map(|_| listen()).collect::<anyhow::Result<_>>()?;
-    register_all(controllers, cluster_id, &ports)
+    register_all(controllers, cluster_id, &ports, |_| None)
 }
 
 /// Registers the brokers at `ports` with the controllers, with ids from 0, and unfences them.
@@ -30,10 +30,12 @@ pub(crate) fn register_all(
     controllers: &[u16],
     cluster_id: &str,
     ports: &[u16],
+    rack: fn(NodeId) -> Option<String>,
 ) -> anyhow::Result<Vec<NodeId>> {
     let registered = (0..).map(NodeId).zip(ports).map(|(id, port)| {
         let mut broker = BrokerRegistrationRequest {
             is_migrating_zk_broker: true,
+            rack: rack(id),
             features: vec![SupportedFeature::new(
                 "metadata.version",
                 METADATA_VERSION,

@@ -61,20 +61,23 @@ fn measure(broker_count: u32, partitions: u32, options: &Options) -> anyhow::Res
     let in_zookeeper = repeat(ROWS[1], &|_| observe(dir, "zookeeper", partitions, options))?;
 
     let controllers = Controllers::start_at(Program::KraftBridge(KRAFT_BRIDGE), voters, dir, &ensemble)?;
-    brokers::register_all(&controllers.ports, &ensemble.cluster_id, &ports)?;
+    brokers::register_all(&controllers.ports, &ensemble.cluster_id, &ports, |id| {
+        Some(rack(id.0.unsigned_abs()))
+    })?;
     ensemble.wait_for_dual_write()?;
     controllers.wait_for_parity()?;
     let in_log = repeat(ROWS[2], &|_| observe(dir, "dual-write", partitions, options))?;
     Ok([planned, in_zookeeper, in_log])
 }
 
+fn rack(broker: u32) -> String {
+    format!("rack-{}", broker % 3)
+}
+
 /// Starts a simulated broker with a file and a znode. Returns its port.
 fn add_broker(id: u32, dir: &Path, ensemble: &Ensemble) -> anyhow::Result<u16> {
     let port = brokers::listen()?;
-    let (listener, rack) = (
-        format!("PLAINTEXT://127.0.0.1:{port}"),
-        format!("rack-{}", id % 3),
-    );
+    let (listener, rack) = (format!("PLAINTEXT://127.0.0.1:{port}"), rack(id));
     Properties::new()
         .with("broker.id", id)
         .with("broker.rack", &rack)
