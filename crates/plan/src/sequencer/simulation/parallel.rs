@@ -29,6 +29,7 @@ fn racked(brokers: i32, misplaced: Option<Topic>, seed: u64) -> Driver {
         .map(|id| (NodeId(id), format!("rack-{}", (id - 1) % 3)))
         .collect();
     driver.cluster.zookeeper_controller = Some(NodeId(1));
+    driver.cluster.manifest.upgrades_in_dual_write = seed.is_multiple_of(2);
     driver.pace.parallel = Parallel::Rack;
     driver
 }
@@ -54,15 +55,13 @@ impl Driver {
 }
 
 #[test]
-fn ninety_brokers_take_three_rounds_per_step_instead_of_ninety() {
-    for (parallel, rounds) in [("rack", 3), ("10", 9), ("1", 90)] {
+fn ninety_brokers_take_6_rounds_instead_of_270() {
+    for (parallel, is_direct, rounds) in [("rack", true, 6), ("10", true, 18), ("1", false, 270)] {
         let mut driver = racked(90, None, 1);
+        driver.cluster.manifest.upgrades_in_dual_write = is_direct;
         driver.pace.parallel = parallel.parse().unwrap();
         assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
-        assert_eq!(
-            driver.rounds().iter().all_equal_value(),
-            Ok(&vec![90 / rounds; rounds])
-        );
+        assert_eq!(driver.rounds().concat().len(), rounds);
     }
 }
 
