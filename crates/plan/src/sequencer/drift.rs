@@ -73,11 +73,12 @@ impl Drift<'_> {
         let manifest = self.manifest;
         let recorded = self.history.launches.get(&node).map(Setup::from);
         let recorded = recorded.filter(|setup| setup.stage.mode() == BrokerMode::Zookeeper);
-        let stage = match (manifest.upgrade, self.history.attempt.furthest) {
-            (Upgrade::None, _) => return recorded.unwrap_or(Setup::ORIGINAL),
-            (Upgrade::Reversible, _) => Stage::Original,
-            (Upgrade::Separate, BrokerMode::Zookeeper) => Stage::Upgrade,
-            (Upgrade::Permanent | Upgrade::Separate, _) => Stage::Rollback,
+        let stage = match manifest.upgrade {
+            Upgrade::None => return recorded.unwrap_or(Setup::ORIGINAL),
+            Upgrade::Reversible => Stage::Original,
+            Upgrade::Permanent => Stage::Rollback,
+            // Its protocol version may still be the old one, so a rollback restarts it.
+            Upgrade::Separate => Stage::Upgrade,
         };
         let upgraded = Setup {
             program: Program::KafkaBridge,

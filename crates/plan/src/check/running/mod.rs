@@ -6,7 +6,7 @@
 mod tests;
 
 use kraft_bridge_config::Properties;
-use kraft_bridge_config::keys::{BROKER_ID, LOG_DIRS, NODE_ID};
+use kraft_bridge_config::keys::{BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, LOG_DIRS, NODE_ID};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
@@ -96,6 +96,7 @@ impl<'a> RunningNode<'a> {
             .map(|planned| self.changes(planned, next, release))
             .unwrap_or_default();
         let mut findings = self.changes(&self.config.properties_for(next), next, release);
+        findings.extend(self.lost_protocol(next, release));
         for finding in &mut findings {
             if [Code::SettingChanged, Code::RetentionReduced].contains(&finding.code)
                 && !known.contains(finding)
@@ -114,6 +115,25 @@ impl<'a> RunningNode<'a> {
             finding.problem = format!("node {}: {}", self.id, finding.problem);
         }
         sorted(findings)
+    }
+
+    /// Reports a return to a release that lacks the broker's protocol version. Only a lost journal leads to that.
+    fn lost_protocol(&self, next: &Properties, release: ReleaseLine) -> Option<Finding> {
+        let (key, running) = (INTER_BROKER_PROTOCOL_VERSION, self.config.properties());
+        let protocol = running
+            .get(key)
+            .filter(|version| release_line(version) > Some(release))?;
+        let problem = format!(
+            "Kafka {}.{} does not support {key}={protocol}",
+            release.0, release.1
+        );
+        Mode::new(&running).uses_zookeeper.then(|| {
+            key_finding(Code::TopologyMismatch, next.path(), key, problem).with_advice(
+                "that release may not load the group offsets that newer ones have written",
+                "keep the running release: run `kraft-bridge plan` with the brokers' current files and a new --output, \
+                 and continue with that plan",
+            )
+        })
     }
 
     /// Reports the settings that the node has started with instead of those in its `file`.

@@ -99,6 +99,7 @@ fn protocol_version_may_only_be_raised() {
         ["2.8", "3.9"].map(|version| format!("{ZOOKEEPER}inter.broker.protocol.version={version}"));
     assert_eq!(problems(&low, &high, (3, 9)), "");
     assert!(problems(&high, &low, (3, 9)).starts_with("Blocker"));
+    assert!(problems(&high, ZOOKEEPER, (2, 8)).contains("Blocker node 1: Kafka 2.8 does not support"));
 }
 
 #[test]

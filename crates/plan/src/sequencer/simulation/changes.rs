@@ -33,7 +33,7 @@ const CHANGES: [Change; 12] = [
 ];
 
 /// Seeds that lose the journal at a point that few others reach.
-const RARE_SEEDS: [u64; 3] = [904, 1811, 2336];
+const RARE_SEEDS: [u64; 4] = [904, 922, 1811, 2336];
 
 fn scenario(method: Method) -> Scenario {
     Scenario {
