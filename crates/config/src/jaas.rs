@@ -70,7 +70,7 @@ impl Section {
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has none of these sections.
 pub(super) fn read_section(path: &Path, names: &[&str]) -> Result<Section, JaasError> {
-    let text = fs::read_to_string(path).map_err(PathError::at(path))?;
+    let text = fs::read_to_string(crate::view::path(path)).map_err(PathError::at(path))?;
     section(&text, names).map_err(|problem| JaasError::Invalid {
         path: path.to_owned(),
         problem,

@@ -2,7 +2,7 @@
 
 /// Returns the value of `-Dname=value` in `KAFKA_OPTS`. As in the JVM, the last occurrence applies.
 pub fn system_property(name: &str) -> Option<String> {
-    let (options, prefix) = (std::env::var("KAFKA_OPTS").ok()?, format!("-D{name}="));
+    let (options, prefix) = (crate::view::variable("KAFKA_OPTS")?, format!("-D{name}="));
     let mut options = options.split_whitespace().rev();
     options.find_map(|option| option.strip_prefix(&prefix).map(str::to_owned))
 }

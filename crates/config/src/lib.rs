@@ -58,6 +58,7 @@ mod providers;
 mod quorum;
 mod sasl;
 mod ssl;
+pub mod view;
 mod zookeeper;
 
 pub use authorizer::{AuthorizerConfig, super_users};

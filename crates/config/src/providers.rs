@@ -11,12 +11,13 @@
 //! Source: KIP-297, KIP-421; `ConfigTransformer` of Kafka 3.9.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
-use std::{env, fs};
 
 use kraft_bridge_protocol::properties;
 
 use crate::keys::CONFIG_PROVIDERS;
+use crate::view;
 
 /// A supported config provider.
 #[derive(Clone, Copy, Debug)]
@@ -77,7 +78,7 @@ fn lookup(variable: &str, providers: &BTreeMap<&str, Provider>) -> Option<String
     match (providers.get(name)?, rest.split_once(':')) {
         (Provider::File, Some((path, key))) => read_property(Path::new(path), key),
         (Provider::Directory, Some((path, file))) => read_text(&Path::new(path).join(file)),
-        (Provider::Environment, None) => env::var(rest).ok(),
+        (Provider::Environment, None) => view::variable(rest),
         _ => None,
     }
 }
@@ -100,7 +101,7 @@ fn read_property(path: &Path, key: &str) -> Option<String> {
 /// Returns `None` if the file cannot be read. A broker's configuration is useful without its secrets, which
 /// may be on another host.
 fn read_text(path: &Path) -> Option<String> {
-    let read = fs::read_to_string(path);
+    let read = fs::read_to_string(view::path(path));
     read.inspect_err(|error| tracing::info!(path = %path.display(), %error, "Failed to read config provider file; leaving its references unresolved"))
         .ok()
 }
@@ -143,7 +144,7 @@ mod tests {
                 format!("${{dir:{base}:secrets}}"),
                 "a.b=höh\\u00e9\nc=2\n".to_owned(),
             ),
-            ("${env:PATH}".to_owned(), env::var("PATH").unwrap()),
+            ("${env:PATH}".to_owned(), std::env::var("PATH").unwrap()),
         ] {
             assert_eq!(resolved(&value), expected, "{value}");
         }

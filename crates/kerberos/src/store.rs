@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use kraft_bridge_config::kerberos::{CredentialSource, KerberosLogin, Keytab, Principal};
+use kraft_bridge_config::view;
 use libgssapi::credential::{Cred, CredUsage};
 use libgssapi::name::Name;
 use libgssapi::oid::{GSS_MECH_KRB5, GSS_NT_KRB5_PRINCIPAL, OidSet};
@@ -60,7 +61,7 @@ pub(crate) fn load(login: &KerberosLogin) -> Result<Principal, String> {
 
 fn read_keytab(path: &Path, name: &str) -> Result<(Principal, Vec<u8>), String> {
     let file = path.display();
-    let bytes = fs::read(path).map_err(|error| format!("cannot read keyTab {file}: {error}"))?;
+    let bytes = fs::read(view::path(path)).map_err(|error| format!("cannot read keyTab {file}: {error}"))?;
     let keytab = Keytab::decode(&bytes).ok_or_else(|| format!("keyTab {file} is not a valid keytab"))?;
     let Some(principal) = keytab
         .principals()
@@ -78,7 +79,8 @@ fn read_keytab(path: &Path, name: &str) -> Result<(Principal, Vec<u8>), String> 
 fn read_ticket_cache(path: &Path, expected: Option<&str>) -> Result<(Principal, Vec<u8>), String> {
     let file = path.display();
     let fix = "run `kinit -c FILE:PATH` and set ticketCache to that path, or use a keytab";
-    let bytes = fs::read(path).map_err(|error| format!("cannot read ticket cache {file}: {error}; {fix}"))?;
+    let bytes = fs::read(view::path(path))
+        .map_err(|error| format!("cannot read ticket cache {file}: {error}; {fix}"))?;
     match (Principal::from_ticket_cache(&bytes), expected) {
         (None, _) => Err(format!("{file} is not a valid ticket cache; {fix}")),
         (Some(owner), Some(expected)) if owner.to_string() != expected => Err(format!(

@@ -255,7 +255,7 @@ fn into_text(material: &KeyMaterial, bytes: Vec<u8>) -> Result<String, KeyMateri
 
 fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
     let path = &material.path;
-    let bytes = std::fs::read(path).map_err(PathError::at(path))?;
+    let bytes = std::fs::read(crate::view::path(path)).map_err(PathError::at(path))?;
     if bytes.starts_with(&JCEKS_MAGIC) {
         let file = path.display();
         return Err(material.unusable(format!(

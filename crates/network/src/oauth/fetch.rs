@@ -6,6 +6,7 @@ use std::io::Read;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_config::oauth::{ClientCredentialsGrant, OAuthEndpoint, OAuthLocation};
+use kraft_bridge_config::view;
 use ureq::http::StatusCode;
 use ureq::{Agent, Timeout};
 
@@ -75,8 +76,8 @@ pub(super) fn fetch(
         .build();
     let tls = match &endpoint.location {
         OAuthLocation::File(path) => {
-            let file =
-                File::open(path).map_err(|error| EndpointError::transient(endpoint, error.to_string()))?;
+            let file = File::open(view::path(path))
+                .map_err(|error| EndpointError::transient(endpoint, error.to_string()))?;
             return read_bounded(endpoint, file);
         }
         OAuthLocation::Http => None,

@@ -16,6 +16,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use kraft_bridge_config::keystore::{KeyMaterial, subject};
+use kraft_bridge_config::view;
 use kraft_bridge_protocol::Timestamp;
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
@@ -212,7 +213,7 @@ impl TlsStores {
     fn digests(&self) -> Vec<FileDigest> {
         let stores = self.identity.iter().chain(&self.trust);
         stores
-            .map(|store| Some(Sha256::digest(fs::read(&store.path).ok()?).into()))
+            .map(|store| Some(Sha256::digest(fs::read(view::path(&store.path)).ok()?).into()))
             .collect()
     }
 
