@@ -13,7 +13,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use kraft_bridge_config::environment::Image;
+use kraft_bridge_config::environment::is_environment_file;
 use kraft_bridge_config::zookeeper_credentials;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::capture::{
@@ -234,7 +234,7 @@ impl Source {
         let is_properties = path
             .extension()
             .is_some_and(|extension| extension == "properties");
-        if is_properties || Image::detect(&std::fs::read(path)?).is_some() {
+        if is_properties || is_environment_file(&std::fs::read(path)?) {
             return Ok(SourceKind::BrokerConfig);
         }
         bail!(

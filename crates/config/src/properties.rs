@@ -11,9 +11,8 @@ use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
-use crate::environment::Image;
 use crate::keys::{CONFIG_PROVIDERS, listener_prefix};
-use crate::{ConfigError, SaslMechanism, providers};
+use crate::{ConfigError, SaslMechanism, environment, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
 pub(super) const UNRESOLVED_REFERENCE: &str = "no supported config provider (file, directory, environment variable) resolves this value; set the \
@@ -63,15 +62,16 @@ impl Properties {
     ///
     /// [`ConfigError::Syntax`] or [`ConfigError::Environment`].
     pub fn decode(path: &Path, bytes: &[u8]) -> Result<Properties, ConfigError> {
-        let values = match Image::detect(bytes) {
-            Some(image) => image.decode(bytes).map_err(|problem| ConfigError::Environment {
+        let values = if environment::is_environment_file(bytes) {
+            environment::decode(bytes).map_err(|problem| ConfigError::Environment {
                 path: path.to_owned(),
                 problem,
-            })?,
-            None => properties::decode(bytes).map_err(|PropertiesError(problem)| ConfigError::Syntax {
+            })?
+        } else {
+            properties::decode(bytes).map_err(|PropertiesError(problem)| ConfigError::Syntax {
                 path: path.to_owned(),
                 problem,
-            })?,
+            })?
         };
         Ok(Properties {
             path: path.to_owned(),

@@ -118,8 +118,6 @@ pub enum Form {
     Properties,
     /// Container environment variables named `KAFKA_*`, as in the Apache and Confluent images.
     Environment,
-    /// Container environment variables named `KAFKA_CFG_*`, as in the Bitnami image.
-    BitnamiEnvironment,
 }
 
 /// One of the configurations that a node runs with, in the order of their use.
@@ -262,7 +260,7 @@ impl Stage {
         };
         match form {
             Form::Properties => format!("{stem}.properties"),
-            Form::Environment | Form::BitnamiEnvironment => format!("{stem}.env"),
+            Form::Environment => format!("{stem}.env"),
         }
     }
 }

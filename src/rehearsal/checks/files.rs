@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
-use kraft_bridge_config::environment::Image;
+use kraft_bridge_config::environment::is_environment_file;
 use kraft_bridge_config::keys::CONFIG_PROVIDERS;
 use kraft_bridge_protocol::text::short_list;
 
@@ -58,7 +58,7 @@ impl Cluster<'_> {
         let mut values = settings(&node.config.properties);
         if !can_run_providers(&values) {
             values.remove(CONFIG_PROVIDERS);
-        } else if Image::detect(&content).is_some() {
+        } else if is_environment_file(&content) {
             values = settings(&Properties::decode(file, &content)?);
         } else {
             return Ok(file.to_owned());

@@ -31,8 +31,6 @@ macro_rules! cases {
 }
 
 cases! {
-    bitnami_sasl_without_protocol_map,
-    bitnami_variable_without_cfg,
     broker_file_authorizer,
     cleanup_delete_unmigrated,
     cleanup_offsets_in_use,

@@ -1,14 +1,10 @@
-//! Environment files of Kafka's container images, which build a `server.properties` from variables.
+//! Environment files for `docker run --env-file`, in which each `KAFKA_*` variable sets one key.
 //!
-//! | image | variable | `.` | `_` | `-` |
-//! |---|---|---|---|---|
-//! | Apache, Confluent | `KAFKA_LOG_DIRS` | `_` | `__` | `___` |
-//! | Bitnami | `KAFKA_CFG_LOG_DIRS` | `_` | only in `sasl_ssl` and `sasl_plaintext` | none |
+//! In a variable's name, `_` stands for `.`, `__` for `_`, and `___` for `-`. A file that depends on the start
+//! script of a particular image is rejected, because only the running container shows its configuration.
 //!
-//! Source: the start scripts of `apache/kafka`, `confluentinc/cp-kafka` and `bitnami/kafka` 3.6.
+//! Source: the start scripts of `apache/kafka` and `confluentinc/cp-kafka`.
 
-mod aliases;
-mod implied;
 mod syntax;
 #[cfg(test)]
 mod tests;
@@ -17,13 +13,39 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::properties;
 
-pub use self::implied::BITNAMI_JAAS_FILE;
 pub use self::syntax::{Assignment, Line, SyntaxError, lines};
+use crate::keys::{ADVERTISED_LISTENERS, LISTENERS};
 
-/// The variables of Kafka's scripts and of the images, without `KAFKA_`. `*` stands for any text.
-const NOT_CONFIGS: [&str; 13] = [
-    "*_CREDENTIALS",
-    "*_FILENAME",
+/// The fix for a container whose configuration an environment file cannot describe.
+pub const USE_CONTAINER: &str = "run `kraft-bridge plan` with --compose FILE or --statefulset NAME, or pass a copy \
+    of the server.properties that Kafka runs with in the container";
+
+const PREFIX: &str = "KAFKA_";
+/// The variables from which an image's start script computes settings, or that identify such an image.
+const IMAGE_SPECIFIC: [&str; 17] = [
+    // Bitnami
+    "ALLOW_PLAINTEXT_LISTENER",
+    "BITNAMI_*",
+    "KAFKA_*BROKER_USER",
+    "KAFKA_CERTIFICATE_PASSWORD",
+    "KAFKA_CFG_*",
+    "KAFKA_CLIENT_USERS",
+    "KAFKA_ENABLE_KRAFT",
+    "KAFKA_TLS_*",
+    "KAFKA_ZOOKEEPER_PROTOCOL",
+    "KAFKA_ZOOKEEPER_USER",
+    // Apache and Confluent
+    "KAFKA_SSL_*_CREDENTIALS",
+    "KAFKA_SSL_*_FILENAME",
+    // wurstmeister
+    "*BROKER_ID_COMMAND",
+    "*RACK_COMMAND",
+    "CUSTOM_INIT_SCRIPT",
+    "HOSTNAME_COMMAND",
+    "PORT_COMMAND",
+];
+/// The variables of Kafka's scripts and of the images, without `KAFKA_`.
+const NOT_CONFIGS: [&str; 11] = [
     "*_OPTS",
     "CLUSTER_ID",
     "DEBUG",
@@ -39,114 +61,80 @@ const NOT_CONFIGS: [&str; 13] = [
 /// The only key that is not in lower case.
 const CLIENT_SOCKET: &str = "zookeeper.clientCnxnSocket";
 
-/// A convention for the names of variables.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Image {
-    /// `KAFKA_*`, as in the Apache and Confluent images.
-    Apache,
-    /// `KAFKA_CFG_*`, and `KAFKA_*` for some keys.
-    Bitnami,
+/// Returns true for an environment file, and false for any other file, such as a properties file.
+pub fn is_environment_file(content: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(content);
+    let names = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let names = names.filter_map(|line| Some(syntax::strip_export(line).0.split_once('=')?.0));
+    let (variables, others): (Vec<&str>, Vec<&str>) = names.partition(|name| name.starts_with(PREFIX));
+    // A properties file may contain a stray variable, which Kafka ignores.
+    variables.len() > others.iter().filter(|name| name.contains('.')).count()
 }
 
-impl Image {
-    /// Returns the convention of an environment file; `None` for any other file, such as a properties file.
-    pub fn detect(content: &[u8]) -> Option<Image> {
-        let text = String::from_utf8_lossy(content);
-        let names = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-        let names = names.filter_map(|line| Some(syntax::strip_export(line).0.split_once('=')?.0));
-        let (variables, others): (Vec<&str>, Vec<&str>) = names.partition(|name| name.starts_with("KAFKA_"));
-        // A properties file may contain a stray variable, which Kafka ignores.
-        let keys = others.iter().filter(|name| name.contains('.')).count();
-        let is_bitnami = variables
-            .iter()
-            .any(|name| name.starts_with(Image::Bitnami.prefix()))
-            || others.iter().any(|name| name.starts_with("BITNAMI_"));
-        (variables.len() > keys).then_some(if is_bitnami { Image::Bitnami } else { Image::Apache })
+/// Returns the key that a variable sets; `None` if the variable is not a Kafka config.
+pub fn key(variable: &str) -> Option<String> {
+    let name = variable.strip_prefix(PREFIX)?;
+    if NOT_CONFIGS.iter().any(|pattern| matches(pattern, name)) {
+        return None;
     }
+    let dotted = name.to_lowercase().replace('_', ".");
+    Some(match dotted.as_str() {
+        "zookeeper.clientcnxnsocket" | "zookeeper.client.cnxn.socket" => CLIENT_SOCKET.to_owned(),
+        _ => dotted.replace("...", "-").replace("..", "_"),
+    })
+}
 
-    /// Returns the key that a variable sets; `None` if the variable is not a Kafka config.
-    pub fn key(self, variable: &str) -> Option<String> {
-        let name = variable
-            .strip_prefix(self.prefix())
-            .or_else(|| aliases::target(variable))?;
-        let dotted = name.to_lowercase().replace('_', ".");
-        let key = match self {
-            Image::Apache if NOT_CONFIGS.iter().any(|pattern| matches(pattern, name)) => return None,
-            Image::Apache => dotted.replace("...", "-").replace("..", "_"),
-            // The image lists the variables in a shell, which skips such names.
-            Image::Bitnami if name.contains('-') => return None,
-            Image::Bitnami => dotted
-                .replace("sasl.ssl", "sasl_ssl")
-                .replace("sasl.plaintext", "sasl_plaintext"),
+/// Returns the variable that sets a key; `None` if no variable can express the key.
+pub fn variable(key: &str) -> Option<String> {
+    let name = key.replace('_', "__").replace('-', "___").replace('.', "_");
+    let variable = format!("{PREFIX}{}", name.to_uppercase());
+    (syntax::is_name(&variable) && self::key(&variable)? == key).then_some(variable)
+}
+
+/// Returns the configuration that a file results in.
+///
+/// # Errors
+///
+/// A description of the problem and its fix, which contains no values.
+pub(crate) fn decode(content: &[u8]) -> Result<BTreeMap<String, String>, String> {
+    let mut values = BTreeMap::new();
+    let lines = lines(content).map_err(|error| error.to_string())?;
+    for assignment in lines.into_iter().filter_map(|line| line.assignment) {
+        let Assignment { name, value, .. } = assignment;
+        if IMAGE_SPECIFIC.iter().any(|pattern| matches(pattern, &name)) {
+            return Err(format!(
+                "{name} shows that the image's start script computes settings that are not in this file; \
+                 {USE_CONTAINER}"
+            ));
+        }
+        let Some(key) = key(&name) else { continue };
+        if assignment.is_expanded {
+            return Err(format!(
+                "{name} refers to another variable; write its value, or put the value in single quotes if it \
+                 refers to a config provider"
+            ));
+        }
+        let value = unescape(&value).map_err(|problem| format!("{name}: {problem}"))?;
+        values.insert(key, value);
+    }
+    add_default_listeners(&mut values);
+    Ok(values)
+}
+
+/// Binds the advertised ports on all interfaces if `listeners` is not set, as both images do.
+fn add_default_listeners(values: &mut BTreeMap<String, String>) {
+    let get = |key: &str| values.get(key).filter(|value| !value.trim().is_empty());
+    if let (None, Some(advertised)) = (get(LISTENERS), get(ADVERTISED_LISTENERS)) {
+        let any_host = |listener: &str| match (listener.split_once("://"), listener.rsplit_once(':')) {
+            (Some((name, _)), Some((_, port))) => format!("{name}://0.0.0.0:{port}"),
+            _ => listener.to_owned(),
         };
-        Some(match key.as_str() {
-            "zookeeper.clientcnxnsocket" | "zookeeper.client.cnxn.socket" => CLIENT_SOCKET.to_owned(),
-            _ => key,
-        })
-    }
-
-    /// Returns the variable that sets a key; `None` if the convention cannot express the key.
-    pub fn variable(self, key: &str) -> Option<String> {
-        let name = match self {
-            Image::Apache => key.replace('_', "__").replace('-', "___"),
-            Image::Bitnami => key.to_owned(),
-        };
-        let variable = format!("{}{}", self.prefix(), name.replace('.', "_").to_uppercase());
-        (syntax::is_name(&variable) && self.key(&variable)? == key).then_some(variable)
-    }
-
-    /// Returns the variables from which the image takes the cluster id in KRaft mode.
-    pub fn cluster_id_variables(self) -> &'static [&'static str] {
-        match self {
-            Image::Apache => &["CLUSTER_ID"],
-            // The name depends on the release of the image.
-            Image::Bitnami => &["KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"],
-        }
-    }
-
-    /// Returns the configuration that the image builds from a file.
-    ///
-    /// # Errors
-    ///
-    /// A description of the problem and its fix, which contains no values.
-    pub(crate) fn decode(self, content: &[u8]) -> Result<BTreeMap<String, String>, String> {
-        let (mut variables, mut values) = (BTreeMap::new(), BTreeMap::new());
-        let lines = lines(content).map_err(|error| error.to_string())?;
-        let mut assignments = Vec::from_iter(lines.into_iter().filter_map(|line| line.assignment));
-        if self == Image::Bitnami {
-            assignments.sort_by_key(|assignment| aliases::precedence(&assignment.name));
-        }
-        for assignment in assignments {
-            let Assignment { name, value, .. } = assignment;
-            if let Some(key) = self.key(&name) {
-                if assignment.is_expanded {
-                    return Err(format!(
-                        "{name} refers to another variable; write its value, or put the value in single quotes \
-                         if it refers to a config provider"
-                    ));
-                }
-                values.insert(
-                    key,
-                    unescape(&value).map_err(|problem| format!("{name}: {problem}"))?,
-                );
-            }
-            variables.insert(name, value);
-        }
-        match self {
-            Image::Apache => implied::apache(&variables, &mut values),
-            Image::Bitnami => implied::bitnami(&variables, &mut values)?,
-        }
-        Ok(values)
-    }
-
-    fn prefix(self) -> &'static str {
-        match self {
-            Image::Apache => "KAFKA_",
-            Image::Bitnami => "KAFKA_CFG_",
-        }
+        let listeners: Vec<String> = advertised.trim().split(',').map(any_host).collect();
+        values.insert(LISTENERS.to_owned(), listeners.join(","));
     }
 }
 
+/// Matches a pattern in which `*` stands for any text.
 fn matches(pattern: &str, name: &str) -> bool {
     match pattern.split_once('*') {
         Some((prefix, suffix)) => name.starts_with(prefix) && name.ends_with(suffix),

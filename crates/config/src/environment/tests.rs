@@ -16,37 +16,24 @@ fn error(text: &str) -> String {
 
 #[test]
 fn form_is_detected_by_content() {
-    let detect = |text: &str| Image::detect(text.as_bytes());
-
-    assert_eq!(
-        detect("# a.b=c\nTZ=UTC\nexport KAFKA_BROKER_ID=1"),
-        Some(Image::Apache)
-    );
-    assert_eq!(detect("KAFKA_OPTS=\nKAFKA_CFG_BROKER_ID=1"), Some(Image::Bitnami));
-    assert_eq!(detect("KAFKA_HEAP_OPTS=-Xmx1g\nbroker.id=1"), None);
-    assert_eq!(detect(""), None);
+    assert!(is_environment_file(b"# a.b=c\nTZ=UTC\nexport KAFKA_BROKER_ID=1"));
+    assert!(!is_environment_file(b"KAFKA_HEAP_OPTS=-Xmx1g\nbroker.id=1"));
+    assert!(!is_environment_file(b""));
 }
 
 #[test]
 fn variables_and_keys_map_to_each_other() {
-    let pairs = [
+    for (name, config) in [
         (
-            Image::Apache,
             "KAFKA_A_SASL__SSL_SCRAM___SHA___512_B",
             "a.sasl_ssl.scram-sha-512.b",
         ),
-        (Image::Bitnami, "KAFKA_CFG_A_SASL_SSL_B", "a.sasl_ssl.b"),
-        (
-            Image::Bitnami,
-            "KAFKA_CFG_ZOOKEEPER_CLIENTCNXNSOCKET",
-            CLIENT_SOCKET,
-        ),
-    ];
-    for (image, variable, key) in pairs {
-        assert_eq!(image.key(variable).as_deref(), Some(key));
-        assert_eq!(image.variable(key).as_deref(), Some(variable));
+        ("KAFKA_ZOOKEEPER_CLIENTCNXNSOCKET", CLIENT_SOCKET),
+    ] {
+        assert_eq!(key(name).as_deref(), Some(config));
+        assert_eq!(variable(config).as_deref(), Some(name));
     }
-    assert_eq!(Image::Bitnami.variable("listener.name.a_b.ssl.client.auth"), None);
+    assert_eq!(variable("plugin.camelCase"), None);
 }
 
 #[test]
@@ -70,10 +57,6 @@ fn errors_name_the_line_or_variable_but_no_value() {
         ("KAFKA_A='hush\n", "line 1 has a quote"),
         ("KAFKA_A='hush'x\n", "line 1 has text after"),
         ("export KAFKA_A=$hush\n", "KAFKA_A refers to another variable"),
-        (
-            "KAFKA_CFG_A=1\nKAFKA_CLIENT_PASSWORDS_FILE=/hush",
-            "KAFKA_CLIENT_PASSWORDS_FILE",
-        ),
     ] {
         let error = error(text);
         assert!(error.contains(expected) && !error.contains("hush"), "{error}");
@@ -81,48 +64,25 @@ fn errors_name_the_line_or_variable_but_no_value() {
 }
 
 #[test]
-fn confluent_defaults_and_secret_files_are_translated() {
-    let text = "KAFKA_ADVERTISED_LISTENERS=SSL://b1:9093\nKAFKA_SSL_KEYSTORE_FILENAME=b1.jks\n\
-                KAFKA_SSL_KEYSTORE_CREDENTIALS=pw\nKAFKA_SSL_TRUSTSTORE_FILENAME=ca.jks\n";
-    let file = decode(text);
+fn listeners_default_to_the_advertised_ports() {
+    let file = decode("KAFKA_ADVERTISED_LISTENERS=A://b1:9092,B://b1:9093\n");
 
-    assert_eq!(file.get("listeners"), Some("SSL://0.0.0.0:9093"));
-    assert_eq!(file.get("log.dirs"), None);
-    assert_eq!(
-        file.get("ssl.keystore.location"),
-        Some("/etc/kafka/secrets/b1.jks")
-    );
-    assert_eq!(
-        file.get("ssl.keystore.password"),
-        Some("${secrets:/etc/kafka/secrets:pw}")
-    );
-    assert_eq!(file.get("ssl.truststore.location"), None);
-    assert_eq!(
-        decode(&format!("{text}KAFKA_PROCESS_ROLES=broker")).get("log.dirs"),
-        None
-    );
+    assert_eq!(file.get("listeners"), Some("A://0.0.0.0:9092,B://0.0.0.0:9093"));
 }
 
 #[test]
-fn bitnami_users_become_login_modules() {
-    let file = decode(
-        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_SSL\nKAFKA_INTER_BROKER_USER=b\n\
-         KAFKA_INTER_BROKER_PASSWORD=p\nKAFKA_CERTIFICATE_PASSWORD=s\n",
-    );
-
-    let jaas = |mechanism| file.get(&format!("listener.name.internal.{mechanism}.sasl.jaas.config"));
-    assert!(
-        jaas("scram-sha-512")
-            .unwrap()
-            .ends_with("required username=\"b\" password=\"p\";")
-    );
-    assert!(
-        jaas("plain")
-            .unwrap()
-            .ends_with("user_user=\"bitnami\" user_b=\"p\";")
-    );
-    assert_eq!(file.get("ssl.truststore.password"), Some("s"));
-    assert_eq!(file.get("log.dirs"), Some("/bitnami/kafka/data"));
+fn file_that_depends_on_a_start_script_is_rejected() {
+    for name in [
+        "KAFKA_CFG_LOG_DIRS",
+        "ALLOW_PLAINTEXT_LISTENER",
+        "KAFKA_INTER_BROKER_USER",
+        "KAFKA_SSL_KEY_CREDENTIALS",
+        "BROKER_ID_COMMAND",
+    ] {
+        let error = error(&format!("KAFKA_BROKER_ID=1\n{name}=hush\n"));
+        assert!(error.contains(name) && error.contains("--compose"), "{error}");
+        assert!(!error.contains("hush"), "{error}");
+    }
 }
 
 proptest! {

@@ -98,11 +98,6 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         note: "this covers `min.insync.replicas` (Kafka 3.7), the expiration of producer ids (3.4), \
             `offsets.topic.replication.factor` (0.11), and the session timeout of brokers",
         file_check: FileCheck::Settings;
-    VariableIgnored = "variable-ignored", Warning,
-        summary: "an environment file for the Bitnami image has variables that only other images read",
-        impact: "they have no effect. Any other image would not start with the generated files",
-        fix: "if the broker runs another image, remove the KAFKA_CFG_* and BITNAMI_* variables, and run \
-            `kraft-bridge plan` again";
     TopologyMismatch = "topology-mismatch", Blocker(ByCode),
         summary: "a node's id, roles, quorum, address or migration mode differs from the plan",
         impact: "the node would not join the cluster at this step",

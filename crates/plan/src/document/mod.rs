@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fmt, fs};
 
-use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_files::PathError;
 
@@ -34,7 +33,7 @@ pub struct Document {
     lines: Vec<Line>,
     /// The comment that precedes the next appended line.
     heading: Option<String>,
-    /// The values that were set. A container image may override them.
+    /// The values that were set. An environment file cannot express every key.
     intended: BTreeMap<String, String>,
     /// The configuration that the lines result in, with unresolved references.
     values: Properties,
@@ -106,16 +105,16 @@ impl Document {
 
     /// Returns the form of the file.
     pub fn form(&self) -> Form {
-        match self.syntax.image {
-            None => Form::Properties,
-            Some(Image::Apache) => Form::Environment,
-            Some(Image::Bitnami) => Form::BitnamiEnvironment,
+        if self.is_environment() {
+            Form::Environment
+        } else {
+            Form::Properties
         }
     }
 
-    /// Returns the convention of an environment file; `None` for a properties file.
-    pub(crate) fn image(&self) -> Option<Image> {
-        self.syntax.image
+    /// Returns true for an environment file.
+    pub(crate) fn is_environment(&self) -> bool {
+        self.syntax.is_environment
     }
 
     /// Returns the content of the file.
@@ -128,7 +127,7 @@ impl Document {
         &self.lines
     }
 
-    /// Returns the configuration, including the values that a container image derives.
+    /// Returns the configuration, with unresolved references.
     pub fn values(&self) -> &Properties {
         &self.values
     }
@@ -153,7 +152,7 @@ impl Document {
         let (mut assignments, mut number) = (Vec::new(), 1);
         for line in &self.lines {
             if let Some(Setting { name, key, value }) = &line.setting {
-                let name = key.as_ref().filter(|_| self.image().is_none()).unwrap_or(name);
+                let name = key.as_ref().filter(|_| !self.is_environment()).unwrap_or(name);
                 assignments.push((number, name.as_str(), value.as_str()));
             }
             number += line.bytes.iter().filter(|byte| **byte == b'\n').count();
@@ -214,8 +213,7 @@ impl Document {
         self.decode();
     }
 
-    /// Returns a key that was set but has another value, because the container image cannot express or overrides
-    /// it.
+    /// Returns a key that was set but has another value, because no variable can express it.
     pub(crate) fn ineffective_key(&self) -> Option<&str> {
         let mut intended = self.intended.iter();
         let ineffective =

@@ -1,6 +1,6 @@
 //! Splits a file into lines, and writes new lines in the file's style.
 
-use kraft_bridge_config::environment::{self, Image};
+use kraft_bridge_config::environment;
 use kraft_bridge_protocol::properties;
 
 use super::{Line, Setting};
@@ -10,8 +10,8 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// The form and style of a file.
 #[derive(Clone, Copy)]
 pub(super) struct Syntax {
-    /// `None` for a properties file.
-    pub(super) image: Option<Image>,
+    /// False for a properties file.
+    pub(super) is_environment: bool,
     newline: &'static str,
     /// True if variables are assigned with `export`.
     exports: bool,
@@ -21,7 +21,7 @@ pub(super) struct Syntax {
 
 impl Syntax {
     pub(super) const PROPERTIES: Syntax = Syntax {
-        image: None,
+        is_environment: false,
         newline: "\n",
         exports: false,
         quotes: false,
@@ -31,20 +31,20 @@ impl Syntax {
     pub(super) fn split(content: &[u8]) -> Result<(Syntax, Vec<Line>), String> {
         let is_crlf = content.windows(2).any(|pair| pair == b"\r\n");
         let mut syntax = Syntax {
-            image: Image::detect(content),
+            is_environment: environment::is_environment_file(content),
             newline: if is_crlf { "\r\n" } else { "\n" },
             ..Syntax::PROPERTIES
         };
-        let Some(image) = syntax.image else {
+        if !syntax.is_environment {
             return Ok((syntax, properties_lines(content)?));
-        };
+        }
         let mut lines = Vec::new();
         for line in environment::lines(content).map_err(|error| error.to_string())? {
             let setting = line.assignment.map(|assignment| {
                 syntax.exports |= assignment.is_exported;
                 syntax.quotes |= assignment.is_exported || assignment.is_quoted;
                 Setting {
-                    key: image.key(&assignment.name),
+                    key: environment::key(&assignment.name),
                     name: assignment.name,
                     value: assignment.value,
                 }
@@ -63,12 +63,13 @@ impl Syntax {
         }
     }
 
-    /// Returns the line that sets a Kafka config; `None` if the image has no variable for it.
+    /// Returns the line that sets a Kafka config; `None` if there is no variable for it.
     pub(super) fn config(self, key: &str, value: &str) -> Option<Line> {
         let escaped = self.escape(value);
-        Some(match self.image {
-            Some(image) => self.setting(&image.variable(key)?, Some(key), &escaped, &escaped),
-            None => self.setting(&properties::escape(key), Some(key), value, &escaped),
+        Some(if self.is_environment {
+            self.setting(&environment::variable(key)?, Some(key), &escaped, &escaped)
+        } else {
+            self.setting(&properties::escape(key), Some(key), value, &escaped)
         })
     }
 
@@ -104,7 +105,7 @@ impl Syntax {
             line.bytes.extend(self.newline.as_bytes());
         }
         let last = natural_lines(&line.bytes).last().unwrap_or_default();
-        if self.image.is_none() && line.setting.is_some() && is_continued(last) {
+        if !self.is_environment && line.setting.is_some() && is_continued(last) {
             line.bytes.extend(self.newline.as_bytes());
         }
     }
@@ -113,7 +114,7 @@ impl Syntax {
     fn escape(self, value: &str) -> String {
         let escaped = value.chars().enumerate().map(|(index, char)| match char {
             // An environment file would take it for the start of a quoted value.
-            '"' | '\'' if index == 0 && self.image.is_some() => format!("\\u{:04X}", u32::from(char)),
+            '"' | '\'' if index == 0 && self.is_environment => format!("\\u{:04X}", u32::from(char)),
             '=' | ':' | '#' | '!' => char.to_string(),
             ' ' if index > 0 => char.to_string(),
             _ => properties::escape(&char.to_string()),

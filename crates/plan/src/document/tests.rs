@@ -44,12 +44,12 @@ fn new_variables_have_the_style_of_the_file() {
 
 #[test]
 fn key_without_a_variable_is_reported() {
-    let mut document = parse("KAFKA_CFG_A=1\n");
+    let mut document = parse("KAFKA_A=1\n");
 
     document.set("a.b", "2");
     assert_eq!(document.ineffective_key(), None);
-    document.set("a_b", "2");
-    assert_eq!(document.ineffective_key(), Some("a_b"));
+    document.set("a.B", "2");
+    assert_eq!(document.ineffective_key(), Some("a.B"));
 }
 
 #[test]
@@ -69,7 +69,6 @@ fn any_file() -> impl Strategy<Value = String> {
     prop_oneof![
         "(([ab]\\.[ab])?[ =:#!\\\\é]{0,3}[x\\\\]{0,2}(\n|\r|\r\n)?){0,8}",
         "KAFKA_Z=1\n((export )?KAFKA_[AB]_[AB]=(x|'x\ny'|\"\\\\\"\"|)\r?\n|#x\n|\n){0,6}(KAFKA_A_A=y)?",
-        "KAFKA_CFG_Z=1\n(KAFKA_(CFG_)?[AB]_[AB]=(x|'x y'|)\n|#x\n|\n){0,6}",
     ]
 }
 

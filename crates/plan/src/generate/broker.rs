@@ -262,7 +262,7 @@ impl Broker {
 
     /// Fails if the log directory would be the default of a container image.
     pub(super) fn require_log_dirs(&self) -> Result<(), GenerateError> {
-        if self.file.document.image().is_none() || translate::has_log_dirs(&self.resolved) {
+        if !self.file.document.is_environment() || translate::has_log_dirs(&self.resolved) {
             return Ok(());
         }
         Err(self.file.error(

@@ -1,6 +1,5 @@
 //! The file of a node that is only a controller.
 
-use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::keys::{
     CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, KRAFT_BRIDGE_METRICS_ADDRESS,
     LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, NODE_ID, PROCESS_ROLES,
@@ -17,13 +16,6 @@ use crate::{Node, Stage};
 
 /// The keys for reading and writing ZooKeeper. One that ends in a dot is a prefix.
 const ZOOKEEPER_KEYS: [&str; 3] = ["authorizer.zookeeper.url", "password.encoder.", "zookeeper."];
-/// The prefixes of the variables from which the Bitnami image derives a broker listener's login modules.
-const BITNAMI_USERS: [&str; 4] = [
-    "KAFKA_BROKER_PASSWORD",
-    "KAFKA_BROKER_USER",
-    "KAFKA_CLIENT_",
-    "KAFKA_INTER_BROKER_",
-];
 
 /// Returns a controller's file, with the form and the settings of `broker`.
 pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, stage: Stage) -> Document {
@@ -44,18 +36,8 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     quorum.add_credentials(&mut document);
     let file = context.with_old_defaults(broker);
     if quorum.listener.uses_tls() {
-        copy_bitnami_variables(&mut document, broker, &["KAFKA_CERTIFICATE_", "KAFKA_TLS_T"]);
         for (key, value) in clients::tls_settings(&file, &broker.listener) {
-            // The listener's own key overrides a value that the container image derives.
-            if document
-                .values()
-                .get(&key)
-                .is_some_and(|derived| derived != value)
-            {
-                document.set(&(listener_prefix(&quorum.listener.name) + &key), &value);
-            } else {
-                document.set(&key, &value);
-            }
+            document.set(&key, &value);
         }
     }
 
@@ -84,8 +66,8 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
 
 /// Sets the variable from which a container image takes the cluster id.
 pub(super) fn set_cluster_id(document: &mut Document, context: &Context<'_>) {
-    for variable in document.image().map_or(&[][..], Image::cluster_id_variables) {
-        document.set_variable(variable, &context.manifest.cluster_id);
+    if document.is_environment() {
+        document.set_variable("CLUSTER_ID", &context.manifest.cluster_id);
     }
 }
 
@@ -148,23 +130,12 @@ fn connect_to_brokers(document: &mut Document, broker: &Broker, file: &Propertie
         }
     }
     if protocol.starts_with("SASL") {
-        copy_bitnami_variables(document, broker, &BITNAMI_USERS);
         document.set(SASL_MECHANISM_INTER_BROKER_PROTOCOL, broker.mechanism());
         for (key, value) in clients::sasl_settings(broker, file, &listener) {
             document.set(
                 &format!("{prefix}{}.{key}", broker.mechanism().to_lowercase()),
                 &value,
             );
-        }
-    }
-}
-
-/// Copies the variables from which the Bitnami image derives settings, overriding those of `KAFKA_CFG_*`.
-fn copy_bitnami_variables(document: &mut Document, broker: &Broker, prefixes: &[&str]) {
-    for (name, value) in broker.file.document.variables() {
-        if document.image() == Some(Image::Bitnami) && prefixes.iter().any(|prefix| name.starts_with(prefix))
-        {
-            document.set_variable(name, value);
         }
     }
 }

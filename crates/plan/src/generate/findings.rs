@@ -11,7 +11,7 @@ use kraft_bridge_protocol::text::short_list;
 
 use super::broker::Broker;
 use super::clients::sasl_settings;
-use super::{Context, Generator, images};
+use super::{Context, Generator};
 use crate::document::Document;
 use crate::{Method, Node, Stage};
 
@@ -39,7 +39,6 @@ pub(super) fn all(generator: &Generator<'_>, context: &Context<'_>, configs: &Co
         findings.extend(required_files(node, broker, configs));
     }
     findings.extend(credentials);
-    findings.extend(generator.brokers.iter().filter_map(images::ignored_variables));
     findings.extend(unencrypted_password(first));
     findings.extend(generator.brokers.iter().find_map(custom_principal_builder));
     let unknown: Vec<NodeId> = context.releases.unknown().collect();

@@ -12,7 +12,6 @@ mod broker;
 mod clients;
 mod controllers;
 mod findings;
-mod images;
 mod metrics;
 mod order;
 mod original;
@@ -30,6 +29,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use kraft_bridge_config::environment::USE_CONTAINER;
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_files::atomic_file::FileError;
@@ -238,7 +238,12 @@ impl<'a> Generator<'a> {
                 if stage != Stage::Original {
                     lists::remove_empty(&mut document);
                 }
-                images::check(&document, node.id, broker)?;
+                if let Some(key) = document.ineffective_key() {
+                    return Err(broker.file.error(format!(
+                        "node {} needs {key}, which no variable can set; {USE_CONTAINER}",
+                        node.id
+                    )));
+                }
                 configs.insert((node.id, stage), document);
             }
         }

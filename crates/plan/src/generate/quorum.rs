@@ -5,7 +5,6 @@
 //! principals that are issued outside Kafka, and that the configuration files do not reveal.
 
 use itertools::Itertools;
-use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::keys::{
     AUTHORIZER_CLASS_NAME, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
     CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS, jaas_key,
@@ -172,11 +171,6 @@ impl Quorum {
             return;
         }
         document.set(SASL_MECHANISM_CONTROLLER_PROTOCOL, SaslMechanism::Plain.name());
-        if document.image() == Some(Image::Bitnami) {
-            // The image builds the login module from these.
-            document.set_variable("KAFKA_CONTROLLER_USER", &self.listener.user);
-            document.set_variable("KAFKA_CONTROLLER_PASSWORD", &self.listener.password.0);
-        }
         let accepted = format!(" user_{}=\"{}\"", self.listener.user, self.listener.password.0);
         let key = jaas_key(&self.listener.name, SaslMechanism::Plain.name());
         document.set(&key, &self.listener.login_module(&accepted));

@@ -116,7 +116,7 @@ fn replace_old_addresses(document: &mut Document, file: &Properties, source: Kaf
     let replacements = listeners_for_old_keys(file);
     document.heading("Kafka 3.0 removed the keys that set these addresses");
     // A container image would derive the key from the advertised port.
-    if document.image().is_some() && !replacements.is_empty() {
+    if document.is_environment() && !replacements.is_empty() {
         document.set(LISTENERS, listeners);
     }
     for (key, value) in replacements {

@@ -143,12 +143,12 @@ impl NodeFiles {
         }
     }
 
-    /// Fails if a container image would override a value that was set.
+    /// Fails if an environment file cannot express a key that was set.
     pub(super) fn require_effect(&self, id: NodeId) -> Result<(), GenerateError> {
         match self.stages.values().find_map(Document::ineffective_key) {
             Some(key) => Err(invalid(format!(
-                "node {id} needs another value for {key}, which its container image derives from other variables; \
-                 pass the brokers' environment files as --broker-config"
+                "node {id} needs {key}, which no variable of an environment file can set; remove that key from the \
+                 node's configuration"
             ))),
             None => Ok(()),
         }
@@ -226,7 +226,7 @@ impl NodeFiles {
         }
     }
 
-    /// Takes the changed variables of an environment file, from which its image may derive settings.
+    /// Takes the changed variables of an environment file that are not Kafka configs, such as `KAFKA_OPTS`.
     fn take_variables(&mut self, given: &Document) {
         let is_new =
             |variable: &(&str, &str)| self.given.iter().all(|old| !old.variables().contains(variable));

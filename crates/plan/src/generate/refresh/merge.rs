@@ -70,7 +70,7 @@ impl Draft {
 pub(super) fn merge(file: &mut Document, before: &Document, after: &Document) -> Vec<Finding> {
     for (name, value) in after.variables() {
         let old = before.variable(name);
-        if file.image().is_some() && old != Some(value) && file.variable(name) == old {
+        if file.is_environment() && old != Some(value) && file.variable(name) == old {
             file.set_variable(name, value);
         }
     }

@@ -200,57 +200,6 @@ fn combined_node_overrides_generic_security_keys() {
 }
 
 #[test]
-fn confluent_environment_keeps_its_directory_and_secret_files() {
-    let file = "KAFKA_BROKER_ID=1\nKAFKA_ZOOKEEPER_CONNECT=zk\nKAFKA_ADVERTISED_LISTENERS=SSL://b1:9092\nKAFKA_HEAP_OPTS=-Xmx1g\n\
-                KAFKA_SECURITY_INTER_BROKER_PROTOCOL=SSL\nKAFKA_SSL_KEYSTORE_FILENAME=b1.jks\nKAFKA_SSL_KEYSTORE_CREDENTIALS=pw\n\
-                KAFKA_LOG_DIRS=/var/lib/kafka/data\n";
-
-    let generated = Setup::new(&[file]).online().generate();
-
-    for line in [
-        "KAFKA_NODE_ID=1\n",
-        "KAFKA_HEAP_OPTS=-Xmx1g\n",
-        "\nCLUSTER_ID=id\n",
-        "KAFKA_LOG_DIRS=/var/lib/kafka/data\n",
-    ] {
-        assert!(generated.text(1, Final).contains(line), "{line}");
-    }
-    assert!(generated.text(3000, Final).contains("\nCLUSTER_ID=id\n"));
-    generated.assert(
-        3000,
-        Final,
-        &[
-            "ssl.keystore.password=${secrets:/etc/kafka/secrets:pw}",
-            "config.providers=secrets",
-        ],
-    );
-}
-
-#[test]
-fn bitnami_environment_sets_credentials_with_its_own_variables() {
-    let file = "KAFKA_CFG_BROKER_ID=1\nKAFKA_CFG_ZOOKEEPER_CONNECT=zk\nKAFKA_CFG_LISTENERS=INTERNAL://b1:9092\n\
-                KAFKA_CFG_INTER_BROKER_LISTENER_NAME=INTERNAL\nKAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=INTERNAL:SASL_SSL\n\
-                KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-256\nKAFKA_INTER_BROKER_USER=b\nKAFKA_CERTIFICATE_PASSWORD=s\n";
-
-    let generated = Setup::new(&[file]).online().generate();
-
-    assert!(generated.text(1, Final).contains("KAFKA_KRAFT_CLUSTER_ID=id\n"));
-    generated.assert(1, Final, &["log.dirs=/bitnami/kafka/data"]);
-    let controller = KafkaConfig::decode(generated.file(3000, Migration)).unwrap();
-    assert_eq!(controller.quorum_client().unwrap().principal().unwrap(), USER);
-    assert_eq!(
-        controller.broker_client().unwrap().1.principal().unwrap(),
-        "User:b"
-    );
-    let unnamed = Setup::new(&[file]).dynamic(
-        Some(1),
-        "listener.name.internal.scram-sha-256.connections.max.reauth.ms",
-        "1",
-    );
-    assert!(unnamed.error().contains("cannot set from a variable"));
-}
-
-#[test]
 fn hortonworks_protocol_becomes_a_listener_name() {
     let file =
         format!("{PLAIN}listeners=PLAINTEXTSASL://b1:6667\nsecurity.inter.broker.protocol=PLAINTEXTSASL");

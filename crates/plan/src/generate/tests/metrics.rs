@@ -7,9 +7,8 @@ use crate::Stage::{Final, Migration};
 fn only_files_of_kraft_bridge_have_the_address_in_every_form() {
     let environment = "KAFKA_BROKER_ID=1\nKAFKA_ZOOKEEPER_CONNECT=zk\nKAFKA_LISTENERS=PLAINTEXT://b1:9092\n\
                        KAFKA_LOG_DIRS=/data\n";
-    let bitnami = environment.replace("KAFKA_", "KAFKA_CFG_");
     let enabled = ["kraft.bridge.metrics.address=127.0.0.1:9404"];
-    for file in [PLAIN, environment, bitnami.as_str()] {
+    for file in [PLAIN, environment] {
         let mut setup = Setup::new(&[file]).online();
         let generated = setup.generate();
         generated.assert(3000, Migration, &enabled);

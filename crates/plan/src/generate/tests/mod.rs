@@ -1,6 +1,6 @@
 mod brokers;
 mod controllers;
-mod images;
+mod environment;
 mod inputs;
 mod metrics;
 mod order;

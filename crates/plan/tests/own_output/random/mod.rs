@@ -8,7 +8,7 @@ use std::path::Path;
 
 use fastrand::Rng;
 use itertools::Itertools;
-use kraft_bridge_config::environment::Image;
+use kraft_bridge_config::environment;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -16,7 +16,7 @@ use kraft_bridge_migration::legacy::{LegacyCluster, ScramCredential, ScramMechan
 use kraft_bridge_plan::generate::{
     BrokerFile, DEFAULT_METRICS, GenerateError, Generated, Generator, Options, ReportedVersions,
 };
-use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_plan::{Form, Method, Plan};
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use self::settings::Settings;
@@ -43,11 +43,9 @@ impl RandomPlan {
         let source = *rng.choice(sources).unwrap();
         let (version, brokers) = (source.parse().unwrap(), rng.i32(1..=2));
         let options = options(&mut rng, version, targets, brokers);
-        let image = rng
-            .choice([None, None, Some(Image::Apache), Some(Image::Bitnami)])
-            .unwrap();
-        let settings = Settings::random(rng.fork(), version, image, &options);
-        let text = render(&mut rng, &settings, image);
+        let form = rng.choice([Form::Properties, Form::Environment]).unwrap();
+        let settings = Settings::random(rng.fork(), version, form, &options);
+        let text = render(&mut rng, &settings, form);
         let files = (1..=brokers).map(|id| {
             let path = directory.join(format!("broker-{id}"));
             write(&path, text.replace("{id}", &id.to_string()).as_bytes());
@@ -120,10 +118,10 @@ fn options(rng: &mut Rng, source: KafkaVersion, targets: &[Release], brokers: i3
 }
 
 /// Returns a file with the settings in random order and style.
-fn render(rng: &mut Rng, settings: &Settings, image: Option<Image>) -> String {
+fn render(rng: &mut Rng, settings: &Settings, form: Form) -> String {
     let is_exported = rng.bool();
     let line = |(key, value): (&String, &String)| {
-        let Some(image) = image else {
+        if form == Form::Properties {
             let separator = rng.choice(["=", "=", " = ", ": "]).unwrap();
             // Kafka does not trim the settings of config providers.
             let is_padded = rng.bool() && !key.starts_with("config.providers");
@@ -131,14 +129,8 @@ fn render(rng: &mut Rng, settings: &Settings, image: Option<Image>) -> String {
                 "{key}{separator}{value}{}",
                 if is_padded { " " } else { "" }
             ));
-        };
-        let variable = image.variable(key)?;
-        let alias = variable.replace("_CFG", "");
-        let name = if image.key(&alias).is_some() && rng.bool() {
-            alias
-        } else {
-            variable
-        };
+        }
+        let name = environment::variable(key)?;
         Some(if is_exported {
             format!("export {name}='{value}'")
         } else {
@@ -146,9 +138,6 @@ fn render(rng: &mut Rng, settings: &Settings, image: Option<Image>) -> String {
         })
     };
     let mut lines = settings.values.iter().filter_map(line).collect_vec();
-    if image == Some(Image::Bitnami) {
-        lines.extend(["BITNAMI_APP_NAME=kafka", "KAFKA_CERTIFICATE_PASSWORD=made-up"].map(str::to_owned));
-    }
     rng.shuffle(&mut lines);
     lines.join(rng.choice(["\n", "\r\n", "\n\n# A comment\n"]).unwrap())
 }

@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use fastrand::Rng;
 use itertools::Itertools;
-use kraft_bridge_config::environment::Image;
 use kraft_bridge_config::{SaslMechanism, listener_prefix};
 use kraft_bridge_metadata::version::KafkaVersion;
-use kraft_bridge_plan::Method;
 use kraft_bridge_plan::generate::Options;
+use kraft_bridge_plan::{Form, Method};
 
 const HOST: &str = "broker-{id}";
 
@@ -17,21 +16,16 @@ pub(super) struct Settings {
     pub(super) values: BTreeMap<String, String>,
     rng: Rng,
     source: KafkaVersion,
-    image: Option<Image>,
+    form: Form,
 }
 
 impl Settings {
-    pub(super) fn random(
-        rng: Rng,
-        source: KafkaVersion,
-        image: Option<Image>,
-        options: &Options,
-    ) -> Settings {
+    pub(super) fn random(rng: Rng, source: KafkaVersion, form: Form, options: &Options) -> Settings {
         let mut settings = Settings {
             values: BTreeMap::new(),
             rng,
             source,
-            image,
+            form,
         };
         settings.set("broker.id", "{id}");
         settings.set("zookeeper.connect", "zk-1:2181,zk-2:2181/kafka");
@@ -59,14 +53,17 @@ impl Settings {
         }
         self.rng.shuffle(&mut protocols);
         protocols.truncate(self.rng.usize(1..=3));
-        let uses_sasl = protocols.iter().any(|protocol| protocol.starts_with("SASL"));
-        let is_bitnami = self.image == Some(Image::Bitnami);
         let mut names = protocols.clone();
-        if self.rng.bool() || is_bitnami && uses_sasl {
-            names = vec!["INTERNAL", "CLIENT", "REPLICATION"];
-            if !is_bitnami {
-                names.extend(["CONTROLLER", "outside", "DOCKER_HOST", "TLS-9093"]);
-            }
+        if self.rng.bool() {
+            names = vec![
+                "INTERNAL",
+                "CLIENT",
+                "REPLICATION",
+                "CONTROLLER",
+                "outside",
+                "DOCKER_HOST",
+                "TLS-9093",
+            ];
             self.rng.shuffle(&mut names);
             names.truncate(protocols.len());
             let entries = names
@@ -80,7 +77,7 @@ impl Settings {
         } else {
             self.set("security.inter.broker.protocol", names[0]);
         }
-        if names.len() == 3 && self.source >= KafkaVersion(2, 2, 0) && !is_bitnami && self.rng.bool() {
+        if names.len() == 3 && self.source >= KafkaVersion(2, 2, 0) && self.rng.bool() {
             self.set("control.plane.listener.name", names[2]);
         }
         self.add_addresses(&names);
@@ -107,7 +104,7 @@ impl Settings {
         if is_advertised {
             self.set_list("advertised.listeners", addresses(HOST));
         }
-        if !is_advertised || self.image != Some(Image::Apache) || self.rng.bool() {
+        if !is_advertised || self.form == Form::Properties || self.rng.bool() {
             self.set_list("listeners", addresses(bound));
         }
     }
