@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use kraft_bridge_files::PathError;
 
+use crate::environment::USE_CONTAINER;
+
 /// An error in a configuration file.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
@@ -26,6 +28,9 @@ pub enum ConfigError {
         /// The line or variable, the problem and its fix.
         problem: String,
     },
+    /// The file defines containers.
+    #[error("{}: this is a Compose file or a Kubernetes manifest, not a Kafka configuration; {}", .0.display(), USE_CONTAINER)]
+    ContainerDefinition(PathBuf),
     /// A required key is not set.
     #[error("{}: {prefix}{key} is missing: {hint}", path.display())]
     Missing {

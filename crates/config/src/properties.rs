@@ -60,8 +60,11 @@ impl Properties {
     ///
     /// # Errors
     ///
-    /// [`ConfigError::Syntax`] or [`ConfigError::Environment`].
+    /// [`ConfigError::Syntax`], [`ConfigError::Environment`] or [`ConfigError::ContainerDefinition`].
     pub fn decode(path: &Path, bytes: &[u8]) -> Result<Properties, ConfigError> {
+        if environment::is_container_definition(bytes) {
+            return Err(ConfigError::ContainerDefinition(path.to_owned()));
+        }
         let values = if environment::is_environment_file(bytes) {
             environment::decode(bytes).map_err(|problem| ConfigError::Environment {
                 path: path.to_owned(),

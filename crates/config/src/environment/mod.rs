@@ -71,6 +71,21 @@ pub fn is_environment_file(content: &[u8]) -> bool {
     variables.len() > others.iter().filter(|name| name.contains('.')).count()
 }
 
+/// Returns true for a Compose file or a Kubernetes manifest, which would also parse as a properties file.
+pub(crate) fn is_container_definition(content: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(content);
+    let is_json = text.starts_with('{');
+    let names = text.lines().filter_map(|line| Some(line.split_once(':')?.0));
+    let mut names = names.map(|name| {
+        if is_json {
+            name.trim_matches(['{', ' ', '"'])
+        } else {
+            name
+        }
+    });
+    names.any(|name| matches!(name, "services" | "apiVersion"))
+}
+
 /// Returns the key that a variable sets; `None` if the variable is not a Kafka config.
 pub fn key(variable: &str) -> Option<String> {
     let name = variable.strip_prefix(PREFIX)?;

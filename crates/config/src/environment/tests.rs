@@ -85,6 +85,24 @@ fn file_that_depends_on_a_start_script_is_rejected() {
     }
 }
 
+#[test]
+fn compose_file_or_manifest_is_rejected_with_the_options_for_it() {
+    for text in [
+        "version: '3'\nservices:\n  kafka:\n    environment:\n      - KAFKA_BROKER_ID=1\n",
+        "---\napiVersion: apps/v1\nkind: StatefulSet\n",
+        "{\n    \"apiVersion\": \"apps/v1\"\n}\n",
+    ] {
+        assert!(
+            error(text).contains("--compose FILE or --statefulset NAME"),
+            "{text}"
+        );
+    }
+    assert_eq!(
+        decode("# services:\na: b,\\\n  services:2181").get("a"),
+        Some("b,services:2181")
+    );
+}
+
 proptest! {
     #[test]
     fn lines_add_up_to_the_file(text in "((export )?KAFKA_[A_]=['\"a\\\\$é #]{0,4}\r?\n?|#.\n|\n){0,6}") {
