@@ -223,7 +223,8 @@ fn check_owners(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
     match (owned_by_root(true), owned_by_root(false)) {
         (None, Some((node, _))) => bail!(
             "the log directory of controller {} on {} would belong to root, unlike those of the brokers, so the \
-             controller could not open it; create the directory there, owned by Kafka's user",
+             controller could not open it; create the directory there, owned by Kafka's user, or run the tasks as \
+             that user",
             node.id,
             node.host
         ),

@@ -15,6 +15,7 @@ use kraft_bridge_raft::storage::file_names::{
 };
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use rustix::fs::Access;
+use rustix::process::Uid;
 
 /// Returns a log directory that is not empty, with the name of one of its entries.
 pub(super) fn first_entry(config: &KafkaConfig) -> Result<Option<(PathBuf, String)>, FileError> {
@@ -46,9 +47,9 @@ pub(super) fn is_formatted(config: &KafkaConfig, cluster_id: &str) -> anyhow::Re
     Ok(identities.any(|(path, identity)| path == config.metadata_log_dir && identity.version == 1))
 }
 
-/// Checks that this process can write or create the node's directories. Returns true if one of them belongs to
-/// root, or would inherit that owner.
-pub(super) fn check_access(config: &KafkaConfig) -> anyhow::Result<bool> {
+/// Checks that this process can write or create the node's directories. Returns true if the files that `user`
+/// creates in one of them would belong to root.
+pub(super) fn check_access(config: &KafkaConfig, user: Uid) -> anyhow::Result<bool> {
     let mut is_owned_by_root = false;
     for path in log_dir_paths(config) {
         let path = std::path::absolute(path)?;
@@ -61,7 +62,9 @@ pub(super) fn check_access(config: &KafkaConfig) -> anyhow::Result<bool> {
             path.display(),
             existing.display()
         );
-        is_owned_by_root |= metadata.uid() == 0;
+        // Only root gives its files to the directory's owner. Any other user keeps them, as on a volume that
+        // belongs to root and is group-writable.
+        is_owned_by_root |= user.is_root() && metadata.uid() == 0;
     }
     Ok(is_owned_by_root)
 }
@@ -208,13 +211,26 @@ mod tests {
         let identity = MetaProperties::new(NodeId(7), "c", Uuid::ZERO);
         fs::write(directory.path().join(META_PROPERTIES), identity.encode()).unwrap();
         fs::create_dir(directory.path().join(METADATA_PARTITION)).unwrap();
+        let config = controller(node, directory.path());
+        (directory, config)
+    }
+
+    fn controller(node: i32, log_dir: &Path) -> KafkaConfig {
         let text = format!(
             "process.roles=controller\nnode.id={node}\ncontroller.listener.names=C\nlisteners=C://h:1\n\
              controller.quorum.voters={node}@h:1\nlog.dirs={}",
-            directory.path().display()
+            log_dir.display()
         );
         let properties = Properties::decode(Path::new("c.properties"), text.as_bytes()).unwrap();
-        (directory, KafkaConfig::decode(properties).unwrap())
+        KafkaConfig::decode(properties).unwrap()
+    }
+
+    #[test]
+    fn files_in_a_shared_directory_belong_to_root_only_if_root_writes_them() {
+        // Like a volume with an `fsGroup`, /tmp belongs to root and is writable for other users.
+        let config = controller(7, Path::new("/tmp/kraft-bridge-absent/metadata"));
+        assert!(!check_access(&config, Uid::from_raw(1001)).unwrap());
+        assert!(check_access(&config, Uid::ROOT).unwrap());
     }
 
     #[test]

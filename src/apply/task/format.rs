@@ -39,7 +39,7 @@ impl Runner<'_> {
             None => directories::is_formatted(&config, &manifest.cluster_id)?,
         };
         if !is_formatted && may_format {
-            directories::check_access(&config)?;
+            directories::check_access(&config, rustix::process::geteuid())?;
             // A follower ignores its bootstrap records, so the final file, which needs no ZooKeeper, fits every phase.
             self.log(&format_node(&FormatOptions {
                 config: self.config(Stage::Final),

@@ -107,7 +107,7 @@ impl Runner<'_> {
     }
 
     fn check_broker(&mut self, task: RevertTask, input: RevertInput) -> anyhow::Result<()> {
-        directories::check_access(&self.load(input.stage)?)?;
+        directories::check_access(&self.load(input.stage)?, rustix::process::geteuid())?;
         let mut output = self.revert_broker(task, input)?;
         output
             .findings

@@ -91,7 +91,8 @@ impl<'a> Runner<'a> {
         } else {
             directories::require_unused(&config)?;
         }
-        self.response.is_owned_by_root = Some(directories::check_access(&config)?);
+        self.response.is_owned_by_root =
+            Some(directories::check_access(&config, rustix::process::geteuid())?);
         if self.node.controller.is_some() && self.plan.manifest.method == Method::Offline {
             let is_occupied =
                 |error: &anyhow::Error| matches!(error.downcast_ref(), Some(FormatError::Occupied { .. }));
@@ -114,7 +115,7 @@ impl<'a> Runner<'a> {
     fn recheck(&mut self) -> anyhow::Result<()> {
         let config = self.load(Stage::Final)?;
         self.require_no_blockers(on_host(&config))?;
-        directories::check_access(&config)?;
+        directories::check_access(&config, rustix::process::geteuid())?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
             (Method::Online, true) => self.check_sampled(Stage::Final, PrepareMode::Online),
             // `CheckPrepared` reads the directories just before the start.
