@@ -115,6 +115,8 @@ impl Syntax {
         let escaped = value.chars().enumerate().map(|(index, char)| match char {
             // An environment file would take it for the start of a quoted value.
             '"' | '\'' if index == 0 && self.is_environment => format!("\\u{:04X}", u32::from(char)),
+            // Compose's `env_file` interpolates `$`, and `docker run --env-file` would keep quotes or `$$`.
+            '$' if self.is_environment && !self.quotes => "\\u0024".to_owned(),
             '=' | ':' | '#' | '!' => char.to_string(),
             ' ' if index > 0 => char.to_string(),
             _ => properties::escape(&char.to_string()),

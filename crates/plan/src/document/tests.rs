@@ -43,6 +43,19 @@ fn new_variables_have_the_style_of_the_file() {
 }
 
 #[test]
+fn new_variables_are_safe_from_interpolation() {
+    for (before, added) in [
+        ("KAFKA_A=1\n", "KAFKA_B=\\u0024{file:/s:k}\n"),
+        ("KAFKA_A='1'\n", "KAFKA_B='${file:/s:k}'\n"),
+    ] {
+        let mut document = parse(before);
+        document.set("b", "${file:/s:k}");
+        assert_eq!(text(&document), format!("{before}{added}"));
+        assert_eq!(document.values().get("b"), Some("${file:/s:k}"));
+    }
+}
+
+#[test]
 fn key_without_a_variable_is_reported() {
     let mut document = parse("KAFKA_A=1\n");
 
