@@ -303,6 +303,18 @@ impl<'a> Generator<'a> {
                 options.release
             )));
         }
+        // The start scripts always run `kafka-storage format`, which then fails even on a formatted directory.
+        if options.has_dynamic_quorum && !options.keeps_controllers {
+            let controllers = options.controllers.iter();
+            let mut files = controllers.map(|(id, endpoint)| &self.template(*id, &endpoint.host).file);
+            if let Some(file) = files.find(|file| file.document.is_environment()) {
+                return Err(file.error(String::from(
+                    "the Apache and Confluent images cannot start a controller of a dynamic quorum from an \
+                     environment file; omit --dynamic-quorum, or run `kraft-bridge plan` with --compose FILE or \
+                     --statefulset NAME"
+                )));
+            }
+        }
         Ok(())
     }
 

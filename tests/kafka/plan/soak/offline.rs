@@ -80,11 +80,30 @@ fn paused_migration_rolls_back_and_an_operator_repeats_it() {
 
 #[test]
 #[ignore = "soak test"]
-fn containers_become_combined_nodes_with_a_dynamic_quorum() {
+fn environment_files_migrate_to_a_static_quorum() {
     let options = HookedOptions {
         has_environment_files: true,
         ..HookedOptions::new(KAFKA_3_9, 3)
     };
+    let migration = Migration::start("plan-offline-environment", options, &[1, 2, 3]);
+    migration.plan("offline", "");
+    migration.rehearse();
+    let load = migration.cluster.clients.start_load().unwrap();
+
+    migration.apply();
+
+    assert_no_loss(load);
+    migration.assert_complete();
+    assert_eq!(
+        migration.starts_of(1),
+        ["kafka-old broker-1.env", "kafka-new server.env"]
+    );
+}
+
+#[test]
+#[ignore = "soak test"]
+fn brokers_become_combined_nodes_with_a_dynamic_quorum() {
+    let options = HookedOptions::new(KAFKA_3_9, 3);
     let migration = Migration::start("plan-offline-combined", options, &[1, 2, 3]);
     let cluster = &migration.cluster;
     configure_events(cluster, &format!("--alter --add-config {UNCLEAN}=true"));
@@ -108,7 +127,7 @@ fn containers_become_combined_nodes_with_a_dynamic_quorum() {
     );
     assert_eq!(
         migration.starts_of(1),
-        ["kafka-old broker-1.env", "kafka-new server.env"]
+        ["kafka-old broker-1.properties", "kafka-new server.properties"]
     );
 }
 

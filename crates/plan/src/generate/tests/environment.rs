@@ -42,3 +42,23 @@ fn advertised_port_does_not_become_the_bound_port() {
         ],
     );
 }
+
+#[test]
+fn dynamic_quorum_is_rejected_if_an_image_would_start_the_controllers() {
+    let dynamic = |controller| {
+        let mut setup = Setup::new(&[FILE]).controllers(&[controller]);
+        setup.options.has_dynamic_quorum = true;
+        setup
+    };
+    for controller in [(1, "b1:9093"), (3000, "c1:9093")] {
+        assert!(
+            dynamic(controller)
+                .error()
+                .contains("environment file; omit --dynamic-quorum")
+        );
+    }
+
+    let mut kept = dynamic((3000, "c1:9093"));
+    kept.options.keeps_controllers = true;
+    assert!(kept.generate().manifest.has_dynamic_quorum);
+}

@@ -42,8 +42,9 @@ impl RandomPlan {
         let mut rng = Rng::with_seed(seed);
         let source = *rng.choice(sources).unwrap();
         let (version, brokers) = (source.parse().unwrap(), rng.i32(1..=2));
-        let options = options(&mut rng, version, targets, brokers);
+        let mut options = options(&mut rng, version, targets, brokers);
         let form = rng.choice([Form::Properties, Form::Environment]).unwrap();
+        options.has_dynamic_quorum &= form == Form::Properties || options.keeps_controllers;
         let settings = Settings::random(rng.fork(), version, form, &options);
         let text = render(&mut rng, &settings, form);
         let files = (1..=brokers).map(|id| {
