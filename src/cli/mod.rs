@@ -27,6 +27,7 @@ mod prepare_broker;
 mod random_uuid;
 mod record_offsets;
 mod rehearse;
+mod relay;
 mod revert;
 mod revert_broker;
 mod revert_metadata;
@@ -84,6 +85,7 @@ enum Command {
     Plan(plan::Plan),
     Preflight(preflight::Preflight),
     Rehearse(rehearse::Rehearse),
+    Relay(relay::Relay),
     Revert(revert::Revert),
     Rollback(rollback::Rollback),
     RunTask(run_task::RunTask),
@@ -176,6 +178,7 @@ fn run(command: Command, out: &mut Output) -> anyhow::Result<Outcome> {
         Command::Plan(command) => command.run(out),
         Command::Preflight(command) => command.run(out),
         Command::Rehearse(command) => command.run(out),
+        Command::Relay(command) => command.run(),
         Command::Revert(command) => command.run(out),
         Command::Rollback(command) => command.run(out),
         Command::RunTask(command) => command.run(),

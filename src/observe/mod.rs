@@ -146,6 +146,10 @@ impl Observer {
             Scope::Partitions => WAIT,
         };
         let (mut seen, mut metadata) = (Observation::default(), Metadata::default());
+        // Replacing a relay takes longer than the reads wait.
+        if let Err(error) = kraft_bridge_tunnel::ensure_open() {
+            seen.problems.push(error.to_string());
+        }
         let (leader, is_broker_listening) = self.read_nodes(wait, &mut seen);
         if let Some(leader) = &leader {
             self.read_quorum(leader, &mut seen, &mut metadata);

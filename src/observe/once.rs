@@ -1,7 +1,6 @@
 //! Single readings of ports and of the quorum, for the commands that write or check a plan.
 
-use std::io::ErrorKind;
-use std::net::{TcpStream, ToSocketAddrs};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use itertools::Itertools;
@@ -14,12 +13,16 @@ use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_plan::Method;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_tunnel::{DialError, dial_blocking};
 use rayon::prelude::*;
 
 use super::interpret;
 use super::metadata::KraftMetadata;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The first probe that did not reach the container network.
+static TUNNEL_FAILURE: OnceLock<String> = OnceLock::new();
 
 /// The state of a quorum that has a leader.
 pub(crate) struct QuorumState {
@@ -32,15 +35,23 @@ pub(crate) struct QuorumState {
 
 /// Returns whether a port accepts connections; `None` if its host does not respond.
 pub(crate) fn probe(host: &str, port: u16) -> Option<bool> {
-    let mut result = None;
-    for address in (host, port).to_socket_addrs().ok()? {
-        match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
-            Ok(_) => return Some(true),
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => result = Some(false),
-            Err(_) => {}
+    match dial_blocking(host, port, CONNECT_TIMEOUT) {
+        Ok(_) => Some(true),
+        Err(error @ DialError::Tunnel(_)) => {
+            tracing::warn!(host, port, %error, "Failed to check a port");
+            TUNNEL_FAILURE.get_or_init(|| format!("cannot check {host}:{port}: {error}"));
+            None
         }
+        Err(error) => error.is_refused().then_some(false),
     }
-    result
+}
+
+/// Fails if a running node may have been taken for a stopped one, because the tunnel failed during a probe.
+pub(crate) fn require_reliable_probes() -> anyhow::Result<()> {
+    match TUNNEL_FAILURE.get() {
+        Some(failure) => anyhow::bail!("{failure}; run the command again"),
+        None => Ok(()),
+    }
 }
 
 /// Returns true if a port accepts connections.

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_tunnel::dial;
 use tokio::time::{Instant, timeout};
 
 use super::attempt::{Attempt, Failure};
@@ -75,15 +76,13 @@ impl Connection {
 
 async fn connect(endpoint: Endpoint) -> Result<Option<Connection>, Failure> {
     let connecting = async {
-        let stream = tokio::net::TcpStream::connect((endpoint.host.as_str(), endpoint.port)).await?;
-        // A socket can connect to itself if a closed local port is in the ephemeral range.
-        let is_server = stream.local_addr()? != stream.peer_addr()?;
+        let stream = dial(&endpoint.host, endpoint.port, CONNECT_TIMEOUT).await?;
         let (stream, opened) = (stream.into_std()?, Instant::now());
-        Ok(is_server.then_some(Connection { stream, opened }))
+        Ok(Connection { stream, opened })
     };
     let result = timeout(CONNECT_TIMEOUT, connecting).await;
     match result.unwrap_or_else(|elapsed| Err(std::io::Error::from(elapsed))) {
-        Ok(connection) => Ok(connection),
+        Ok(connection) => Ok(Some(connection)),
         Err(error) if error.kind() == ErrorKind::ConnectionRefused => Ok(None),
         Err(error) => Err(Failure {
             reason: error.to_string(),

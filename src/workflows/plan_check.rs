@@ -265,6 +265,10 @@ fn metadata_findings(
 
 /// Returns the nodes' hosts that are addresses of this host.
 pub(crate) fn local_hosts(plan: &Plan) -> BTreeSet<String> {
+    // A container has its own files and processes, even if it advertises an address of this host.
+    if kraft_bridge_tunnel::is_routed() {
+        return BTreeSet::new();
+    }
     let mut hosts: BTreeSet<String> = plan.manifest.nodes.iter().map(|node| node.host.clone()).collect();
     hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
     hosts

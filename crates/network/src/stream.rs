@@ -1,13 +1,12 @@
 //! The transport of a connection: TCP, optional TLS, and size-prefixed frames.
 
-use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_tunnel::{DialError, dial};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, BufReader};
-use tokio::net::{TcpStream, lookup_host};
-use tokio::time::timeout;
+use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 
@@ -44,14 +43,15 @@ pub(super) async fn open_stream(
     tls: Option<&TlsConnector>,
     limit: Duration,
 ) -> Result<BoxedStream, ConnectionError> {
-    let addresses: Vec<_> = match address {
-        Some(address) => vec![SocketAddr::new(address, server.port)],
-        None => lookup_host((server.host.as_str(), server.port))
-            .await
-            .map_err(ConnectionError::Resolve)?
-            .collect(),
-    };
-    let socket = connect(&addresses, limit).await?;
+    let host = address.map_or_else(|| server.host.clone(), |address| address.to_string());
+    let socket = dial(&host, server.port, limit)
+        .await
+        .map_err(|error| match error {
+            _ if error.is_timeout() => ConnectionError::Timeout(limit),
+            DialError::Resolve(error) => ConnectionError::Resolve(error),
+            DialError::Connect(error) => ConnectionError::Connect(error),
+            DialError::Tunnel(_) => ConnectionError::Io(error.into()),
+        })?;
     socket.set_nodelay(true)?;
     let Some(connector) = tls else {
         return Ok(plaintext(socket));
@@ -65,21 +65,6 @@ pub(super) async fn open_stream(
             other => other,
         }),
     }
-}
-
-/// Tries each address in turn, with an equal share of `limit`, so that an unreachable one (often IPv6) does
-/// not use up the whole timeout.
-async fn connect(addresses: &[SocketAddr], limit: Duration) -> Result<TcpStream, ConnectionError> {
-    let share = limit / u32::try_from(addresses.len().max(1)).unwrap_or(u32::MAX);
-    let mut failure = ConnectionError::Connect(io::ErrorKind::AddrNotAvailable.into());
-    for address in addresses {
-        failure = match timeout(share, TcpStream::connect(address)).await {
-            Ok(Ok(socket)) => return Ok(socket),
-            Ok(Err(error)) => ConnectionError::Connect(error),
-            Err(_) => ConnectionError::Timeout(limit),
-        };
-    }
-    Err(failure)
 }
 
 /// Reads the payload of the next frame. The buffer grows with the received bytes, not with the size prefix.
@@ -108,35 +93,12 @@ pub(super) async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> Result<
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpSocket;
-
     use super::*;
 
     async fn read(bytes: &[u8]) -> Result<Vec<u8>, String> {
         read_frame(&mut &bytes[..])
             .await
             .map_err(|error| error.to_string())
-    }
-
-    #[tokio::test]
-    async fn unreachable_address_falls_through_to_the_next() {
-        let [full, listening] = [0, 8].map(|backlog| {
-            let socket = TcpSocket::new_v4().unwrap();
-            socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-            socket.listen(backlog).unwrap()
-        });
-        let [unreachable, reachable] = [&full, &listening].map(|listener| listener.local_addr().unwrap());
-        // Fill the backlog of a listener that never accepts, so that further connects hang.
-        let mut waiting = Vec::new();
-        while let Ok(connected) = timeout(Duration::from_millis(200), TcpStream::connect(unreachable)).await {
-            waiting.push(connected.unwrap());
-        }
-
-        let socket = connect(&[unreachable, reachable], Duration::from_secs(1))
-            .await
-            .unwrap();
-
-        assert_eq!(socket.peer_addr().unwrap(), reachable);
     }
 
     #[tokio::test]

@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 use zookeeper_client::{Client, Connector, Error, SaslOptions, StateWatcher};
 
 use super::options::ConnectOptions;
-use super::{digest_failure, probe, tls};
+use super::{digest_failure, probe, tls, tunnel};
 use crate::capture::CaptureError;
 
 /// Initial timeout for opening a session; it doubles after each timeout. A starting server accepts requests
@@ -50,13 +50,15 @@ pub(super) fn ensemble_error(options: &ConnectOptions, problem: String) -> Captu
 pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> Result<Client, CaptureError> {
     let mut attempt_timeout = INITIAL_CONNECT_TIMEOUT;
     let mut outage = None;
+    let mut servers = options.servers.split(',').cycle();
     #[cfg(feature = "kerberos")]
     if let Some(ZookeeperCredentials::Kerberos(credentials)) = &options.credentials {
         let obtained = super::kerberos::obtain_ticket(credentials, &options.servers).await;
         obtained.map_err(|problem| ensemble_error(options, problem))?;
     }
     loop {
-        let connecting = connect_once(options, connector.clone());
+        let server = servers.next().unwrap_or_default().trim();
+        let connecting = connect_once(options, connector.clone(), server);
         let connected = timeout(attempt_timeout, connecting).await.unwrap_or_else(|_| {
             attempt_timeout *= 2;
             Err(Error::Timeout)
@@ -83,14 +85,18 @@ pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> 
     }
 }
 
-/// Makes one attempt to open a session.
-async fn connect_once(options: &ConnectOptions, connector: Connector) -> Result<Client, Error> {
-    let (servers, uses_tls) = (options.servers.clone(), options.tls.is_some());
-    let connecting = async move {
-        if uses_tls {
-            connector.secure_connect(&servers).await
-        } else {
-            connector.connect(&servers).await
+/// Makes one attempt to open a session: with `server` through a tunnel, and otherwise with any server.
+async fn connect_once(options: &ConnectOptions, connector: Connector, server: &str) -> Result<Client, Error> {
+    let connecting = {
+        let (options, server) = (options.clone(), server.to_owned());
+        async move {
+            if kraft_bridge_tunnel::is_routed() {
+                tunnel::connect(&options, connector, &server).await
+            } else if options.tls.is_some() {
+                connector.secure_connect(&options.servers).await
+            } else {
+                connector.connect(&options.servers).await
+            }
         }
     };
     #[cfg(feature = "kerberos")]
@@ -151,11 +157,13 @@ pub(super) fn connector(options: &ConnectOptions) -> Result<Connector, CaptureEr
     Ok(connector)
 }
 
-/// Applies the connection timeout to `connecting`.
+/// Applies the connection timeout to `connecting`. The time to open a tunnel does not count.
 pub(super) async fn with_connection_timeout<T>(
     options: &ConnectOptions,
     connecting: impl Future<Output = Result<T, CaptureError>>,
 ) -> Result<T, CaptureError> {
+    let opened = kraft_bridge_tunnel::opened().await;
+    opened.map_err(|error| ensemble_error(options, error.to_string()))?;
     let waited = options.connection_timeout;
     if let Ok(result) = timeout(waited, connecting).await {
         return result;

@@ -3,10 +3,10 @@
 //! From 3.9.6 on, a server rejects the mechanism unless `zookeeper.fips-mode` is false (ZOOKEEPER-5043). It
 //! responds as it does to a wrong password, so only its version can rule that cause out.
 
-use std::net::ToSocketAddrs;
 use std::time::Duration;
 
 use itertools::Itertools;
+use kraft_bridge_tunnel::resolve_blocking;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 
@@ -60,10 +60,9 @@ fn message(user: &str, versions: &[Option<Version>]) -> String {
 
 /// Sends `srvr`, the only four-letter command that servers allow by default.
 fn query_version(server: &str) -> Option<Version> {
-    let mut addresses = server.to_socket_addrs().ok()?;
-    parse_version(
-        &addresses.find_map(|address| four_letter::send(address, probe::host(server), None, "srvr").ok())?,
-    )
+    let host = probe::host(server);
+    let mut addresses = resolve_blocking(host, probe::port(server)).ok()?.into_iter();
+    parse_version(&addresses.find_map(|address| four_letter::send(address, host, None, "srvr").ok())?)
 }
 
 /// Parses a response that starts like `Zookeeper version: 3.9.6-COMMIT`.

@@ -1,10 +1,11 @@
 //! Sends ZooKeeper's four-letter commands.
 
 use std::io::{self, ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientTls;
+use kraft_bridge_tunnel::dial_blocking;
 use tokio_rustls::rustls::StreamOwned;
 
 use super::tls;
@@ -25,7 +26,7 @@ pub(super) fn send(
     tls: Option<&ClientTls>,
     command: &str,
 ) -> io::Result<String> {
-    let socket = TcpStream::connect_timeout(&address, TIMEOUT)?;
+    let socket = dial_blocking(&address.ip().to_string(), address.port(), TIMEOUT)?;
     socket.set_read_timeout(Some(TIMEOUT))?;
     let response = match tls {
         Some(tls) => {

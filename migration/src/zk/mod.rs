@@ -38,6 +38,8 @@ mod session;
 mod throttle;
 #[cfg(feature = "live")]
 mod tls;
+#[cfg(feature = "live")]
+mod tunnel;
 mod uri;
 #[cfg(any(feature = "live", test))]
 mod walk;

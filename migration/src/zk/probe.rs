@@ -1,12 +1,13 @@
 //! Diagnoses a failure to open a session by trying TCP connections and TLS handshakes.
 
-use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_config::ClientTls;
+use kraft_bridge_tunnel::{DialError, dial_blocking};
 
 use super::tls;
+use super::uri::DEFAULT_PORT;
 
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -26,22 +27,22 @@ pub(super) fn host(server: &str) -> &str {
     host.trim_matches(['[', ']'])
 }
 
+/// Returns the port of `host:port`, or the default port.
+pub(super) fn port(server: &str) -> u16 {
+    let port = server.rsplit_once(':').and_then(|(_, port)| port.parse().ok());
+    port.unwrap_or(DEFAULT_PORT)
+}
+
 fn probe(server: &str, tls: Option<&ClientTls>) -> String {
-    let addresses = match server.to_socket_addrs() {
-        Ok(addresses) => addresses,
-        Err(error) => return format!("cannot be resolved ({error})"),
-    };
-    let mut problem = "has no address".to_owned();
-    for address in addresses {
-        match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
-            Ok(socket) => {
-                let rejection = tls.and_then(|tls| tls::diagnose(tls, socket, host(server)));
-                return rejection.unwrap_or_else(|| NO_SESSION.to_owned());
-            }
-            Err(error) => problem = format!("does not accept connections ({error})"),
+    match dial_blocking(host(server), port(server), CONNECT_TIMEOUT) {
+        Ok(socket) => {
+            let rejection = tls.and_then(|tls| tls::diagnose(tls, socket, host(server)));
+            rejection.unwrap_or_else(|| NO_SESSION.to_owned())
         }
+        Err(DialError::Resolve(error)) => format!("cannot be resolved ({error})"),
+        Err(DialError::Connect(error)) => format!("does not accept connections ({error})"),
+        Err(error @ DialError::Tunnel(_)) => format!("was not checked ({error})"),
     }
-    problem
 }
 
 #[cfg(test)]

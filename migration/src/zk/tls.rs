@@ -83,6 +83,15 @@ pub(super) fn connection(
     tls: &ClientTls,
     host: &str,
 ) -> Result<ClientConnection, Box<dyn Error + Send + Sync>> {
+    Ok(ClientConnection::new(config(tls)?, host.to_owned().try_into()?)?)
+}
+
+/// Returns a configuration that verifies a server as the ZooKeeper client does.
+///
+/// # Errors
+///
+/// Fails if a store is invalid.
+pub(super) fn config(tls: &ClientTls) -> Result<Arc<ClientConfig>, Box<dyn Error + Send + Sync>> {
     let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()?
         .with_root_certificates(trusted_roots(tls)?);
@@ -93,10 +102,7 @@ pub(super) fn connection(
         )?,
         None => builder.with_no_client_auth(),
     };
-    Ok(ClientConnection::new(
-        Arc::new(config),
-        host.to_owned().try_into()?,
-    )?)
+    Ok(Arc::new(config))
 }
 
 fn trusted_roots(tls: &ClientTls) -> Result<RootCertStore, KeyMaterialError> {

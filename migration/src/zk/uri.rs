@@ -11,7 +11,7 @@ use crate::capture::chroot;
 pub const SCHEME: &str = "zk://";
 
 /// The port used if a server has none.
-const DEFAULT_PORT: u16 = 2181;
+pub(super) const DEFAULT_PORT: u16 = 2181;
 
 /// The servers and chroot of an ensemble.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -10,6 +10,8 @@ fn every_command_has_an_example_and_is_listed() {
     for leaf in command
         .get_subcommands()
         .filter(|command| !command.has_subcommands())
+        // Users never run it.
+        .filter(|command| command.get_name() != "relay")
     {
         let name = leaf.get_name();
         assert!(!examples(name).is_empty(), "add {name} to EXAMPLES");

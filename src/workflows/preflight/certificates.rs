@@ -4,9 +4,8 @@
 //! present the certificate in their default key store if that listener requires one.
 
 use std::collections::BTreeMap;
-use std::net::{TcpStream, ToSocketAddrs};
+use std::thread;
 use std::time::Duration;
-use std::{io, thread};
 
 use kraft_bridge_config::keystore::{
     CertificateProblem, KeyMaterial, KeyMaterialError, PresentedChainError, load_key_store, load_trust_store,
@@ -17,6 +16,7 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::{Broker, Endpoint};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_tunnel::dial_blocking;
 
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -115,7 +115,8 @@ fn check_listener(listener: &Listener<'_>, trusted: &[Vec<u8>]) -> Option<Findin
     let Endpoint { host, port, .. } = listener.endpoint;
     let path = format!("/brokers/ids/{}", listener.broker);
     let place = format!("listener {} at {host}:{port}", listener.name);
-    let socket = connect(host, *port).map_err(PresentedChainError::from);
+    let socket =
+        dial_blocking(host, *port, CONNECT_TIMEOUT).map_err(|error| PresentedChainError::Io(error.into()));
     let (problem, fix) = match socket.and_then(|socket| presented_chain(socket, host)) {
         Ok(chain) => {
             let problem = chain_problem(&chain, trusted)?;
@@ -128,17 +129,6 @@ fn check_listener(listener: &Listener<'_>, trusted: &[Vec<u8>]) -> Option<Findin
         Err(error) => return Some(Code::CertificateNotChecked.at(path, format!("{place}: {error}"))),
     };
     Some(unsupported(path, format!("{place}: {problem}"), fix))
-}
-
-fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
-    let mut failure = io::ErrorKind::AddrNotAvailable.into();
-    for address in (host, port).to_socket_addrs()? {
-        match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
-            Ok(socket) => return Ok(socket),
-            Err(error) => failure = error,
-        }
-    }
-    Err(failure)
 }
 
 fn check_store(mut store: KeyMaterial, trusted: &[Vec<u8>]) -> Option<Finding> {

@@ -1,6 +1,7 @@
 //! Blocking HTTP requests.
 
 mod https;
+mod tunnel;
 
 use std::io;
 use std::sync::Arc;
@@ -9,10 +10,11 @@ use std::time::Duration;
 use kraft_bridge_config::ClientTls;
 use ureq::Agent;
 use ureq::config::Config;
-use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::resolver::{DefaultResolver, Resolver};
 use ureq::unversioned::transport::{Connector, TcpConnector};
 
 use self::https::HttpsConnector;
+use self::tunnel::Tunnel;
 use crate::tls::{TlsError, connector};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -21,16 +23,24 @@ const BODY_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 /// Returns an agent for `https:` URLs if `tls` is given, and otherwise for `http:` URLs.
 pub(crate) fn agent(config: Config, tls: Option<&ClientTls>) -> Result<Agent, TlsError> {
-    let (tcp, resolver) = (TcpConnector::default(), DefaultResolver::default());
+    if kraft_bridge_tunnel::is_routed() {
+        agent_with(config, tls, Tunnel, Tunnel)
+    } else {
+        agent_with(config, tls, TcpConnector::default(), DefaultResolver::default())
+    }
+}
+
+fn agent_with(
+    config: Config,
+    tls: Option<&ClientTls>,
+    tcp: impl Connector,
+    resolver: impl Resolver,
+) -> Result<Agent, TlsError> {
     let Some(tls) = tls else {
         return Ok(Agent::with_parts(config, tcp, resolver));
     };
     let https = HttpsConnector(Arc::clone(connector(tls)?.config()));
-    Ok(Agent::with_parts(
-        config,
-        Connector::<()>::chain(tcp, https),
-        resolver,
-    ))
+    Ok(Agent::with_parts(config, tcp.chain(https), resolver))
 }
 
 /// Returns the response to a GET, or to a POST of `json`. Trusts the system's CA certificates, and sends the

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs};
+use std::net::SocketAddr;
 
+use kraft_bridge_tunnel::resolve_blocking;
 use rayon::prelude::*;
 use zookeeper_client::{Client, Error};
 
@@ -82,35 +83,30 @@ impl Clients {
         members: &[(&str, Option<u16>)],
     ) -> BTreeMap<SocketAddr, String> {
         let mut addresses = BTreeMap::new();
-        // This adds the default port.
+        // This normalizes the addresses.
         let servers = options
             .servers
             .parse()
             .map_or_else(|_| options.servers.clone(), |uri: EnsembleUri| uri.servers);
         for server in servers.split(',') {
-            self.resolve(probe::host(server), server, &mut addresses);
+            self.resolve(probe::host(server), probe::port(server), &mut addresses);
         }
         if addresses.len() < members.len()
             && let Some(usual_port) = addresses.keys().next().map(SocketAddr::port)
         {
             for &(host, port) in members {
                 let port = port.filter(|_| options.tls.is_none()).unwrap_or(usual_port);
-                self.resolve(host, (host, port), &mut addresses);
+                self.resolve(host, port, &mut addresses);
             }
         }
         addresses
     }
 
-    fn resolve(
-        &mut self,
-        host: &str,
-        server: impl ToSocketAddrs,
-        addresses: &mut BTreeMap<SocketAddr, String>,
-    ) {
-        match server.to_socket_addrs() {
+    fn resolve(&mut self, host: &str, port: u16, addresses: &mut BTreeMap<SocketAddr, String>) {
+        match resolve_blocking(host, port) {
             Ok(resolved) => {
                 // A name can stand for several servers, but its IPv6 addresses repeat them.
-                let (v4, v6): (Vec<_>, _) = resolved.partition(SocketAddr::is_ipv4);
+                let (v4, v6): (Vec<_>, _) = resolved.into_iter().partition(SocketAddr::is_ipv4);
                 for address in if v4.is_empty() { v6 } else { v4 } {
                     addresses.entry(address).or_insert_with(|| host.to_owned());
                 }
