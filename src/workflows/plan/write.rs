@@ -11,6 +11,7 @@ use kraft_bridge_files::private::create_directory;
 use kraft_bridge_plan::generate::Draft;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
+use crate::observe::once::require_reliable_probes;
 use crate::workflows::clients::Clients;
 
 pub(super) const ALERTS: &str = "alerts.yml";
@@ -37,6 +38,7 @@ pub(super) fn write(
     clients: &Clients,
     zookeeper_jaas: Option<&Path>,
 ) -> anyhow::Result<Plan> {
+    require_reliable_probes()?;
     let directory = path::absolute(directory)?;
     let parent = directory
         .parent()

@@ -23,6 +23,7 @@ use self::read::{Reader, Seen};
 use self::summary::Refreshed;
 use super::changes;
 use crate::journal::Journal;
+use crate::observe::once::require_reliable_probes;
 use crate::workflows::Source;
 use crate::workflows::clients::{ClientOptions, Clients};
 use crate::workflows::plan_check::{PlanReport, check_plan, check_plan_with};
@@ -75,6 +76,7 @@ pub(crate) fn refresh_plan(
     changes.controllers = Some(membership::controllers(&plan, request, &position, &seen)?);
     changes.controller_log_dir.clone_from(&request.controller_log_dir);
     reader.settings(&mut seen, &mut changes)?;
+    require_reliable_probes()?;
     let mut new = old.refresh(&seen.cluster, &changes)?;
     if request.upgrades_after_finalize {
         postpone_upgrade(&plan, &mut new.manifest, &position, &seen)?;
