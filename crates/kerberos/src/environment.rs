@@ -2,9 +2,11 @@
 
 use std::convert::Infallible;
 use std::env;
-use std::fs::File;
+use std::ffi::OsStr;
+use std::fs::{self, File};
 use std::io::{self, Write};
 use std::os::fd::AsRawFd;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{self, Command};
@@ -56,7 +58,10 @@ fn execute_again() -> io::Result<Infallible> {
     let config = system_property("java.security.krb5.conf").or_else(|| env::var("KRB5_CONFIG").ok());
     let config = config.unwrap_or_else(|| "/etc/krb5.conf".to_owned());
     let (_open, overrides) = memory_file(OVERRIDES.as_bytes(), MemfdFlags::empty())?;
-    let mut arguments = env::args_os();
+    // If the dynamic loader was run as a command, it is the executable, and `env::args_os` lacks its arguments.
+    let command_line = fs::read("/proc/self/cmdline")?;
+    let command_line = command_line.strip_suffix(&[0]).unwrap_or(&command_line);
+    let mut arguments = command_line.split(|byte| *byte == 0).map(OsStr::from_bytes);
     Err(Command::new(env::current_exe()?)
         .arg0(arguments.next().unwrap_or_default())
         .args(arguments)
