@@ -5,15 +5,19 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use anyhow::{Context, bail};
+use itertools::Itertools;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_plan::{RunningConfig, Stage};
+use rustix::fs::{FsWord, StatVfsMountFlags, statfs, statvfs};
 use serde::{Deserialize, Serialize};
 
 use super::inputs::unresolved;
 use super::process;
 use super::runner::Runner;
 
+/// The file system type of tmpfs.
+const TMPFS_MAGIC: FsWord = 0x0102_1994;
 /// `USER_HZ`, the unit of the times in `/proc`.
 const TICKS_PER_SECOND: i64 = 100;
 /// The start time of a process is the sum of two rounded values.
@@ -91,7 +95,15 @@ impl Runner<'_> {
 /// Returns the last change of a file, or of a link that leads to it, in seconds since the epoch. A restored backup
 /// keeps its modification time, but not this one.
 fn changed_at(path: &Path) -> io::Result<i64> {
-    let mut time = fs::metadata(path)?.ctime();
+    let file = fs::metadata(path)?;
+    // A kubelet may set the owner of a mounted Secret every minute. It never writes an old modification time.
+    let is_secret_mount =
+        statfs(path)?.f_type == TMPFS_MAGIC && statvfs(path)?.f_flag.contains(StatVfsMountFlags::RDONLY);
+    let mut time = if is_secret_mount {
+        file.mtime()
+    } else {
+        file.ctime()
+    };
     // The links `root` and `cwd` in /proc/PID have the time of their first use.
     for part in path
         .ancestors()
@@ -104,7 +116,7 @@ fn changed_at(path: &Path) -> io::Result<i64> {
     Ok(time)
 }
 
-/// Returns the start of a process in seconds since the epoch.
+/// Returns the start of a process's program in seconds since the epoch.
 fn start_time(pid: u32) -> Option<i64> {
     let system = fs::read_to_string("/proc/stat").ok()?;
     let boot: i64 = system
@@ -112,15 +124,38 @@ fn start_time(pid: u32) -> Option<i64> {
         .find_map(|line| line.strip_prefix("btime "))?
         .parse()
         .ok()?;
-    let status = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).ok()?;
+    // A thread may have exited since it was listed.
+    let statuses = threads.filter_map(|thread| fs::read_to_string(thread.ok()?.path().join("stat")).ok());
+    Some(boot + start_ticks(statuses)? / TICKS_PER_SECOND)
+}
+
+/// Returns the start of the second thread, or else of the only one. The first may have run a script that wrote the
+/// file before `exec`. A node creates the second before it reads the file, and keeps it.
+fn start_ticks(statuses: impl Iterator<Item = String>) -> Option<i64> {
     // `starttime` is the 20th field after the name, which may contain spaces.
-    let ticks: i64 = status.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()?;
-    Some(boot + ticks / TICKS_PER_SECOND)
+    let ticks = |status: String| {
+        status
+            .rsplit_once(") ")?
+            .1
+            .split(' ')
+            .nth(19)?
+            .parse::<i64>()
+            .ok()
+    };
+    statuses.filter_map(ticks).k_smallest(2).max()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn program_starts_with_the_second_thread() {
+        let status = |ticks: &i64| format!("7 (VM Thread) {}{ticks} 0", "0 ".repeat(19));
+        assert_eq!(start_ticks([100, 2500, 900].iter().map(status)), Some(900));
+        assert_eq!(start_ticks([100].iter().map(status)), Some(100));
+    }
 
     #[test]
     fn file_with_an_old_modification_time_counts_as_changed() {
