@@ -37,8 +37,10 @@
 mod apply;
 pub mod cli;
 mod clock;
+mod containers;
 mod data_check;
 mod journal;
+mod kafka;
 mod observe;
 mod output;
 mod rehearsal;

@@ -14,7 +14,7 @@ use super::files;
 type Reported = (Finding, Option<NodeId>);
 
 /// The latest findings of each step or check.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Findings {
     path: PathBuf,
     /// The findings by the title of their step, or by the name of a check that several steps run.

@@ -11,6 +11,7 @@
 mod activity;
 mod clients;
 mod console;
+mod containers;
 mod data;
 mod dry_run;
 mod edits;
@@ -54,6 +55,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::activity::Recording;
 use self::console::{Console, Event};
+use self::containers::ContainerWatch;
 use self::dry_run::DryRun;
 pub(crate) use self::executor::ExecutorOptions;
 use self::executor::{Executor, Service, Verb};
@@ -101,6 +103,7 @@ struct Driver<'a> {
     /// The nodes whose settings this run has read.
     read_nodes: BTreeSet<NodeId>,
     capture: CaptureParts,
+    containers: ContainerWatch,
     /// The activity of the clients since the beginning of the run, until its step has saved it.
     recording: Option<Recording>,
     watch: Duration,
@@ -134,7 +137,9 @@ pub(crate) fn run(
             Err(error) => plain_text(&error),
         }
     })?;
-    let mut ending = driver.drive(goal, &mut sequencer).map_err(|error| {
+    let ending = driver.drive(goal, &mut sequencer);
+    let finished = ending.and_then(|ending| Ok((driver.finish_containers(&ending)?, ending)));
+    let (deliverables, mut ending) = finished.map_err(|error| {
         recorder.abort(plan, &error, &driver.console.findings);
         match driver.console.findings.step() {
             "" => error,
@@ -154,6 +159,7 @@ pub(crate) fn run(
     driver.console.print_new_findings()?;
     let mut summary = Summary::new(&ending, plan, goal, options, report)?;
     summary.sessions = sessions;
+    summary.deliverables = deliverables;
     summary.has_stopped_clients = driver.has_stopped_clients;
     driver.console.lines.line(&summary)?;
     driver.console.lines.flush()?;
@@ -177,7 +183,7 @@ impl<'a> Driver<'a> {
             open_for_append(&plan.started())?;
             journal.append(entry)?;
         }
-        let timeout = (!options.executor.is_manual()).then_some(options.timeout);
+        let timeout = (plan.has_containers() || !options.executor.is_manual()).then_some(options.timeout);
         let sequencer = Sequencer::new(
             &plan.manifest,
             journal.entries(),
@@ -204,12 +210,13 @@ impl<'a> Driver<'a> {
             reported_clients: Vec::new(),
             read_nodes: BTreeSet::new(),
             capture: CaptureParts::default(),
+            containers: ContainerWatch::default(),
             recording: None,
             has_stopped_clients: false,
             watch: options.watch,
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
-            executor: Executor::new(plan, &options.executor, options.hook_timeout),
+            executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
             console: Console {
                 lines: out.lines(),
                 is_confirmed: options.is_confirmed,
@@ -225,6 +232,8 @@ impl<'a> Driver<'a> {
     fn remedies(&self, sequencer: &Sequencer) -> Vec<Remedy> {
         let mut remedies = self.console.findings.remedies.clone();
         remedies.extend(sequencer.remedies());
+        // The platform chooses the host of a container.
+        remedies.retain(|it| !(self.plan.has_containers() && matches!(it, Remedy::MoveController(_))));
         Vec::from_iter(remedies)
     }
 
@@ -241,6 +250,9 @@ impl<'a> Driver<'a> {
 
     fn drive(&mut self, goal: Goal, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
         self.wait_for_orphans()?;
+        if matches!(goal, Goal::Revert(_)) {
+            self.restore_zookeeper()?;
+        }
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
         let mut input = Some(Input::Begin);
@@ -261,14 +273,19 @@ impl<'a> Driver<'a> {
                         let found = self.find_processes(nodes);
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
                     }
+                    Effect::Execute(action) if action.is_check() => {
+                        input = Some(self.undisturbed(|driver| driver.execute(action.clone()))?)
+                    }
                     Effect::Execute(action) => input = Some(self.execute(action)?),
-                    Effect::Check(check) => input = Some(self.check(goal, check)?),
+                    Effect::Check(check) => {
+                        input = Some(self.undisturbed(|driver| driver.check(goal, check.clone()))?)
+                    }
                     Effect::Confirm(question) => {
                         input = Some(Input::Answered(self.console.confirm(question)?))
                     }
                     Effect::Sleep(duration) => {
                         pause(duration);
-                        input = Some(Input::Elapsed);
+                        input = Some(self.exited_containers()?.map_or(Input::Elapsed, Input::Blocked));
                     }
                     Effect::Exit(ending) => return Ok(ending),
                 }
@@ -290,7 +307,9 @@ impl<'a> Driver<'a> {
 
     fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Input> {
         let result = match check {
-            Check::Programs(programs) => self.check_programs(&programs),
+            Check::Programs(programs) => self
+                .check_platform()
+                .and_then(|()| self.check_programs(&programs)),
             Check::Settings(restarts) if goal == Goal::Migrate => self
                 .compare_settings(goal, &restarts)
                 .and_then(|()| self.check_clients(|id| restarts.iter().any(|it| it.running.node == id))),
@@ -370,6 +389,12 @@ impl<'a> Driver<'a> {
     }
 
     fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {
+        for launch in launches {
+            match verb {
+                Verb::Start => self.containers.running.insert(launch.node),
+                Verb::Stop => self.containers.running.remove(&launch.node),
+            };
+        }
         self.console.print_new_findings()?;
         self.executor
             .control(verb, &self.services(launches)?, &mut self.console)
@@ -382,6 +407,7 @@ impl<'a> Driver<'a> {
             Ok(Service {
                 node,
                 program,
+                stage: launch.stage,
                 config,
             })
         };

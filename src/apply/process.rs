@@ -19,11 +19,10 @@ use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use crate::containers::exec::quote_end;
 use crate::journal::open_for_append;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Number of a failed command's last lines that the error quotes.
-const QUOTED_LINES_MAX: usize = 15;
 
 /// A command to run.
 #[derive(Debug)]
@@ -160,12 +159,7 @@ impl Supervisor {
         };
         let log = fs::read(&job.log).map_err(FileError::at(&job.log, "read"))?;
         let own = log.get(usize::try_from(job.log_start)?..).unwrap_or_default();
-        let own = String::from_utf8_lossy(own);
-        let lines = own
-            .lines()
-            .filter(|line| !line.trim().is_empty())
-            .tail(QUOTED_LINES_MAX);
-        let quoted = lines.map(|line| format!("\n  {line}")).join("");
+        let quoted = quote_end(own);
         bail!(
             "`{}` {problem}. Its output is in {}{quoted}",
             job.title,

@@ -11,6 +11,7 @@ use kraft_bridge_protocol::text::exact_span;
 use serde::Serialize;
 
 use super::{ApplyOptions, files, parallel_argument, plain_text, record, remedy, revert};
+use crate::containers::Deliverables;
 use crate::journal;
 use crate::output::{Diagnostic, Terminal};
 use crate::report::migration::MigrationReport;
@@ -34,6 +35,9 @@ pub(super) struct Summary<'a> {
     /// True if the run is paused because clients have stopped.
     #[serde(rename = "hasStoppedClients", skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_stopped_clients: bool,
+    /// The definitions of the containers, once a run has reached its goal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) deliverables: Option<Deliverables>,
     /// The migration report, or the reason why it was not written.
     #[serde(skip)]
     report: anyhow::Result<MigrationReport>,
@@ -60,6 +64,7 @@ impl<'a> Summary<'a> {
             position,
             options,
             sessions: None,
+            deliverables: None,
             has_stopped_clients: false,
             report,
         })
@@ -112,12 +117,11 @@ impl<'a> Summary<'a> {
              node's log in {} names them",
             files::logs(plan).display()
         );
+        let services =
+            "disable the services of the controllers, and those that start the brokers in KRaft mode";
+        let next = [management, services.to_owned()].into_iter();
         Diagnostic::ok(format!("the cluster runs Kafka {release} in ZooKeeper mode"))
-            .line("next", management)
-            .line(
-                "next",
-                "disable the services of the controllers, and those that start the brokers in KRaft mode",
-            )
+            .lines("next", next.filter(|_| !plan.has_containers()))
             .line("kept", aside)
             .line(
                 "kept",
@@ -166,7 +170,11 @@ impl<'a> Summary<'a> {
         if let Ok(report) = &self.report {
             diagnostic = report.with_checks(diagnostic);
         }
-        diagnostic.line("note", zookeeper).line(
+        diagnostic = diagnostic.line("note", zookeeper);
+        if plan.has_containers() {
+            return diagnostic.line("next", "keep the plan for as long as you may need `kraft-bridge revert`, then delete it: it contains secrets");
+        }
+        diagnostic.line(
             "next",
             format!(
                 "put each node's server file in {} into your configuration management. Keep the plan for as long \
@@ -174,6 +182,22 @@ impl<'a> Summary<'a> {
                 plan.path.join("nodes").display()
             ),
         )
+    }
+
+    fn with_deliverables(&self, diagnostic: Diagnostic) -> Diagnostic {
+        let Some(files) = &self.deliverables else {
+            return diagnostic;
+        };
+        diagnostic
+            .lines("commit", files.public.iter().map(|path| quoted(path)))
+            .lines(
+                "secret",
+                files
+                    .secret
+                    .iter()
+                    .map(|path| format!("keep {}, but do not commit it", quoted(path))),
+            )
+            .line("originals", quoted(&files.originals))
     }
 
     fn paused(&self) -> Diagnostic {
@@ -287,7 +311,7 @@ impl fmt::Display for Summary<'_> {
                 self.with_commands(failed, "fix the problem, then run ", *can_roll_back)
             }
         };
-        let diagnostic = diagnostic.line(
+        let diagnostic = self.with_deliverables(diagnostic).line(
             "report",
             match &self.report {
                 Ok(_) => record::page(self.plan).display().to_string(),

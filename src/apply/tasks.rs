@@ -174,6 +174,7 @@ fn write_requests<'a>(
         write_transient(&path, &serde_json::to_vec(&request)?)?;
         Ok(Exchange {
             node,
+            task: request.task,
             id: request.id,
             request: path,
             response: directory.join(format!("response-{}.json", node.id)),
@@ -343,6 +344,7 @@ pub(super) mod tests {
     fn response_must_repeat_the_id_of_the_request() {
         let (directory, node) = (tempfile::tempdir().unwrap(), node(1, true));
         let exchange = Exchange {
+            task: Task::Check,
             node: &node,
             id: "new".to_owned(),
             request: directory.path().join("request"),

@@ -28,7 +28,7 @@ const HOOK_TIMEOUT: &str = "10m";
 /// Ctrl-C completes the current restart and pauses. A second Ctrl-C exits at once, and names the nodes that are down.
 ///
 /// The executor defaults to that of the last run. Without one, the command prints each node to stop or start, and
-/// waits until you have done so.
+/// waits until you have done so. A plan for containers needs no executor.
 ///
 /// Exit status: 0 if the migration is complete, 1 if it is paused or a step failed, 2 if it could not start.
 #[derive(Debug, Args)]
@@ -79,10 +79,10 @@ pub(super) struct ExecutorArgs {
     /// restart together.
     #[arg(long, value_name = "rack|N", default_value_t)]
     parallel: Parallel,
-    /// Maximum wait for a node or its replicas at each step. There is no limit without --hook or --ansible.
+    /// Maximum wait for a node or its replicas at each step. There is no limit if you stop and start the nodes.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = TIMEOUT)]
     timeout: Duration,
-    /// Maximum run time of a script, a playbook or a step on data directories.
+    /// Maximum run time of a script, a playbook, the stop or start of a container, or a step on data directories.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = HOOK_TIMEOUT)]
     hook_timeout: Duration,
 }
@@ -166,6 +166,10 @@ impl ExecutorArgs {
 
     /// Returns the options of a run with the given executor, or else with that of the plan's last run.
     fn or_last_used(&self, plan: &Plan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
+        anyhow::ensure!(
+            !(self.is_given() && plan.has_containers()),
+            "this plan stops and starts its containers itself; omit --hook, --node-hook, --ansible and --manual"
+        );
         let executor = if self.is_given() {
             self.given()
         } else {

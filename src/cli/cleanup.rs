@@ -1,16 +1,17 @@
 //! `kraft-bridge step cleanup`
 
-use std::path::PathBuf;
-
+use anyhow::{Context, bail};
 use clap::Args;
 use kraft_bridge_diagnostics::Acceptance;
 
 use super::Outcome;
 use super::source::SourceArgs;
+use super::target::{Target, TargetArgs};
+use crate::Source;
+use crate::observe::once::is_zookeeper_open;
 use crate::output::Output;
 use crate::workflows::cleanup::cleanup;
 use crate::workflows::quorum::Quorum;
-use crate::{QuorumUri, Source};
 
 /// Delete a migrated cluster's znodes from ZooKeeper.
 ///
@@ -24,13 +25,11 @@ use crate::{QuorumUri, Source};
 /// Exit status: 0 if the znodes were or can be deleted, 1 if there are blockers, 2 if ZooKeeper or the quorum
 /// could not be accessed.
 #[derive(Debug, Args)]
+#[command(mut_arg("from", |from| from.required(false)))]
+#[command(mut_group("SourceArgs", |source| source.requires("from")))]
 pub(crate) struct Cleanup {
-    /// Controller listeners of some or all controllers, as kafka://host:9093,host2:9093.
-    #[arg(value_name = "QUORUM")]
-    quorum: QuorumUri,
-    /// Kafka client properties file, for a quorum that requires TLS or SASL.
-    #[arg(long, value_name = "FILE")]
-    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    target: TargetArgs,
     /// Delete the znodes. Without this flag, nothing is changed.
     #[arg(long, requires = "confirm")]
     apply: bool,
@@ -50,18 +49,31 @@ pub(crate) struct Cleanup {
     #[arg(long, value_name = "CODE[@HOST]")]
     accept: Vec<Acceptance>,
     #[command(flatten)]
-    source: SourceArgs,
+    source: Option<SourceArgs>,
 }
 
 impl Cleanup {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let quorum = Quorum {
-            uri: self.quorum,
-            command_config: self.command_config,
+        let given = self.source.as_ref().map(Source::from);
+        let (source, quorum) = match self.target.resolve()? {
+            Target::Quorum(quorum) => (
+                given.context("a quorum requires --from; pass it, or pass a plan")?,
+                quorum,
+            ),
+            Target::Plan(plan) if plan.has_containers() && given.is_none() && !is_zookeeper_open(&plan)? => {
+                bail!(
+                    "ZooKeeper is not accepting connections. If only this cluster used it, delete its volumes instead of \
+                 its znodes; otherwise start its containers, and run this command again"
+                )
+            }
+            Target::Plan(plan) => (
+                given.unwrap_or_else(|| Source::for_plan(&plan)),
+                Quorum::for_plan(&plan)?,
+            ),
         };
         let confirmation = self.confirm.as_deref().filter(|_| self.apply);
         let output = cleanup(
-            &Source::from(&self.source),
+            &source,
             &quorum,
             self.delete_unmigrated,
             confirmation,

@@ -9,6 +9,7 @@ mod apply;
 mod capture;
 mod cleanup;
 mod completions;
+mod container_args;
 mod dump;
 mod export_metadata;
 mod finalize;
@@ -160,6 +161,7 @@ pub fn main() -> ExitCode {
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = start_workers().and_then(|()| run(cli.command, &mut out));
+    crate::containers::detach();
     match outcome {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
         Ok(Outcome::ProblemsFound) => ExitCode::from(1),

@@ -16,6 +16,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::Outcome;
+use super::container_args::ContainerArgs;
 use crate::apply::{ExecutorOptions, process_settings};
 use crate::output::Output;
 use crate::workflows::clients::ClientOptions;
@@ -35,7 +36,7 @@ use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_p
 pub(crate) struct Plan {
     /// A broker's current server.properties, or its container's environment file; one for each broker. With
     /// --refresh, only for new, replaced or changed brokers.
-    #[arg(long, value_name = "FILE", required_unless_present = "refresh", num_args = 1..)]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["refresh", "platform"], num_args = 1..)]
     broker_config: Vec<PathBuf>,
     /// A controller's id and listener; one for each controller. With a broker's id, that broker also becomes a
     /// controller (offline only). With --refresh, the new address of a controller whose host is lost.
@@ -110,6 +111,8 @@ pub(crate) struct Plan {
     /// repeated. Also valid with --refresh.
     #[arg(long, value_name = "FILE", num_args = 1..)]
     request_log: Vec<PathBuf>,
+    #[command(flatten)]
+    containers: ContainerArgs,
 }
 
 impl Plan {
@@ -125,6 +128,7 @@ impl Plan {
                 clients,
                 broker_configs: self.broker_config,
                 removed: self.remove_broker,
+                images: self.containers.image,
                 controllers: distinct(self.controller)?,
                 controller_log_dir: log_dir,
                 accepted: self.accept,
@@ -148,13 +152,18 @@ impl Plan {
             },
             broker_configs: self.broker_config,
             from: self.from,
+            images: self.containers.image.clone(),
             has_method: self.method.is_some(),
             zookeeper_jaas: self.zookeeper_jaas,
             command_config: self.command_config,
             source_release: self.source_release,
             clients,
         };
-        let summary = create_plan(request, &self.output.context("pass --output")?)?;
+        let summary = create_plan(
+            request,
+            self.containers.open()?,
+            &self.output.context("pass --output")?,
+        )?;
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.report.is_clear()))
     }

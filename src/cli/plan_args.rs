@@ -1,6 +1,6 @@
 //! The arguments that specify a plan, and the blockers that it accepts.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use itertools::Itertools;
@@ -28,6 +28,13 @@ pub(super) struct AcceptArgs {
     accept: Vec<Acceptance>,
 }
 
+/// Loads a plan, and connects this process to its containers if it has any. Every command opens its plan this way.
+pub(super) fn open_plan(directory: &Path) -> anyhow::Result<Plan> {
+    let plan = Plan::load(directory)?;
+    crate::containers::attach(&plan)?;
+    Ok(plan)
+}
+
 impl PlanArgs {
     /// Loads the plan, and saves the accepted blockers in it.
     ///
@@ -35,7 +42,7 @@ impl PlanArgs {
     ///
     /// Fails if `plan.json` cannot be read or written.
     pub(super) fn load(&self) -> anyhow::Result<Plan> {
-        self.accept.add_to(Plan::load(&self.plan)?, true)
+        self.accept.add_to(open_plan(&self.plan)?, true)
     }
 }
 

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::require_no_revert;
 
 use super::Outcome;
+use super::plan_args::open_plan;
 use super::source::SourceArgs;
 use crate::output::Output;
 use crate::workflows::clients::check_clients;
@@ -60,7 +60,7 @@ impl Preflight {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let source = self.source.as_ref().map(Source::from);
         if let Some(directory) = &self.plan {
-            let plan = Plan::load(directory)?;
+            let plan = open_plan(directory)?;
             require_no_revert(&plan.manifest, &crate::journal::read(&plan)?)?;
             let source = source.unwrap_or_else(|| Source::for_plan(&plan));
             let mut report = check_plan_with(&plan, &source, &self.accept)?;

@@ -2,10 +2,13 @@
 
 use std::path::PathBuf;
 
+use anyhow::{Context, ensure};
 use clap::Args;
+use kraft_bridge_plan::Plan;
 
 use super::Outcome;
 use super::plan_args::PlanArgs;
+use crate::containers::{self, Deployment};
 use crate::output::Output;
 use crate::rehearsal::{Installation, rehearse};
 use crate::workflows::plan_check::check_plan;
@@ -26,18 +29,27 @@ use crate::workflows::plan_check::check_plan;
 pub(crate) struct Rehearse {
     #[command(flatten)]
     plan: PlanArgs,
-    /// Installation of the target Kafka release. Only its libs directory is used.
+    /// Installation of the target Kafka release. Only its libs directory is used. Omit it for a plan for containers,
+    /// which is rehearsed in a temporary container of the target image.
     #[arg(long, value_name = "DIR")]
-    kafka_home: PathBuf,
+    kafka_home: Option<PathBuf>,
+    /// Skip the checks of the plan, which the calling kraft-bridge has run on the original.
+    #[arg(long, hide = true)]
+    checked: bool,
 }
 
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
-        let kafka = Installation::find(&self.kafka_home, plan.manifest.release)?;
-        let checked = check_plan(&plan)?;
-        if !checked.is_clear() {
-            out.print_with(&checked, &checked.conclusion())?;
+        let Some(home) = &self.kafka_home else {
+            return rehearse_in_container(&plan, out);
+        };
+        ensure!(
+            !plan.has_containers(),
+            "a plan for containers is rehearsed in its target image; remove --kafka-home"
+        );
+        let kafka = Installation::find(home, plan.manifest.release)?;
+        if !self.checked && !is_clear(&plan, out)? {
             return Ok(Outcome::ProblemsFound);
         }
         let report = rehearse(&plan, &kafka, &mut |check| {
@@ -46,4 +58,26 @@ impl Rehearse {
         out.print(&report)?;
         Ok(Outcome::from_success(report.is_success()))
     }
+}
+
+fn rehearse_in_container(plan: &Plan, out: &mut Output) -> anyhow::Result<Outcome> {
+    let deployment = Deployment::load(plan)?.with_context(|| {
+        format!(
+            "--kafka-home is missing; pass the directory of Kafka {}",
+            plan.manifest.release
+        )
+    })?;
+    if !is_clear(plan, out)? {
+        return Ok(Outcome::ProblemsFound);
+    }
+    containers::rehearse::rehearse(&deployment.cluster(plan), out.is_json()).map(Outcome::from_success)
+}
+
+/// Checks the plan, and prints the result if it has blockers.
+fn is_clear(plan: &Plan, out: &mut Output) -> anyhow::Result<bool> {
+    let checked = check_plan(plan)?;
+    if !checked.is_clear() {
+        out.print_with(&checked, &checked.conclusion())?;
+    }
+    Ok(checked.is_clear())
 }

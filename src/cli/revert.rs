@@ -2,12 +2,11 @@
 
 use clap::Args;
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::Rejection;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
-use super::plan_args::PlanArgs;
+use super::plan_args::{PlanArgs, open_plan};
 use crate::apply::Preview;
 use crate::apply::readiness::{revert_goal, unrecorded_revert};
 use crate::output::Output;
@@ -51,7 +50,7 @@ pub(crate) struct Revert {
 impl Revert {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let PlanArgs { plan, accept } = &self.plan;
-        let plan = accept.add_to(Plan::load(plan)?, self.apply)?;
+        let plan = accept.add_to(open_plan(plan)?, self.apply)?;
         match revert_goal(&plan, self.to, self.undo)? {
             Ok(goal) if self.apply || self.undo => self.executor.resume(&plan, goal, self.yes, out),
             Ok(goal) => self.executor.preview(&plan, goal, accept, out),

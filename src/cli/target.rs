@@ -1,4 +1,4 @@
-//! The argument `PLAN|QUORUM` of `status`, `finalize` and `rollback`.
+//! The argument `PLAN|QUORUM` of `status`, `finalize`, `rollback` and `cleanup`.
 
 use std::path::{Path, PathBuf};
 
@@ -7,6 +7,7 @@ use clap::Args;
 use kraft_bridge_admin::SCHEME;
 use kraft_bridge_plan::Plan;
 
+use super::plan_args::open_plan;
 use crate::workflows::quorum::Quorum;
 
 /// Arguments that specify a plan or a live quorum.
@@ -47,7 +48,7 @@ impl TargetArgs {
              listeners as kafka://host1:9093,host2:9093",
             path.display()
         );
-        let plan = Plan::load(path)?;
+        let plan = open_plan(path)?;
         ensure!(
             self.command_config.is_none(),
             "--command-config cannot be used with a plan; edit {} instead",

@@ -12,6 +12,7 @@ use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
 
 use super::Outcome;
+use super::plan_args::open_plan;
 use super::source::SourceArgs;
 use crate::apply::readiness::inputs_of_verify;
 use crate::apply::verification::{OUTDATED, has_lost_capture, is_outdated};
@@ -99,7 +100,7 @@ struct DataCheckArgs {
 impl Verify {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let writer = ReportWriter::new(self.report.html.clone(), self.report.sign.as_deref(), out)?;
-        let plan = self.plan.as_deref().map(Plan::load).transpose()?;
+        let plan = self.plan.as_deref().map(open_plan).transpose()?;
         let (source, inputs) = self.inputs(plan.as_ref())?;
         let options = VerifyOptions {
             only: self.only,

@@ -8,10 +8,11 @@ use kraft_bridge_admin::{QuorumStatus, QuorumUri, ReplicaStatus, describe_quorum
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
-use kraft_bridge_plan::Method;
+use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_tunnel::{DialError, dial_blocking};
 use rayon::prelude::*;
@@ -19,6 +20,7 @@ use rayon::prelude::*;
 use super::interpret;
 use super::metadata::KraftMetadata;
 
+const ZOOKEEPER_PORT: u16 = 2181;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The first probe that did not reach the container network.
@@ -57,6 +59,19 @@ pub(crate) fn require_reliable_probes() -> anyhow::Result<()> {
 /// Returns true if a port accepts connections.
 pub(crate) fn is_open(endpoint: &Endpoint) -> bool {
     probe(&endpoint.host, endpoint.port) == Some(true)
+}
+
+/// Returns true if one of a plan's ZooKeeper servers accepts connections.
+pub(crate) fn is_zookeeper_open(plan: &Plan) -> anyhow::Result<bool> {
+    let (options, _) = ZkBrokerConfig::load(&plan.old_config())?.connections()?;
+    Ok(options
+        .servers
+        .split(',')
+        .map(str::trim)
+        .any(|server| match server.parse() {
+            Ok(endpoint) => is_open(&endpoint),
+            Err(_) => probe(server, ZOOKEEPER_PORT) == Some(true),
+        }))
 }
 
 /// Returns the first open one of the `configured` and the reported addresses of a voter, or else the first one.

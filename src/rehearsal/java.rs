@@ -11,6 +11,7 @@ use kraft_bridge_metadata::version::release_line;
 
 use super::inspector;
 use super::process::Process;
+use crate::kafka::jar_version;
 
 /// Options for fast startup and low memory use. Without perf data, the JVM writes nothing to `/tmp`.
 const JVM_OPTIONS: [&str; 5] = [
@@ -167,15 +168,6 @@ fn find_java(required: u32) -> anyhow::Result<PathBuf> {
         "{name} is Java {found}, which is too old; {fix}"
     );
     Ok(java)
-}
-
-/// Returns `4.4.0` for `kafka_2.13-4.4.0.jar`.
-fn jar_version(file_name: &str) -> Option<String> {
-    let (_, version) = file_name
-        .strip_prefix("kafka_")?
-        .strip_suffix(".jar")?
-        .split_once('-')?;
-    Some(version.to_owned())
 }
 
 /// Returns the feature release in the output of `java -version`.

@@ -1,21 +1,19 @@
 //! The nodes of a plan, and the choice of those to start.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::bail;
 use itertools::Itertools;
-use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, LISTENERS, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION,
-};
+use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_controller::broker_config_history;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::properties::escape;
 use kraft_bridge_protocol::text::short_list;
+
+pub(super) use crate::kafka::{Settings, encode, is_kafka_key, is_store};
 
 /// Up to this many brokers, all are started.
 const SMALL_CLUSTER: usize = 3;
@@ -32,9 +30,6 @@ const IDENTITY_KEYS: [&str; 8] = [
     "ssl.keystore.key",
     "ssl.keystore.certificate.chain",
 ];
-
-/// The keys and values of a configuration.
-pub(super) type Settings = BTreeMap<String, String>;
 
 /// A node with its final configuration.
 pub(super) struct PlannedNode {
@@ -120,36 +115,12 @@ impl PlannedNode {
     }
 }
 
-/// Returns true if Kafka 4 defines the key, which may have a listener's prefix. Other keys belong to plugins.
-pub(super) fn is_kafka_key(key: &str) -> bool {
-    let configs = broker_config_history()
-        .iter()
-        .filter(|config| *config.releases.end() >= (4, 0));
-    let mut prefixes = configs.filter_map(|config| key.strip_suffix(config.name));
-    prefixes.any(|prefix| prefix.is_empty() || prefix.starts_with("listener.name.") && prefix.ends_with('.'))
-}
-
-/// Returns true if the key names a key store or trust store of Kafka's listeners.
-pub(super) fn is_store(key: &str) -> bool {
-    let is_kafkas = key.starts_with("ssl.") || key.starts_with("listener.name.");
-    is_kafkas && (key.ends_with(SSL_KEYSTORE_LOCATION) || key.ends_with(SSL_TRUSTSTORE_LOCATION))
-}
-
 /// Returns the keys and values of a file.
 pub(super) fn settings(properties: &Properties) -> Settings {
     let entries = properties.with_prefix("");
     entries
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .collect()
-}
-
-/// Returns the content of a properties file.
-pub(super) fn encode(settings: &Settings) -> String {
-    let line = |(key, value): (&String, &String)| {
-        let key = key.split(' ').map(escape).join("\\ ");
-        format!("{key}={}\n", escape(value))
-    };
-    settings.iter().map(line).collect()
 }
 
 /// Reads the final configuration of every node.

@@ -23,6 +23,7 @@ use super::preflight::{certificates, report};
 use super::quorum::{ControllerReports, reports_of_plan};
 use super::source::{CapturedCluster, Source, SourceLocation};
 use super::zookeeper_sessions;
+use crate::containers::Deployment;
 use crate::journal;
 use crate::observe::once::{QuorumState, has_exited, is_open};
 use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
@@ -148,6 +149,9 @@ pub(crate) fn check_plan_with(
         (false, _) => (Vec::new(), Some(NOT_LIVE)),
     };
     groups.push((CONNECTIONS, connections, skipped));
+    if let Some(deployment) = Deployment::load(plan)? {
+        groups.push(("containers", deployment.cluster(plan).findings()?, None));
+    }
     groups.extend(sessions.map(|(findings, skipped)| (zookeeper_sessions::CHECK, findings, skipped)));
     let mut report = PlanReport::default();
     for (name, findings, skipped) in groups.into_iter().rev() {

@@ -27,6 +27,7 @@ mod newest_release;
 mod oauth;
 mod old_cluster;
 mod plan;
+mod plan_containers;
 mod preflight;
 mod prepare_broker;
 mod private_files;

@@ -10,6 +10,7 @@
 //! warnings.json                  the warnings that only `plan` can find, for the confirmation
 //! clients.json                   the sources of the brokers' metrics, and the clients that they have shown
 //! reassignment.json              moves the replicas of removed brokers, if they have any
+//! containers/                    for Compose or a StatefulSet: the brokers' definitions, and copies of their files
 //! previous/N/                    the files before the Nth `plan --refresh` that changed them
 //! state/                         written by `apply` and `revert`: the journal, the capture, offsets, reports and logs
 //! ```
@@ -199,6 +200,16 @@ impl Plan {
             quoted(&self.broker_client()),
             quoted(&self.reassignment())
         )
+    }
+
+    /// Returns the path of the directory that exists only if the nodes run in Compose or in a StatefulSet.
+    pub fn containers(&self) -> PathBuf {
+        self.path.join("containers")
+    }
+
+    /// Returns true if the nodes run in Compose or in a StatefulSet.
+    pub fn has_containers(&self) -> bool {
+        self.containers().exists()
     }
 
     /// Returns the path of the directory that `apply` writes.

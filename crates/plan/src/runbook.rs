@@ -21,12 +21,12 @@ const ROLLING_RESTARTS: &str = "\
 With `--parallel rack`, brokers that share a rack and no partition restart together.
 ";
 
-/// Returns the runbook of a plan, as Markdown.
-pub fn runbook(plan: &Plan) -> String {
+/// Returns the runbook of a plan, as Markdown. `has_containers` is true for Compose or a StatefulSet.
+pub fn runbook(plan: &Plan, has_containers: bool) -> String {
     let manifest = &plan.manifest;
     let path = quoted(&plan.path);
     let mut sections = vec![
-        introduction(manifest, &path),
+        introduction(manifest, &path, has_containers),
         format!(
             "## Steps\n\n{}",
             list(manifest, &migration_steps(manifest, false))
@@ -41,7 +41,7 @@ pub fn runbook(plan: &Plan) -> String {
     sections.join("\n")
 }
 
-fn introduction(manifest: &Manifest, path: &str) -> String {
+fn introduction(manifest: &Manifest, path: &str, has_containers: bool) -> String {
     let Manifest {
         cluster_id,
         method,
@@ -49,11 +49,16 @@ fn introduction(manifest: &Manifest, path: &str) -> String {
         source_release,
         ..
     } = manifest;
+    let executor = if has_containers {
+        "It replaces the containers itself, and deletes no volume."
+    } else {
+        "Add `--hook SCRIPT` or `--ansible INVENTORY`; without them, it prints each action on a node for you to perform."
+    };
     format!(
         "# Migrate cluster {cluster_id} to KRaft
 
 This is an {method} migration from Kafka {source_release} to {release}. `apply` performs the steps below, and waits at each gate.
-Add `--hook SCRIPT` or `--ansible INVENTORY`; without them, it prints each action on a node for you to perform.
+{executor}
 First [update your alerts](#metrics-that-change).
 
 ```sh
@@ -237,10 +242,13 @@ mod tests {
     use crate::sequencer::{Goal, Options, Sequencer};
 
     fn text(manifest: &Manifest) -> String {
-        runbook(&Plan {
-            path: "/srv/my plan".into(),
-            manifest: manifest.clone(),
-        })
+        runbook(
+            &Plan {
+                path: "/srv/my plan".into(),
+                manifest: manifest.clone(),
+            },
+            false,
+        )
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Executors: the ways to stop and start nodes and to run tasks on their hosts.
 
 mod ansible;
+mod containers;
 mod hook;
 mod local;
 mod manual;
@@ -12,9 +13,11 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
-use kraft_bridge_plan::{Node, Plan, Program, quoted};
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Node, Plan, Program, Stage, quoted};
 use serde::{Deserialize, Serialize};
 
+pub(super) use self::containers::Containers;
 use super::console::Console;
 use super::files;
 use super::process::Supervisor;
@@ -46,6 +49,7 @@ pub(super) enum Verb {
 pub(super) struct Service<'a> {
     pub(super) node: &'a Node,
     pub(super) program: Program,
+    pub(super) stage: Stage,
     pub(super) config: PathBuf,
 }
 
@@ -53,6 +57,7 @@ pub(super) struct Service<'a> {
 #[derive(Debug)]
 pub(super) struct Exchange<'a> {
     pub(super) node: &'a Node,
+    pub(super) task: Task,
     /// The id that the response must repeat.
     pub(super) id: String,
     pub(super) request: PathBuf,
@@ -89,6 +94,8 @@ trait Transport {
 pub(super) struct Executor<'a> {
     plan: &'a Plan,
     options: &'a ExecutorOptions,
+    /// Takes the place of the options if the plan is for containers.
+    pub(super) containers: Option<Containers<'a>>,
     pub(super) supervisor: Supervisor,
 }
 
@@ -190,17 +197,36 @@ impl ExecutorOptions {
 
 impl<'a> Executor<'a> {
     /// Creates an executor whose commands have `timeout` to exit.
-    pub(super) fn new(plan: &'a Plan, options: &'a ExecutorOptions, timeout: Duration) -> Self {
-        Executor {
+    pub(super) fn new(
+        plan: &'a Plan,
+        options: &'a ExecutorOptions,
+        timeout: Duration,
+    ) -> anyhow::Result<Self> {
+        Ok(Executor {
             plan,
             options,
+            containers: Containers::load(plan, timeout)?,
             supervisor: Supervisor::new(&plan.state(), timeout),
+        })
+    }
+
+    fn services(&self) -> Box<dyn Services + '_> {
+        match &self.containers {
+            Some(containers) => Box::new(containers),
+            None => self.options.services(),
+        }
+    }
+
+    fn transport(&self) -> Box<dyn Transport + '_> {
+        match &self.containers {
+            Some(containers) => Box::new(containers),
+            None => self.options.transport(),
         }
     }
 
     /// Returns true if the operator runs the tasks on other hosts.
     pub(super) fn has_manual_tasks(&self) -> bool {
-        self.options.is_manual() && self.options.node_hook.is_none()
+        self.containers.is_none() && self.options.is_manual() && self.options.node_hook.is_none()
     }
 
     /// Stops or starts nodes. The caller must observe whether that had any effect.
@@ -210,7 +236,7 @@ impl<'a> Executor<'a> {
         services: &[Service<'_>],
         console: &mut Console,
     ) -> anyhow::Result<()> {
-        self.options.services().control(self, verb, services, console)
+        self.services().control(self, verb, services, console)
     }
 
     /// Fails if a service cannot start. Returns the output of each check, which can contain the start command, or
@@ -218,7 +244,7 @@ impl<'a> Executor<'a> {
     pub(super) fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
         files::recreate(&files::tasks(self.plan))?;
         if !services.is_empty() {
-            self.options.services().check(self, services)?;
+            self.services().check(self, services)?;
         }
         let read = |service: &Service<'_>| {
             let path = service.check_output(self.plan);
@@ -230,7 +256,7 @@ impl<'a> Executor<'a> {
 
     /// Delivers each request to its node, and returns when all responses have been written.
     pub(super) fn deliver(&self, exchanges: &[Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
-        self.options.transport().deliver(self, exchanges, console)
+        self.transport().deliver(self, exchanges, console)
     }
 }
 

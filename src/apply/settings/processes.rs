@@ -47,7 +47,7 @@ fn read(
     options: &ExecutorOptions,
     out: &mut Output,
 ) -> anyhow::Result<RunningConfigs> {
-    let executor = Executor::new(plan, options, TASK_TIMEOUT);
+    let executor = Executor::new(plan, options, TASK_TIMEOUT)?;
     if executor.has_manual_tasks() {
         let hosts = local_hosts(plan);
         anyhow::ensure!(

@@ -203,7 +203,8 @@ impl Driver<'_> {
         nodes: &[&Node],
         last: &BTreeMap<NodeId, CommandLine>,
     ) -> anyhow::Result<Processes> {
-        if nodes.is_empty() {
+        // The file of a stopped container is gone, and its path may lead to the sample file of an image.
+        if nodes.is_empty() || (self.plan.has_containers() && !last.is_empty()) {
             return Ok(Processes::new());
         }
         files::recreate(&files::tasks(self.plan))?;

@@ -50,7 +50,7 @@ pub(crate) struct Request {
     pub(crate) id: String,
     /// The build of kraft-bridge that wrote the request.
     version: String,
-    task: Task,
+    pub(crate) task: Task,
     /// `None` unless the task is part of a revert.
     pub(crate) revert: Option<RevertInput>,
     /// [`Task::ReadSettings`]: the command line that a stopped node last had.

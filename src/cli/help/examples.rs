@@ -20,6 +20,8 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
           --method online --output plan"),
         ("Plan an offline migration of one container, which also becomes the controller",
          "--broker-config kafka.env --controller 1@kafka:9093 --method offline --output plan"),
+        ("Plan an offline migration of a Docker Compose project", "--compose compose.yaml --method offline --output plan"),
+        ("Plan an online migration of a StatefulSet", "--statefulset kafka --namespace kafka --method online --output plan"),
         ("Update a plan after brokers were added or their settings have changed", "--refresh plan"),
         ("Remove a broker whose host is lost", "--refresh plan --remove-broker 3"),
         ("Replace the lost plan of a migration in progress",
@@ -34,6 +36,7 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
     ]),
     ("rehearse", &[("Boot the new cluster on this host", "plan --kafka-home /opt/kafka-4.4")]),
     ("apply", &[
+        ("Migrate a Compose project or a StatefulSet", "plan"),
         ("Migrate with Ansible", "plan --ansible inventory.ini"),
         ("Migrate with your own scripts, without the question",
          "plan --hook ./service.sh --node-hook ./ssh.sh --yes"),
@@ -116,6 +119,7 @@ pub(super) const EXAMPLES: &[(&str, &[Example])] = &[
     ]),
     ("step cleanup", &[
         ("List the znodes that would be deleted", "kafka://c1:9093 --from zk://zk1:2181/kafka"),
+        ("List them for a plan", "plan"),
         ("Delete them", "kafka://c1:9093 --from zk://zk1:2181/kafka --apply --confirm CLUSTER_ID"),
     ]),
     ("tool dump", &[

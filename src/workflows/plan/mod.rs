@@ -2,6 +2,7 @@
 
 mod adopt;
 mod changes;
+mod containers;
 mod refresh;
 mod summary;
 mod versions;
@@ -28,13 +29,16 @@ pub(crate) use self::write::save_accepted;
 use super::Source;
 use super::clients::{ClientOptions, Clients};
 use super::plan_check::check_plan_with;
+use crate::containers::Location;
+use crate::containers::images::ImageChoice;
 use crate::observe::once::is_open;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]
 pub(crate) struct PlanRequest {
-    /// Never empty.
+    /// Empty for containers, whose files are read from them.
     pub(crate) broker_configs: Vec<PathBuf>,
+    pub(crate) images: Vec<ImageChoice>,
     pub(crate) from: Option<String>,
     pub(crate) zookeeper_jaas: Option<PathBuf>,
     pub(crate) command_config: Option<PathBuf>,
@@ -51,10 +55,20 @@ pub(crate) struct PlanRequest {
 ///
 /// Fails if the directory is not empty, an input is unreadable, or no files can be generated. Blockers are part of
 /// the result, not an error.
-pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow::Result<Summary> {
+pub(crate) fn create_plan(
+    mut request: PlanRequest,
+    location: Option<Location>,
+    directory: &Path,
+) -> anyhow::Result<Summary> {
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
-    let (mut plan, generated, adopted_in) = create(&request, directory)?;
+    let (mut plan, generated, adopted_in) = match location {
+        Some(location) => {
+            let (plan, generated) = containers::create(&mut request, location, directory)?;
+            (plan, generated, None)
+        }
+        None => create(&request, directory)?,
+    };
     plan.manifest.accepted = accepted;
     let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
     let mut report = check_plan_with(&plan, &source, &[]).with_context(|| {
@@ -75,6 +89,7 @@ pub(crate) fn create_plan(mut request: PlanRequest, directory: &Path) -> anyhow:
         status_pages,
         order: generated.order.map(|order| order.to_string()),
         report,
+        has_containers: plan.has_containers(),
         path: plan.path,
         manifest: plan.manifest,
     })
@@ -94,7 +109,7 @@ fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Gene
         Some(file) if has_zookeeper_credentials(file)? => Some(file),
         _ => None,
     };
-    let (generated, mut draft, phase) = match adopt::detect(request, &files) {
+    let (generated, draft, phase) = match adopt::detect(request, &files) {
         Some(node) => {
             let (generated, draft, phase) = adopt::adopt(request, &files, node, zookeeper_jaas)?;
             (generated, draft, Some(phase))
@@ -105,6 +120,22 @@ fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Gene
             (generated, draft, None)
         }
     };
+    let extras = write::Extras {
+        zookeeper_jaas,
+        containers: None,
+    };
+    let plan = write_draft(request, directory, draft, &generated, phase.is_some(), extras)?;
+    Ok((plan, generated, phase))
+}
+
+fn write_draft(
+    request: &PlanRequest,
+    directory: &Path,
+    mut draft: Draft,
+    generated: &Generated,
+    is_adopted: bool,
+    extras: write::Extras<'_>,
+) -> anyhow::Result<Plan> {
     if let Some(file) = &request.command_config {
         draft.broker_client = Document::load(file)?;
     }
@@ -112,9 +143,8 @@ fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Gene
         path: directory.to_owned(),
         manifest: draft.manifest.clone(),
     };
-    let clients = Clients::new(&unwritten, &request.clients, phase.is_some())?;
-    let plan = write::write(directory, &draft, &generated.findings, &clients, zookeeper_jaas)?;
-    Ok((plan, generated, phase))
+    let clients = Clients::new(&unwritten, &request.clients, is_adopted)?;
+    write::write(directory, &draft, &generated.findings, &clients, extras)
 }
 
 fn generate(

@@ -30,33 +30,48 @@ pub(super) fn check_unused(directory: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Writes the plan, with a copy of the JAAS file if it is given.
-pub(super) fn write(
-    directory: &Path,
-    draft: &Draft,
-    findings: &[Finding],
-    clients: &Clients,
-    zookeeper_jaas: Option<&Path>,
-) -> anyhow::Result<Plan> {
-    require_reliable_probes()?;
+/// The optional parts of a new plan.
+#[derive(Clone, Copy)]
+pub(super) struct Extras<'a> {
+    /// The file to copy.
+    pub(super) zookeeper_jaas: Option<&'a Path>,
+    /// The directory to move into the plan, from [`staging`].
+    pub(super) containers: Option<&'a Path>,
+}
+
+/// Creates a temporary directory on the file system of `directory`.
+pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
     let directory = path::absolute(directory)?;
     let parent = directory
         .parent()
         .context("--output cannot be the root directory")?;
-    let temporary = fs::create_dir_all(parent)
+    fs::create_dir_all(parent)
         .and_then(|()| {
             tempfile::Builder::new()
                 .prefix(".kraft-bridge-plan-")
                 .tempdir_in(parent)
         })
-        .with_context(|| format!("cannot create a directory in {}", parent.display()))?;
+        .with_context(|| format!("cannot create a directory in {}", parent.display()))
+}
+
+/// Writes the plan.
+pub(super) fn write(
+    directory: &Path,
+    draft: &Draft,
+    findings: &[Finding],
+    clients: &Clients,
+    extras: Extras<'_>,
+) -> anyhow::Result<Plan> {
+    require_reliable_probes()?;
+    let directory = path::absolute(directory)?;
+    let temporary = staging(&directory)?;
     let plan = Plan {
         path: temporary.path().join("plan"),
         manifest: draft.manifest.clone(),
     };
     write_tree(&plan.path, &draft.files(None)?)?;
     let read = |file: &Path| fs::read(file).with_context(|| format!("cannot read {}", file.display()));
-    if let Some(file) = zookeeper_jaas {
+    if let Some(file) = extras.zookeeper_jaas {
         write_new(&plan.zookeeper_jaas(), &read(file)?)?;
     }
     write_new(
@@ -67,11 +82,17 @@ pub(super) fn write(
     warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);
     write_new(&plan.warnings(), &serde_json::to_vec_pretty(&warnings)?)?;
     clients.save(&plan)?;
+    if let Some(staged) = extras.containers {
+        rename(staged, &plan.containers())?;
+    }
     let renamed = Plan {
         path: directory.clone(),
         ..plan.clone()
     };
-    write_new(&plan.path.join(RUNBOOK), runbook(&renamed).as_bytes())?;
+    write_new(
+        &plan.path.join(RUNBOOK),
+        runbook(&renamed, plan.has_containers()).as_bytes(),
+    )?;
     sync_directory(&plan.path)?;
     rename(&plan.path, &directory)?;
     Ok(Plan::load(&directory)?)

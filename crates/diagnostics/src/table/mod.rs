@@ -11,6 +11,10 @@ mod config_files;
 #[macro_use]
 mod configs;
 #[macro_use]
+mod containers;
+#[macro_use]
+mod kubernetes;
+#[macro_use]
 mod log_dirs;
 #[macro_use]
 mod online;
@@ -104,6 +108,6 @@ const CHECK_STRAY: &str = "if this broker served the partition until it stopped,
 codes! {
     Code "The kind of a finding."
     [cluster topics configs security other_state config_files settings log_dirs
-     verification transactions applications revert]
+     verification transactions applications containers kubernetes revert]
 }
 codes! { BlockerCode "The kind of a blocker of an online migration." [online] }

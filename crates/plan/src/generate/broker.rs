@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{self, Path, PathBuf};
 
-use kraft_bridge_config::keys::{BROKER_ID, NODE_ID, SASL_MECHANISM_INTER_BROKER_PROTOCOL};
+use kraft_bridge_config::keys::{
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, BROKER_ID, NODE_ID,
+    SASL_MECHANISM_INTER_BROKER_PROTOCOL,
+};
 use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
 use kraft_bridge_config::{
     ConfigError, Properties, SaslMechanism, inter_broker_name, legacy_control_listener,
@@ -31,6 +34,8 @@ pub struct BrokerFile {
     /// The differences between the two, and the values that are unknown.
     pub(super) findings: Vec<Finding>,
     jaas_file: Option<PathBuf>,
+    /// The id of the broker that the file was read from, if that is known.
+    known_id: Option<NodeId>,
     /// The configuration with resolved references. Its values are compared, but never written.
     pub(super) resolved: Properties,
     /// For the inter-broker and control plane listeners: the login module in the JAAS file, or why there is none.
@@ -81,9 +86,17 @@ impl BrokerFile {
             document,
             findings: Vec::new(),
             jaas_file: jaas_file.map(Path::to_owned),
+            known_id: None,
             resolved,
             jaas_file_logins: logins.into(),
         }
+    }
+
+    /// Names the broker that the file was read from. Brokers with generated ids can have equal files.
+    #[must_use]
+    pub fn with_id(mut self, id: NodeId) -> BrokerFile {
+        self.known_id = Some(id);
+        self
     }
 
     /// Returns the settings, with unresolved references.
@@ -96,10 +109,26 @@ impl BrokerFile {
         Mode::new(&self.resolved).uses_controllers
     }
 
+    /// Returns the advertised and the bound address of each listener.
+    ///
+    /// # Errors
+    ///
+    /// [`ConfigError`] if a listener is malformed.
+    pub fn listeners(&self) -> Result<Vec<(Endpoint, Endpoint)>, ConfigError> {
+        let mut document = self.document.clone();
+        document.remove(|key| [ADVERTISED_LISTENERS, ADVERTISED_HOST_NAME, ADVERTISED_PORT].contains(&key));
+        let advertised = endpoints(&self.resolved)?;
+        let bound = endpoints(&document.values().clone().resolved())?.into_iter();
+        Ok(bound
+            .map(|(name, bound)| (advertised.get(&name).unwrap_or(&bound).clone(), bound))
+            .collect())
+    }
+
     /// Returns the same given file with other settings.
     pub(super) fn with_document(&self, document: Document) -> BrokerFile {
         BrokerFile {
             given: self.given.clone(),
+            known_id: self.known_id,
             ..BrokerFile::new(document, self.jaas_file.as_deref())
         }
     }
@@ -169,10 +198,10 @@ impl BrokerFile {
         GenerateError::File { path, problem }
     }
 
-    /// Returns `broker.id`; `None` if the broker generated its id.
+    /// Returns `broker.id`; `None` if the broker generated an id that is not known.
     fn configured_id(&self) -> Result<Option<NodeId>, ConfigError> {
         let id = self.resolved.parsed(BROKER_ID, "a number")?;
-        Ok(id.filter(|id| *id >= 0).map(NodeId))
+        Ok(id.filter(|id| *id >= 0).map(NodeId).or(self.known_id))
     }
 
     /// Returns the id of the only broker among `candidates` whose registration has this file's listeners.

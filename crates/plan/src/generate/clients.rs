@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_config::keys::{
     CONFIG_PROVIDERS, SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
+    SSL_ENDPOINT_IDENTIFICATION_ALGORITHM,
 };
 use kraft_bridge_config::{
     ClientConfig, Properties, SaslMechanism, legacy_control_listener, listener_prefix,
@@ -65,6 +66,9 @@ pub(super) fn for_controllers(broker: &Broker, file: &Properties, listener: &Lis
     if listener.uses_tls() {
         settings.extend(tls_settings(file, &broker.listener));
         settings.retain(|key, _| !is_listed(&KEY_STORE_KEYS, key));
+    }
+    if listener.skips_host_names {
+        settings.insert(SSL_ENDPOINT_IDENTIFICATION_ALGORITHM.to_owned(), String::new());
     }
     if listener.uses_sasl() {
         settings.insert(SASL_MECHANISM.to_owned(), SaslMechanism::Plain.name().to_owned());

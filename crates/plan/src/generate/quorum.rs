@@ -7,9 +7,11 @@
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
     AUTHORIZER_CLASS_NAME, CONTROLLER_LISTENER_NAMES, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
-    CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SUPER_USERS, jaas_key,
+    CONTROLLER_QUORUM_VOTERS, SASL_MECHANISM_CONTROLLER_PROTOCOL, SSL_ENDPOINT_IDENTIFICATION_ALGORITHM,
+    SUPER_USERS, jaas_key,
 };
 use kraft_bridge_config::{Properties, SaslMechanism, listener_prefix, login_module_option, super_users};
+use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyCluster, ResourceType};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::Secret;
@@ -34,6 +36,8 @@ pub(super) struct Listener {
     /// Empty if an existing listener does not use PLAIN.
     pub(super) user: String,
     password: Secret<String>,
+    /// True if the operator has accepted that the certificates do not name the controllers.
+    pub(super) skips_host_names: bool,
 }
 
 /// The controller listener and its authorization.
@@ -51,6 +55,7 @@ impl Listener {
         let (name, password) = random.split_at(8);
         Listener {
             name: unused_listener_name(brokers),
+            skips_host_names: false,
             protocol: match brokers[0].protocol(&brokers[0].listener) {
                 "PLAINTEXT" if !has_authorizer(brokers) => "PLAINTEXT",
                 "PLAINTEXT" | "SASL_PLAINTEXT" => "SASL_PLAINTEXT",
@@ -75,6 +80,7 @@ impl Listener {
         };
         Listener {
             protocol: protocol(file, &name),
+            skips_host_names: false,
             user: option("username"),
             password: Secret(option("password")),
             name,
@@ -94,6 +100,11 @@ impl Listener {
         format!("{}:{}", self.name, self.protocol)
     }
 
+    /// Returns the key whose empty value turns off host name verification for this listener only.
+    pub(super) fn host_name_key(&self) -> String {
+        listener_prefix(&self.name) + SSL_ENDPOINT_IDENTIFICATION_ALGORITHM
+    }
+
     /// Returns the login module of a client, with `more` options.
     pub(super) fn login_module(&self, more: &str) -> String {
         let (class, user, password) = (SaslMechanism::Plain.login_module(), &self.user, &self.password.0);
@@ -106,7 +117,7 @@ impl Quorum {
     pub(super) fn new(
         generator: &Generator<'_>,
         options: &Options,
-        listener: Listener,
+        mut listener: Listener,
         added: &[String],
     ) -> Quorum {
         let (brokers, cluster) = (&generator.brokers, generator.cluster);
@@ -121,6 +132,9 @@ impl Quorum {
             let own = templates.filter_map(clients::control_principal).sorted().dedup();
             principals.extend(own.filter(|principal| !has_cluster_action(cluster, principal)));
         }
+        let mut accepted = options.accepted.iter();
+        listener.skips_host_names =
+            listener.uses_tls() && accepted.any(|it| it.code() == Code::ControllerNotInCertificate);
         Quorum {
             listener,
             has_authorizer: has_authorizer(brokers),
@@ -167,6 +181,9 @@ impl Quorum {
 
     /// Sets the credentials with which a node connects to the controllers.
     pub(super) fn add_credentials(&self, document: &mut Document) {
+        if self.listener.skips_host_names {
+            document.set(&self.listener.host_name_key(), "");
+        }
         if !self.listener.uses_sasl() {
             return;
         }

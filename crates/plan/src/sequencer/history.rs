@@ -199,14 +199,23 @@ impl History {
 
     /// Returns the nodes that have run and are not ready.
     pub(super) fn down(&self, manifest: &Manifest) -> Vec<NodeId> {
-        let have_run = manifest
-            .nodes
-            .iter()
-            .filter(|node| node.broker.is_some() || self.may_have_run(node.id));
-        have_run
-            .map(|node| node.id)
+        self.have_run(manifest)
             .filter(|&id| self.process(id) != Process::Ready)
             .collect()
+    }
+
+    /// Returns the nodes that have run, and are not [down](History::down).
+    pub(super) fn ready(&self, manifest: &Manifest) -> Vec<NodeId> {
+        self.have_run(manifest)
+            .filter(|&id| self.process(id) == Process::Ready)
+            .collect()
+    }
+
+    fn have_run(&self, manifest: &Manifest) -> impl Iterator<Item = NodeId> {
+        let nodes = manifest.nodes.iter();
+        nodes
+            .filter(|node| node.broker.is_some() || self.may_have_run(node.id))
+            .map(|node| node.id)
     }
 
     /// Returns true if the last start of `node` was with `setup`.

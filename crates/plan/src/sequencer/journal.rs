@@ -178,6 +178,8 @@ pub struct Position {
     pub running: BTreeMap<NodeId, Launch>,
     /// The nodes that the plan has stopped or started, and that have not been ready since.
     pub down: Vec<NodeId>,
+    /// The nodes that were ready after their last start, and that the plan has not stopped.
+    pub ready: Vec<NodeId>,
     /// The revert; `None` unless the goal is a revert or its undo.
     pub revert: Option<RevertState>,
 }
@@ -199,6 +201,7 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
         is_finalize_in_doubt: history.is_finalize_in_doubt(),
         is_start_in_doubt: history.is_start_in_doubt(),
         down: history.down(manifest),
+        ready: history.ready(manifest),
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,
     })

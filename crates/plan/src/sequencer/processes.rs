@@ -28,7 +28,16 @@ impl Situation<'_> {
         let mut nodes = group.ids(self.manifest);
         // The step does nothing more to a node that it has started.
         nodes.retain(|node| self.observation.unreachable.contains(node) && !self.done.started.contains(node));
+        // The host name of a container does not resolve before its first start.
+        let is_new =
+            |node: &NodeId| !self.history.may_have_run(*node) && !self.done.running_at.contains_key(node);
+        let is_expected = matches!(step, Step::StartControllers(_)) && nodes.iter().all(is_new);
         self.have_exited(&nodes, |nodes| {
+            if is_expected {
+                return Wait::new(format!(
+                    "{nodes} cannot be reached yet; checking for running processes"
+                ));
+            }
             self.missing(&format!(
                 "{nodes} cannot be reached from this host, and may be running"
             ))

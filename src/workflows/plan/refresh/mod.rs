@@ -21,7 +21,8 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::read::{Reader, Seen};
 use self::summary::Refreshed;
-use super::changes;
+use super::{changes, containers};
+use crate::containers::images::ImageChoice;
 use crate::journal::Journal;
 use crate::observe::once::require_reliable_probes;
 use crate::workflows::Source;
@@ -36,6 +37,7 @@ pub(crate) struct RefreshRequest {
     pub(crate) controllers: BTreeMap<NodeId, Endpoint>,
     pub(crate) controller_log_dir: Option<String>,
     pub(crate) accepted: Vec<Acceptance>,
+    pub(crate) images: Vec<ImageChoice>,
     pub(crate) from: Option<String>,
     pub(crate) upgrades_after_finalize: bool,
     pub(crate) clients: ClientOptions,
@@ -58,10 +60,16 @@ pub(crate) fn refresh_plan(
     let unlocked = Plan::load_for_refresh(directory)?;
     let journal = Journal::open(&unlocked)?;
     commit::complete(&unlocked)?;
+    ensure!(
+        request.controller_log_dir.is_none() || !unlocked.has_containers(),
+        "a controller in a container has a volume of its own; omit --controller-log-dir"
+    );
     let plan = Plan::load(directory)?;
+    let has_new_containers = containers::refresh(&plan, &request.images)?;
     let (old, position) = (Draft::load(&plan)?, position(&plan.manifest, journal.entries())?);
     let mut changes = Changes {
         files: given_files(&plan, request)?,
+        accepted: [&plan.manifest.accepted[..], &request.accepted].concat(),
         ..Changes::default()
     };
     let mut reader = Reader {
@@ -74,7 +82,10 @@ pub(crate) fn refresh_plan(
     membership::check_removed(&plan, request, &position, &seen)?;
     changes.removed.clone_from(&request.removed);
     changes.controllers = Some(membership::controllers(&plan, request, &position, &seen)?);
-    changes.controller_log_dir.clone_from(&request.controller_log_dir);
+    changes.controller_log_dir = plan
+        .has_containers()
+        .then(containers::log_dir)
+        .or(request.controller_log_dir.clone());
     reader.settings(&mut seen, &mut changes)?;
     require_reliable_probes()?;
     let mut new = old.refresh(&seen.cluster, &changes)?;
@@ -83,6 +94,7 @@ pub(crate) fn refresh_plan(
     }
 
     let mut result = Refreshed::new(&plan, position.clone(), &seen);
+    result.has_new_containers = has_new_containers;
     result.needs_rollback = membership::needs_rollback(&plan, &new.manifest.voters(), &position, &seen);
     let mut findings = lost_partitions(request, &plan.manifest, &new.manifest, &seen.cluster);
     findings.extend(new.shortened_retention(&old, &changes.running));
@@ -109,6 +121,7 @@ pub(crate) fn refresh_plan(
     clients.save(&plan)?;
 
     let plan = Plan::load(directory)?;
+    containers::forget_removed(&plan)?;
     result.describe(
         &plan,
         changes::between(&old, &new),

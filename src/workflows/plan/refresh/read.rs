@@ -243,13 +243,14 @@ impl Reader<'_, '_> {
         let directory = tempfile::tempdir_in(self.plan.state())?;
         let path = directory.path().join("plan");
         write_tree(&path, &draft.files(None)?)?;
-        Ok((
-            directory,
-            Plan {
-                path,
-                manifest: draft.manifest.clone(),
-            },
-        ))
+        let copy = Plan {
+            path,
+            manifest: draft.manifest.clone(),
+        };
+        if self.plan.has_containers() {
+            std::os::unix::fs::symlink(self.plan.containers(), copy.containers())?;
+        }
+        Ok((directory, copy))
     }
 }
 

@@ -45,6 +45,9 @@ pub(crate) struct Refreshed {
     /// True if this attempt cannot continue.
     #[serde(skip)]
     pub(super) needs_rollback: bool,
+    /// True if the images, or the files that were copied from the containers, have changed.
+    #[serde(skip)]
+    pub(super) has_new_containers: bool,
 }
 
 fn located(node: &Node) -> String {
@@ -64,6 +67,7 @@ impl Refreshed {
             manifest: plan.manifest.clone(),
             is_rejected: false,
             needs_rollback: false,
+            has_new_containers: false,
             previous: None,
             changes: Vec::new(),
             next: Vec::new(),
@@ -136,6 +140,9 @@ impl Refreshed {
                 "refreshed the plan; its previous version is in {}",
                 quoted(previous)
             ),
+            None if self.has_new_containers => {
+                "refreshed the images and the files of the containers".to_owned()
+            }
             None => "the plan is up to date".to_owned(),
         };
         let conclusion = match self.report.blockers {

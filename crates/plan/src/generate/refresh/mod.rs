@@ -17,7 +17,7 @@ use std::path::PathBuf;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
-use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -75,6 +75,8 @@ pub struct Changes {
     pub controllers: Option<BTreeMap<NodeId, Endpoint>>,
     /// The log directory of new and moved controllers, in which `{id}` stands for the id.
     pub controller_log_dir: Option<String>,
+    /// The accepted blockers, including those of the plan.
+    pub accepted: Vec<Acceptance>,
 }
 
 impl Draft {
@@ -93,7 +95,11 @@ impl Draft {
         let controllers = changes.controllers.as_ref().unwrap_or(&voters);
         let given = self.identify(cluster, changes)?;
         let planned = self.planned_brokers(cluster)?;
-        let before = self.generate(cluster, planned.clone(), &voters)?;
+        // The only acceptance that changes files turns off host name verification.
+        let file = self.first_broker().stages[&Stage::Final].values();
+        let is_applied = file.get(&Listener::from_file(file).host_name_key()) == Some("");
+        let applied = if is_applied { &changes.accepted[..] } else { &[] };
+        let before = self.generate(cluster, planned.clone(), &voters, applied)?;
 
         let mut next = self.clone();
         for (id, files) in &mut next.nodes {
@@ -113,8 +119,8 @@ impl Draft {
             let is_same = |new: &&Broker| new.id == old.id && new.endpoint.host == old.endpoint.host;
             brokers.iter().find(is_same).unwrap_or(old).clone()
         });
-        let shared = next.generate(cluster, staying.collect(), controllers)?;
-        let after = next.generate(cluster, brokers, controllers)?;
+        let shared = next.generate(cluster, staying.collect(), controllers, &changes.accepted)?;
+        let after = next.generate(cluster, brokers, controllers, &changes.accepted)?;
 
         next.set_nodes(&after.manifest, &given, &changes.removed);
         next.merge_nodes(self, &before, &shared, &after);
@@ -145,6 +151,7 @@ impl Draft {
         cluster: &LegacyCluster,
         brokers: Vec<Broker>,
         controllers: &BTreeMap<NodeId, Endpoint>,
+        accepted: &[Acceptance],
     ) -> Result<Generated, GenerateError> {
         let (manifest, first) = (&self.manifest, &self.first_broker().stages);
         let options = Options {
@@ -158,7 +165,7 @@ impl Draft {
             keeps_controllers: manifest.keeps_controllers,
             upgrades_after_finalize: !manifest.upgrades_in_dual_write,
             has_command_config: true,
-            accepted: Vec::new(),
+            accepted: accepted.to_vec(),
         };
         let source = manifest.source_release.parse();
         let source = source

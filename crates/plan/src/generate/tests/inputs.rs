@@ -46,6 +46,20 @@ fn file_without_an_id_is_matched_by_its_listeners() {
 }
 
 #[test]
+fn equal_files_are_matched_by_their_known_ids() {
+    let mut setup = Setup::new(&[PLAIN]);
+    register(&mut setup, 1001, "b1");
+    register(&mut setup, 1002, "b2");
+    let document = Document::parse("/given".as_ref(), b"broker.id=-1\nzookeeper.connect=zk").unwrap();
+    let files = [1002, 1001].map(|id| BrokerFile::new(document.clone(), None).with_id(NodeId(id)));
+
+    let generator = Generator::new(files.into(), &setup.cluster).unwrap();
+
+    let hosts = generator.endpoints().map(|(id, it)| format!("{id}@{}", it.host));
+    assert_eq!(Vec::from_iter(hosts), ["1001@b1", "1002@b2"]);
+}
+
+#[test]
 fn broker_client_has_the_credentials_of_the_jaas_file() {
     let file = format!(
         "{PLAIN}listeners=SASL_PLAINTEXT://b1:9092\nsecurity.inter.broker.protocol=SASL_PLAINTEXT\n\

@@ -277,3 +277,41 @@ fn shorter_retention_is_a_blocker_unless_the_broker_runs_with_it() {
         );
     }
 }
+
+#[test]
+fn accepted_certificate_skips_only_the_controllers_host_names() {
+    let (mut setup, key) = (setup(), "ssl.endpoint.identification.algorithm");
+    let changes = Changes {
+        accepted: vec!["controller-not-in-certificate".parse().unwrap()],
+        ..Changes::default()
+    };
+
+    let refreshed = setup.refresh(&setup.generate(), &changes);
+    setup.options.accepted = changes.accepted;
+
+    for draft in [refreshed, Draft::new(&setup.generate(), None)] {
+        for ((id, stage), file) in draft.configs() {
+            let expected = (stage != Stage::Original).then_some("");
+            assert_eq!(
+                file.values().for_listener("CONTROLLER").get(key),
+                expected,
+                "{id} {stage:?}"
+            );
+            assert_eq!(file.values().for_listener("INTERNAL").get(key), None);
+        }
+        assert_eq!(draft.controller_client.values().get(key), Some(""));
+        assert_eq!(draft.broker_client.values().get(key), None);
+    }
+}
+
+#[test]
+fn listeners_have_their_advertised_and_bound_addresses() {
+    for text in [
+        "listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://localhost:19092",
+        "advertised.host.name=localhost\nadvertised.port=19092",
+    ] {
+        let (advertised, bound) = file(text).listeners().unwrap().remove(0);
+
+        assert_eq!(format!("{advertised} {bound}"), "localhost:19092 :9092");
+    }
+}

@@ -229,6 +229,7 @@ impl Sequencer {
                 self.effects.push(Effect::Exit(Ending::Paused))
             }
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
+            (Pending::Sleep(_), Input::Blocked(problem)) => self.fail(problem),
             (pending, _) => self.fail(format!(
                 "internal error: the input does not belong to {pending:?}"
             )),

@@ -1,0 +1,51 @@
+//! Codes about clusters in containers.
+
+macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
+    "Containers", DEFAULT:
+
+    DataNotOnVolume = "data-not-on-volume", Blocker(Never("the migration replaces the container")),
+        summary: "a log directory is on no volume that outlives its container",
+        impact: "the broker's messages would be lost",
+        fix: "do not recreate the container or delete the pod. For Docker's writable layer, run `docker stop -t \
+            300`, copy the directory out with `docker cp`, restore its owner, mount the copy at the same path, and \
+            set log.dirs to that path. A tmpfs or a pod loses the data when it stops: add brokers with persistent \
+            volumes, and move the replicas to them with kafka-reassign-partitions.sh";
+    ContainerAddressInConfig = "container-address-in-config", Blocker(ByCode),
+        summary: "a setting contains the IP address of the broker's container",
+        impact: "a new container gets another address, so the broker would not start or not be reachable",
+        fix: "use the DNS name of the service or pod, or 0.0.0.0 in listeners, and restart the broker. Accept this \
+            blocker if the address is static or the host's";
+    ComposeUnsupported = "compose-unsupported", Blocker(Never("the project must be changed first")),
+        summary: "the Compose project uses a feature that kraft-bridge cannot preserve",
+        impact: "a recreated container could lose its data, its address or its phase",
+        fix: "change the Compose file as the finding describes, and run `docker compose up -d`";
+    ComposeFileDiffers = "compose-file-differs", Blocker(Never("the container would be recreated differently")),
+        summary: "a container differs from its definition in the Compose files",
+        impact: "the recreated container would have other data, ports or settings",
+        fix: "export the variables with which you run `docker compose`, and undo or apply the edits that the \
+            container does not have yet";
+    AnonymousVolume = "anonymous-volume", Warning,
+        summary: "a service keeps data in an anonymous volume",
+        impact: "`docker compose down` detaches the volume until `apply` has added its name to the Compose file. \
+            `docker volume prune` deletes it whenever the project is down",
+        fix: "do not run `docker compose down` before `apply`, and do not prune volumes while the project is down";
+    HealthCheckReplaced = "health-check-replaced", Warning,
+        summary: "a broker's health check is replaced by a check of its port",
+        impact: "the old check may need ZooKeeper, or the tools and variables of the old image",
+        fix: "after the migration, adapt the old check to the new image if you need more than a check of the port";
+    ControllerNotInCertificate = "controller-not-in-certificate", Blocker(ByCode),
+        summary: "a controller uses a broker's certificate, which does not name the controller",
+        impact: "the nodes could not connect to the controller",
+        fix: "run `plan --refresh` with `--accept controller-not-in-certificate`, which turns off only host name \
+            verification, and only on the controller listener. Or reissue the certificate first; or, with Compose, \
+            pass `--controller` with unused names that it covers";
+    BrokerOnLoopback = "broker-on-loopback", Blocker(Never("the controllers could not take over")),
+        summary: "a broker advertises a loopback address to the other nodes",
+        impact: "a controller in another container cannot connect to the broker",
+        fix: "plan with `--method offline`, or first give the broker an inter-broker listener with the name of its \
+            service or pod";
+    ZookeeperStillReferenced = "zookeeper-still-referenced", Warning,
+        summary: "a container's definition still refers to ZooKeeper",
+        impact: "it reads outdated metadata, and may fail once ZooKeeper is stopped",
+        fix: "configure it with the brokers' addresses before you stop ZooKeeper";
+} } }

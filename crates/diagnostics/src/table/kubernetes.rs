@@ -1,0 +1,56 @@
+//! Codes about StatefulSets.
+
+macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
+    "Kubernetes", DEFAULT:
+
+    KubernetesPermissionMissing = "kubernetes-permission-missing", Blocker(Never("a step would fail")),
+        summary: "kubectl's user lacks a permission in the namespace",
+        impact: "a run could fail while a broker is stopped, and the StatefulSet was not checked",
+        fix: "bind the Role in packaging/kubernetes/role.yaml to the user";
+    StatefulSetOwned = "statefulset-owned", Blocker(Never("the owner would undo every step")),
+        summary: "a Kubernetes operator owns the StatefulSet",
+        impact: "it would restart the brokers with their old definition",
+        fix: "use that operator's migration, or stop it and remove the set's ownerReferences";
+    GitopsManaged = "gitops-managed", Blocker(ByCode),
+        summary: "a GitOps tool manages the StatefulSet",
+        impact: "its next reconciliation would restart the brokers with their old definition",
+        fix: "suspend the reconciliation, and accept this blocker. Resume it after you have committed the new \
+            manifests";
+    HelmManaged = "helm-managed", Warning,
+        summary: "the StatefulSet belongs to a Helm release",
+        impact: "`helm upgrade` and `helm rollback` would restore the old definition, and `helm uninstall` would \
+            delete the brokers",
+        fix: "do not run them. After the migration, use the plan's manifests, and remove only the release's \
+            record with `kubectl delete secret --selector owner=helm,name=RELEASE`";
+    StatefulSetChanged = "statefulset-changed", Blocker(ByCode),
+        summary: "the pod template was changed after the plan was created",
+        impact: "the next stop or start would discard the change",
+        fix: "before the first restart, run `kraft-bridge plan --refresh`. Later, accept this blocker, and repeat \
+            the change after the run";
+    RolloutInProgress = "rollout-in-progress", Blocker(ByCode),
+        summary: "some pods do not have the StatefulSet's current template",
+        impact: "Kubernetes may restart them, and their volumes and settings may differ from the template's",
+        fix: "complete the rollout, and run `kraft-bridge plan --refresh`";
+    StatefulSetUnsupported = "statefulset-unsupported", Blocker(Never("a step would fail")),
+        summary: "the replicas, a claim or the controllers' names do not fit the plan",
+        impact: "a node could not be checked or started",
+        fix: "correct the object that the finding names";
+    NetworkPolicyDenies = "network-policy-denies", Blocker(ByCode),
+        summary: "a NetworkPolicy denies a connection that the migration needs",
+        impact: "a node would not join the cluster, or could not be observed",
+        fix: "add a policy that allows it; the pods of kraft-bridge and of dedicated controllers have the label \
+            kraft-bridge/cluster. Accept this blocker if an ipBlock or a namespace's label allows it";
+    ResourceQuotaLimits = "resource-quota-limits", Blocker(ByCode),
+        summary: "a ResourceQuota restricts the sum of the containers' limits",
+        impact: "a pod has a container for each image during a run, so a stopped broker might get no new pod",
+        fix: "make room for twice the brokers' limits, the controllers and one temporary pod per node, and accept \
+            this blocker";
+    PodTemplateReduced = "pod-template-reduced", Warning,
+        summary: "probes, hooks or init containers depend on the old image or on ZooKeeper",
+        impact: "probes become TCP probes, and the other parts are removed",
+        fix: "after the migration, add those that you still need to the manifests";
+    PodNotRestarted = "pod-not-restarted", Warning,
+        summary: "a pod runs its final program, and was labelled as up to date instead of being restarted",
+        impact: "until its next restart, it has no liveness probe, and may have an idle container",
+        fix: "optionally delete one pod at a time, each when no partition is under-replicated";
+}}}

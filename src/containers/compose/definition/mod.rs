@@ -1,0 +1,289 @@
+//! Edits of a service's definition in one Compose file. Each can be repeated, and leaves unrelated keys alone.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::engine::Mount;
+use super::{BUNDLE_MOUNT, CONFIG_MOUNT, PRIVATE_DIRECTORY};
+use crate::containers::json::{entries, items};
+use crate::containers::workload::HOLD;
+use crate::containers::{CONTROLLER_VOLUME, User};
+
+/// The keys that only apply to the user's own image and entrypoint.
+const REMOVED_KEYS: [&str; 6] = [
+    "build",
+    "command",
+    "env_file",
+    "environment",
+    "pull_policy",
+    "stop_signal",
+];
+const REPLACED_KEYS: [&str; 3] = ["entrypoint", "healthcheck", "user"];
+pub(super) const DEPENDENCY_KEYS: [&str; 2] = ["depends_on", "links"];
+/// The keys that a dedicated controller copies from a broker.
+const INHERITED_KEYS: [&str; 15] = [
+    "configs",
+    "dns",
+    "dns_search",
+    "external_links",
+    "extra_hosts",
+    "group_add",
+    "links",
+    "logging",
+    "networks",
+    "platform",
+    "profiles",
+    "restart",
+    "secrets",
+    "security_opt",
+    "volumes",
+];
+/// The key of the bundle's volume.
+pub(super) const BUNDLE_VOLUME: &str = "kraft-bridge";
+
+/// The public description of a workload.
+pub(super) struct Launch<'a> {
+    pub(super) image: &'a str,
+    pub(super) user: &'a User,
+    pub(super) command: Vec<String>,
+    /// The private files by mount point, relative to the project's directory.
+    pub(super) mounts: BTreeMap<PathBuf, PathBuf>,
+    pub(super) needs_bundle: bool,
+    /// The port for the health check; `None` if the service has no check.
+    pub(super) health_port: Option<u16>,
+}
+
+/// Makes a service start its program directly.
+pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
+    let service = &mut document["services"][name];
+    copy_keys(service, &Value::Null, &REMOVED_KEYS);
+    service["image"] = json!(launch.image);
+    service["user"] = json!(format!("{}:{}", launch.user.uid, launch.user.gid));
+    service["entrypoint"] = launch.command.iter().map(|word| escape(word)).collect();
+    // The default of 10 s is too short for a clean shutdown. A much longer one would delay a restart of the engine,
+    // which stops the controllers while the brokers wait for them.
+    if service["stop_grace_period"].is_null() {
+        service["stop_grace_period"] = json!("1m");
+    }
+    if let Some(port) = launch.health_port {
+        // Images share no network tool. 0A is the state of a listening socket.
+        let test = format!("grep -qs ':{port:04X} 0*:0000 0A' /proc/net/tcp /proc/net/tcp6");
+        service["healthcheck"] = json!({"test": test, "interval": "5s", "start_period": "30m"});
+    }
+    remove_private_mounts(service);
+    for (target, source) in &launch.mounts {
+        let (source, target) = (format!("./{}", source.display()), target.to_string_lossy());
+        // The short syntax would create a missing source as an empty directory.
+        push(
+            service,
+            "volumes",
+            json!({"type": "bind", "source": escape(&source), "target": escape(&target), "read_only": true}),
+        );
+    }
+    if launch.needs_bundle {
+        push(
+            service,
+            "volumes",
+            json!(format!("{BUNDLE_VOLUME}:{BUNDLE_MOUNT}:ro")),
+        );
+    }
+    update_bundle_volume(document);
+}
+
+/// Makes a managed service idle. It counts as healthy, so that `up` does not fail for its dependents.
+pub(super) fn hold(service: &mut Value) {
+    service["entrypoint"] = json!(["sh", "-c", escape(HOLD)]);
+    if service["healthcheck"].is_object() {
+        service["healthcheck"]["test"] = json!("exit 0");
+    }
+}
+
+/// Returns a service to the user's `own` definition. Its image, host name and volumes stay pinned.
+pub(super) fn release(service: &mut Value, own: &Value, image: &str) {
+    copy_keys(
+        service,
+        own,
+        &[&REMOVED_KEYS[..], &REPLACED_KEYS, &DEPENDENCY_KEYS].concat(),
+    );
+    remove_private_mounts(service);
+    service["image"] = json!(image);
+    if image.starts_with("sha256:") {
+        copy_keys(service, &Value::Null, &["build", "pull_policy"]);
+    }
+}
+
+/// Mounts an anonymous volume by its name, so that it survives `down` and a change of the image.
+pub(super) fn pin_volume(document: &mut Value, name: &str, mount: &Mount) {
+    let path = mount.destination.to_string_lossy();
+    let key = format!("{name}-{}", mount.name.chars().take(12).collect::<String>());
+    let service = &mut document["services"][name];
+    retain(service, "volumes", |entry| {
+        Path::new(target(entry)) != mount.destination
+    });
+    push(service, "volumes", json!(format!("{key}:{}", escape(&path))));
+    document["volumes"][key] = json!({"external": true, "name": mount.name});
+}
+
+/// Adds a dedicated controller with the networks and mounts of a broker, but not with its addresses or its data.
+pub(super) fn add_controller(document: &mut Value, name: &str, broker: &str, log_dirs: &[PathBuf]) {
+    let mut service = json!({"hostname": name});
+    copy_keys(&mut service, &document["services"][broker], &INHERITED_KEYS);
+    if service["networks"].is_object() {
+        service["networks"] = entries(&service["networks"])
+            .map(|(name, _)| name.clone())
+            .collect();
+    }
+    retain(&mut service, "volumes", |entry| {
+        !holds_data(Path::new(target(entry)), log_dirs)
+    });
+    push(
+        &mut service,
+        "volumes",
+        json!(format!("{}:{CONTROLLER_VOLUME}", controller_volume(name))),
+    );
+    document["volumes"][controller_volume(name)] = json!({});
+    document["services"][name] = service;
+}
+
+/// Makes `down` stop a broker before the `controllers`, without which it cannot shut down cleanly.
+pub(super) fn depend_on(document: &mut Value, broker: &str, controllers: &[&str]) {
+    detach(&mut document["services"][broker], controllers);
+    for controller in controllers {
+        if document["services"][controller].is_object() {
+            let service = &mut document["services"][broker];
+            if service["depends_on"].is_object() {
+                service["depends_on"][controller] = json!({"condition": "service_started"});
+            } else {
+                push(service, "depends_on", json!(controller));
+            }
+        }
+    }
+}
+
+pub(super) fn remove_controller(document: &mut Value, name: &str) {
+    remove_services(document, &[name]);
+    retain(document, "volumes", |key| *key != controller_volume(name));
+    update_bundle_volume(document);
+}
+
+/// Returns the key of a dedicated controller's volume.
+pub(super) fn controller_volume(service: &str) -> String {
+    format!("{service}-metadata")
+}
+
+/// Removes services, and the dependencies on them. Their volumes stay declared.
+pub(super) fn remove_services(document: &mut Value, names: &[&str]) {
+    if let Some(services) = document.get_mut("services") {
+        copy_keys(services, &Value::Null, names);
+    }
+    services(document).for_each(|(_, service)| detach(service, names));
+}
+
+pub(super) fn services(document: &mut Value) -> impl Iterator<Item = (&String, &mut Value)> {
+    document
+        .get_mut("services")
+        .and_then(Value::as_object_mut)
+        .into_iter()
+        .flatten()
+}
+
+/// Removes a service's dependencies on `others`, and its links to them.
+pub(super) fn detach(service: &mut Value, others: &[&str]) {
+    for key in DEPENDENCY_KEYS {
+        retain(service, key, |entry| {
+            !entry
+                .as_str()
+                .and_then(|entry| entry.split(':').next())
+                .is_some_and(|name| others.contains(&name))
+        });
+    }
+}
+
+pub(super) fn is_managed(service: &Value) -> bool {
+    items(&service["volumes"]).any(|entry| target(entry) == CONFIG_MOUNT)
+}
+
+/// Returns true if the source of a mount is in the private directory.
+pub(super) fn is_private(source: &str) -> bool {
+    source.split('/').any(|part| part == PRIVATE_DIRECTORY)
+}
+
+pub(super) fn holds_data(mount_point: &Path, log_dirs: &[PathBuf]) -> bool {
+    log_dirs
+        .iter()
+        .any(|directory| directory.starts_with(mount_point))
+}
+
+/// Returns the mount point in an entry of a service's `volumes`.
+pub(super) fn target(entry: &Value) -> &str {
+    let Some(text) = entry.as_str() else {
+        return entry["target"].as_str().unwrap_or_default();
+    };
+    // The colon in ${NAME:-default} separates nothing.
+    let mut depth = 0;
+    let mut fields = text.split(|c| {
+        depth += i64::from(c == '{') - i64::from(c == '}');
+        c == ':' && depth == 0
+    });
+    fields.nth(1).unwrap_or(text)
+}
+
+/// Gives `keys` the values that they have in `source`, and removes those that it lacks.
+pub(super) fn copy_keys(mapping: &mut Value, source: &Value, keys: &[&str]) {
+    if let Some(mapping) = mapping.as_object_mut() {
+        for key in keys {
+            match source.get(key) {
+                Some(value) => mapping.insert((*key).to_owned(), value.clone()),
+                None => mapping.remove(*key),
+            };
+        }
+    }
+}
+
+/// Filters the items of a list or the keys of a mapping, and removes it if that leaves it empty.
+pub(super) fn retain(parent: &mut Value, key: &str, keep: impl Fn(&Value) -> bool) {
+    let is_emptied = match parent.get_mut(key) {
+        Some(Value::Array(list)) if !list.is_empty() => {
+            list.retain(keep);
+            list.is_empty()
+        }
+        Some(Value::Object(mapping)) if !mapping.is_empty() => {
+            mapping.retain(|key, _| keep(&json!(key)));
+            mapping.is_empty()
+        }
+        _ => false,
+    };
+    if is_emptied {
+        copy_keys(parent, &Value::Null, &[key]);
+    }
+}
+
+pub(super) fn push(service: &mut Value, key: &str, item: Value) {
+    service[key] = items(&service[key]).cloned().chain([item]).collect();
+}
+
+fn remove_private_mounts(service: &mut Value) {
+    retain(service, "volumes", |entry| {
+        target(entry) != BUNDLE_MOUNT && !entry["source"].as_str().is_some_and(is_private)
+    });
+}
+
+/// Declares the bundle's volume as long as a service mounts it.
+fn update_bundle_volume(document: &mut Value) {
+    let mounts = entries(&document["services"]).flat_map(|(_, service)| items(&service["volumes"]));
+    if mounts.map(target).any(|target| target == BUNDLE_MOUNT) {
+        document["volumes"][BUNDLE_VOLUME] = json!({});
+    } else {
+        retain(document, "volumes", |key| key != BUNDLE_VOLUME);
+    }
+}
+
+/// Protects a text from Compose's interpolation.
+fn escape(text: &str) -> String {
+    text.replace('$', "$$")
+}

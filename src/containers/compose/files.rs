@@ -1,0 +1,201 @@
+//! Reads, validates and replaces the project's Compose files.
+
+use std::fs;
+use std::io::Write;
+use std::path::PathBuf;
+
+use anyhow::{Context, ensure};
+use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use serde_json::Value;
+
+use super::engine::{COMMAND_TIMEOUT, output};
+use super::{Project, definition, secrets, text};
+use crate::containers::json::entries;
+use crate::containers::yaml;
+
+/// An edit of the Compose files. Variables and relative paths are not resolved.
+pub(super) struct ComposeFiles<'a> {
+    project: &'a Project,
+    pub(super) texts: Vec<String>,
+    unedited: Vec<Value>,
+    pub(super) documents: Vec<Value>,
+}
+
+/// The order in which files are replaced. Later files override earlier ones, so the last is the first to hold a
+/// node, and the last to release it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum WriteOrder {
+    BaseFirst,
+    OverrideFirst,
+}
+
+impl Project {
+    pub(super) fn read(&self) -> anyhow::Result<ComposeFiles<'_>> {
+        let (mut texts, mut documents) = (Vec::new(), Vec::new());
+        for path in &self.files {
+            let text = fs::read_to_string(path).map_err(FileError::at(path, "read"))?;
+            let document =
+                yaml::decode(&text).with_context(|| format!("cannot decode {}", path.display()))?;
+            for key in ["services", "volumes"] {
+                ensure!(
+                    document[key].is_object() || document[key].is_null(),
+                    "{}: `{key}` must be a mapping",
+                    path.display()
+                );
+            }
+            documents.push(document);
+            texts.push(text);
+        }
+        Ok(ComposeFiles {
+            project: self,
+            texts,
+            unedited: documents.clone(),
+            documents,
+        })
+    }
+
+    /// Returns the model that Compose builds from `files`. It contains secrets.
+    pub(super) fn resolve(&self, files: &[PathBuf]) -> anyhow::Result<Value> {
+        let mut command = self.compose(files);
+        command.args(["--profile", "*", "config", "--format", "json"]);
+        serde_json::from_str(&output(command, COMMAND_TIMEOUT)?)
+            .context("cannot decode `docker compose config`")
+    }
+
+    /// Returns the documents as they were before `service` became managed or was removed.
+    pub(super) fn saved(&self, service: &str) -> anyhow::Result<Option<Vec<Value>>> {
+        let path = self.saved_path(service)?;
+        let content = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+        let documents = content
+            .map(|content| serde_json::from_slice(&content))
+            .transpose();
+        documents.with_context(|| format!("cannot decode {}", path.display()))
+    }
+
+    fn saved_path(&self, service: &str) -> anyhow::Result<PathBuf> {
+        Ok(self.private_directory()?.join(format!("before-{service}.json")))
+    }
+
+    /// Returns the path of the copy of each file. Files in different directories may have the same name.
+    fn original_paths(&self) -> Vec<PathBuf> {
+        let names = self.files.iter().map(|path| path.file_name().unwrap_or_default());
+        let are_unique = names.clone().all_unique();
+        let prefix = |index| {
+            if are_unique {
+                String::new()
+            } else {
+                format!("{index}-")
+            }
+        };
+        names
+            .enumerate()
+            .map(|(index, name)| {
+                self.originals
+                    .join(format!("{}{}", prefix(index), name.display()))
+            })
+            .collect()
+    }
+}
+
+impl ComposeFiles<'_> {
+    /// Returns the parts of a service's definition, one for each file that has one.
+    pub(super) fn parts(&self, service: &str) -> impl Iterator<Item = &Value> {
+        self.documents
+            .iter()
+            .map(move |document| &document["services"][service])
+            .filter(|part| part.is_object())
+    }
+
+    pub(super) fn defines(&self, service: &str) -> bool {
+        self.parts(service).next().is_some()
+    }
+
+    /// Returns the documents that define a service. Each gets every change, because a plain `up` may read only one.
+    pub(super) fn defining(&mut self, service: &str) -> impl Iterator<Item = &mut Value> {
+        self.documents
+            .iter_mut()
+            .filter(move |document| document["services"][service].is_object())
+    }
+
+    pub(super) fn is_managed(&self, service: &str) -> bool {
+        self.parts(service).any(definition::is_managed)
+    }
+
+    /// Saves the documents for [`Project::saved`].
+    pub(super) fn save(&self, service: &str) -> anyhow::Result<()> {
+        let content = serde_json::to_vec_pretty(&self.documents)?;
+        Ok(atomic_file::replace_with_mode(
+            &self.project.saved_path(service)?,
+            &content,
+            0o600,
+        )?)
+    }
+
+    /// Returns the new texts, if Compose accepts them and reads the services that were not edited as before.
+    pub(super) fn render(&self) -> anyhow::Result<Vec<String>> {
+        let (mut texts, mut drafts) = (self.texts.clone(), Vec::new());
+        for (index, (text, original)) in texts.iter_mut().zip(self.project.original_paths()).enumerate() {
+            if self.documents[index] != self.unedited[index] {
+                let earlier =
+                    if_exists(fs::read_to_string(&original)).map_err(FileError::at(&original, "read"))?;
+                *text = text::rewrite(text, earlier.as_ref().unwrap_or(text), &self.documents[index])?;
+            }
+            let directory = atomic_file::parent(&self.project.files[index]);
+            let mut draft = tempfile::NamedTempFile::new().context("cannot create a temporary file")?;
+            draft
+                .write_all(text.as_bytes())
+                .map_err(FileError::at(draft.path(), "write"))?;
+            drafts.push(draft);
+            rustix::fs::access(directory, rustix::fs::Access::WRITE_OK).with_context(|| {
+                format!(
+                    "cannot write to {}; run kraft-bridge as its owner",
+                    directory.display()
+                )
+            })?;
+        }
+        let paths = drafts.iter().map(|draft| draft.path().to_owned()).collect_vec();
+        let after = self
+            .project
+            .resolve(&paths)
+            .context("Compose rejects the edited files")?;
+        for (name, before) in entries(&self.project.resolve(&self.project.files)?["services"]) {
+            let mut pairs = self.documents.iter().zip(&self.unedited);
+            let is_edited = pairs.any(|(new, old)| new["services"][name] != old["services"][name]);
+            ensure!(
+                is_edited || after["services"][name] == *before,
+                "the edit would also change service {name}; write its definition without `extends` and aliases"
+            );
+        }
+        Ok(texts)
+    }
+
+    /// Replaces each edited file atomically. The first edit saves the originals.
+    pub(super) fn write(self, order: WriteOrder) -> anyhow::Result<()> {
+        if self.documents == self.unedited {
+            return Ok(());
+        }
+        let texts = self.render()?;
+        self.project.private_directory()?;
+        secrets::create_directory(&self.project.originals)?;
+        for (path, text) in self.project.original_paths().iter().zip(&self.texts) {
+            if !path.exists() {
+                atomic_file::replace_with_mode(path, text.as_bytes(), 0o600)?;
+            }
+        }
+        ensure!(
+            self.project.read()?.texts == self.texts,
+            "a Compose file was edited during this step; run the command again"
+        );
+        let mut changed = (0..texts.len())
+            .filter(|index| texts[*index] != self.texts[*index])
+            .collect_vec();
+        if order == WriteOrder::OverrideFirst {
+            changed.reverse();
+        }
+        for index in changed {
+            atomic_file::replace(&self.project.files[index], texts[index].as_bytes())?;
+        }
+        Ok(())
+    }
+}

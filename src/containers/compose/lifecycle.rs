@@ -1,0 +1,165 @@
+//! Stops and starts nodes: first in the Compose files, then in the engine.
+
+use anyhow::ensure;
+use itertools::Itertools;
+use kraft_bridge_plan::{Program, Stage};
+use kraft_bridge_protocol::NodeId;
+
+use super::engine::{COMMAND_TIMEOUT, Container, output};
+use super::files::WriteOrder;
+use super::services::{manage, pin};
+use super::{Project, controller_services, definition, secrets, service_names};
+use crate::containers::json::strings;
+use crate::containers::workload::HOLD;
+use crate::containers::{Cluster, Workload, concurrently};
+
+/// The exit status after SIGKILL.
+const KILLED: i64 = 137;
+
+/// Stops a JVM that is not the container's first process, which may not pass on the signal or wait for the JVM.
+const STOP_JVM: &str = r#"for p in /proc/[0-9]*; do
+  if [ $p != /proc/1 ] && tr '\0' '\n' <$p/cmdline | grep -qxE 'kafka\.Kafka|[a-z.]+SupportedKafka'; then
+    kill ${p#/proc/} && while [ -e $p/exe ]; do sleep 1; done
+  fi
+done"#;
+
+pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {
+    let mut services = service_names(cluster, nodes.iter().copied())?;
+    let mut files = project.read()?;
+    pin(project, cluster, &mut files)?;
+    for (node, service) in nodes.iter().zip(&services) {
+        if !files.parts(service).all(definition::is_managed) {
+            manage(
+                project,
+                cluster,
+                &mut files,
+                &cluster.workload(*node, Program::KafkaOld, Stage::Original)?,
+            )?;
+        }
+        files
+            .defining(service)
+            .for_each(|document| definition::hold(&mut document["services"][service]));
+    }
+    let mut containers = project.containers_of(&services)?;
+    containers.retain(|container| !is_held(container));
+    services.retain(|service| files.defines(service));
+    files.write(WriteOrder::OverrideFirst)?;
+    let results = concurrently(&containers, |container| shut_down(project, cluster, container));
+    let problems: Vec<String> = results.into_iter().flatten_ok().try_collect()?;
+    // `docker compose start` would run the old containers again.
+    project.up(cluster, "--detach", &services)?;
+    ensure!(problems.is_empty(), "{}", problems.join("\n"));
+    Ok(())
+}
+
+/// Stops a container. Returns a description if the shutdown was not clean.
+fn shut_down(
+    project: &Project,
+    cluster: &Cluster<'_>,
+    container: &Container,
+) -> anyhow::Result<Option<String>> {
+    let (engine, id) = (&project.engine, container.id.as_str());
+    engine.run(&["update", "--restart=no", id])?;
+    if container.is_running()
+        && secrets::mounted_directory(container).is_none()
+        && let Err(error) = output(
+            engine.command(&["exec", id, "sh", "-c", STOP_JVM]),
+            cluster.timeout,
+        )
+    {
+        // This is normal: the script ends with the container. `docker stop` covers the other cases.
+        tracing::debug!(%error, "The script that stops the JVM did not finish");
+    }
+    let seconds = cluster.timeout.as_secs().to_string();
+    output(
+        engine.command(&["stop", "-t", &seconds, id]),
+        cluster.timeout + COMMAND_TIMEOUT,
+    )?;
+    let is_killed = project
+        .containers()?
+        .iter()
+        .any(|it| it.id == id && it.state.exit_code == KILLED);
+    Ok((container.is_running() && is_killed).then(|| {
+        format!(
+            "service {} was killed (status {KILLED}): it ran out of memory, or did not stop within {seconds} s \
+             (--hook-timeout). Run the command again to continue after this unclean shutdown. Its log ends with:\n{}",
+            container.service(),
+            engine.last_log_lines(container)
+        )
+    }))
+}
+
+pub(super) fn is_held(container: &Container) -> bool {
+    strings(&container.config["Entrypoint"]).any(|word| word == HOLD)
+}
+
+pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
+    let services = service_names(cluster, workloads.iter().map(|workload| workload.node))?;
+    let mut files = project.read()?;
+    pin(project, cluster, &mut files)?;
+    for (workload, service) in workloads.iter().zip(&services) {
+        project.engine.image(&workload.image)?;
+        if workload.is_original && !files.is_managed(service) {
+            continue;
+        }
+        match project.saved(service)? {
+            Some(saved) if workload.is_original && !project.already_managed.contains(*service) => {
+                for (document, own) in files.documents.iter_mut().zip(&saved) {
+                    if document["services"][service].is_object() {
+                        definition::release(
+                            &mut document["services"][service],
+                            &own["services"][service],
+                            &workload.image,
+                        );
+                    }
+                }
+            }
+            _ => manage(project, cluster, &mut files, workload)?,
+        }
+    }
+    let controllers = service_names(cluster, cluster.plan.manifest.controllers().map(|node| node.id))?;
+    for (workload, service) in workloads.iter().zip(&services) {
+        if !controllers.contains(service)
+            && matches!(workload.stage, Stage::Migration | Stage::Kraft | Stage::Final)
+        {
+            files
+                .defining(service)
+                .for_each(|document| definition::depend_on(document, service, &controllers));
+        }
+    }
+    files.write(WriteOrder::BaseFirst)?;
+    for container in project
+        .containers_of(&services)?
+        .iter()
+        .filter(|it| it.failure().is_some())
+    {
+        // The next start resets the count of restarts, which would be taken for a new failure.
+        let command = project.engine.command(&[
+            "stop",
+            "-t",
+            &cluster.timeout.as_secs().to_string(),
+            &container.id,
+        ]);
+        output(command, cluster.timeout + COMMAND_TIMEOUT)?;
+    }
+    project.up(cluster, "--detach", &services)
+}
+
+/// Removes the dedicated controllers, which are held. Their volumes remain.
+pub(super) fn remove_controllers(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+    let (services, mut files) = (controller_services(cluster)?, project.read()?);
+    for service in &services {
+        if files.is_managed(service) {
+            files
+                .defining(service)
+                .for_each(|document| definition::remove_controller(document, service));
+        }
+    }
+    files.write(WriteOrder::OverrideFirst)?;
+    for container in project.containers_of(&services)? {
+        if secrets::mounted_directory(&container).is_some() {
+            project.engine.run(&["rm", "--force", &container.id])?;
+        }
+    }
+    Ok(())
+}

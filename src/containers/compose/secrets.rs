@@ -1,0 +1,159 @@
+//! The private directory beside the Compose file.
+//!
+//! Only its owner can enter it, but the nodes' files inside are readable by all. The engine mounts them directly,
+//! so any uid in a container can read them, and kraft-bridge needs no permission to change their owner.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, Permissions};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail};
+use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+
+use super::engine::Container;
+use super::{CONFIG_MOUNT, PRIVATE_DIRECTORY, Project};
+use crate::containers::Workload;
+
+pub(super) const PROPERTIES: &str = "server.properties";
+const ENVIRONMENT: &str = "environment.sh";
+
+impl Project {
+    /// Creates the project's private directory if necessary, and returns it.
+    pub(super) fn private_directory(&self) -> anyhow::Result<PathBuf> {
+        let root = self.directory.join(PRIVATE_DIRECTORY);
+        let (directory, ignore) = (root.join(&self.name), root.join(".gitignore"));
+        create_directory(&directory)?;
+        // A copy of the project may have lost the mode.
+        set_mode(&root, 0o700)?;
+        fs::write(&ignore, "*\n").map_err(FileError::at(&ignore, "write"))?;
+        Ok(directory)
+    }
+
+    /// Stores the files of a workload, without changing any that a container may use. Returns their paths relative
+    /// to the project's directory, by mount point.
+    pub(super) fn store(
+        &self,
+        service: &str,
+        workload: &Workload,
+    ) -> anyhow::Result<BTreeMap<PathBuf, PathBuf>> {
+        let script = workload.environment_script();
+        let mut files = vec![
+            (PROPERTIES.to_owned(), &workload.config[..]),
+            (ENVIRONMENT.to_owned(), script.as_bytes()),
+        ];
+        let name = |(index, path): (usize, &PathBuf)| {
+            format!("{index}-{}", path.file_name().unwrap_or_default().display())
+        };
+        let names = workload.files.keys().enumerate().map(name).collect_vec();
+        files.extend(
+            names
+                .iter()
+                .cloned()
+                .zip(workload.files.values().map(Vec::as_slice)),
+        );
+        let directory = store_version(&self.private_directory()?.join("services").join(service), &files)?;
+        let directory = directory.strip_prefix(&self.directory)?;
+        let mounts = workload
+            .files
+            .keys()
+            .cloned()
+            .zip(names.iter().map(|name| directory.join(name)));
+        Ok(mounts
+            .chain([(CONFIG_MOUNT.into(), directory.to_owned())])
+            .collect())
+    }
+}
+
+/// Returns the numbered subdirectory that has these files, and creates it atomically if there is none. A digest as
+/// its name would let readers of the Compose file test guesses of a password.
+fn store_version(parent: &Path, files: &[(String, &[u8])]) -> anyhow::Result<PathBuf> {
+    create_directory(parent)?;
+    for directory in (1..u32::MAX).map(|version| parent.join(version.to_string())) {
+        if !directory.exists() {
+            let draft = tempfile::tempdir_in(parent).map_err(FileError::at(parent, "write"))?;
+            for (name, content) in files {
+                atomic_file::write_new(&draft.path().join(name), content)?;
+                set_mode(&draft.path().join(name), 0o644)?;
+            }
+            set_mode(draft.path(), 0o755)?;
+            atomic_file::sync_directory(draft.path())?;
+            // A concurrent check of another program may have taken the number.
+            if let Err(error) = atomic_file::rename(draft.path(), &directory)
+                && !directory.exists()
+            {
+                return Err(error.into());
+            }
+        }
+        let mut is_equal = true;
+        for (name, content) in files {
+            is_equal &= if_exists(fs::read(directory.join(name)))
+                .map_err(FileError::at(&directory, "read"))?
+                .as_deref()
+                == Some(content);
+        }
+        if is_equal {
+            return Ok(directory);
+        }
+    }
+    bail!("{} has too many subdirectories", parent.display())
+}
+
+/// Returns the command that runs its arguments with a managed service's variables.
+pub(super) fn with_variables() -> [String; 4] {
+    [
+        "sh",
+        "-c",
+        &format!(r#". {CONFIG_MOUNT}/{ENVIRONMENT} && exec "$@""#),
+        "sh",
+    ]
+    .map(str::to_owned)
+}
+
+/// Returns the directory with a container's properties file; `None` unless it is managed.
+pub(super) fn mounted_directory(container: &Container) -> Option<&Path> {
+    let mount = container
+        .mounts
+        .iter()
+        .find(|mount| mount.destination == Path::new(CONFIG_MOUNT))?;
+    Some(Path::new(&mount.source))
+}
+
+/// Returns the variables that have moved from a container's definition to the private directory.
+pub(super) fn variable_names(container: &Container) -> anyhow::Result<Vec<String>> {
+    let Some(path) = mounted_directory(container).map(|directory| directory.join(ENVIRONMENT)) else {
+        return Ok(Vec::new());
+    };
+    let script = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
+    let name = |line: &str| Some(line.strip_prefix("export ")?.split_once('=')?.0.to_owned());
+    Ok(script.lines().filter_map(name).collect())
+}
+
+pub(super) fn create_directory(path: &Path) -> Result<(), FileError> {
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(path)
+        .map_err(FileError::at(path, "create"))?;
+    atomic_file::sync_parent(path)
+}
+
+fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
+    fs::set_permissions(path, Permissions::from_mode(mode)).map_err(FileError::at(path, "set the mode of"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_versions_are_reused_and_never_changed() {
+        let parent = tempfile::tempdir().unwrap();
+        let store = |content: &[u8]| store_version(parent.path(), &[("f".to_owned(), content)]).unwrap();
+        let first = store(b"a");
+        assert_ne!(store(b"b"), first);
+        assert_eq!(fs::read(first.join("f")).unwrap(), b"a");
+        assert_eq!(store(b"a"), first);
+    }
+}

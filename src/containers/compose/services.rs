@@ -1,0 +1,199 @@
+//! Edits the nodes' services in all Compose files, with what their containers report.
+
+use std::path::Path;
+
+use anyhow::{Context, ensure};
+use itertools::Itertools;
+use kraft_bridge_config::Properties;
+use kraft_bridge_plan::{Program, Stage};
+use serde_json::json;
+
+use super::definition::{self, DEPENDENCY_KEYS, Launch};
+use super::files::ComposeFiles;
+use super::{
+    BUNDLE_MOUNT, CONFIG_MOUNT, Project, broker_services, secrets, service_name, temporary, zookeeper,
+};
+use crate::containers::json::{entries, items};
+use crate::containers::{Cluster, Workload};
+
+/// Records what a `down` would lose of any broker or ZooKeeper server. A service that would lose nothing is not
+/// edited, because the next `up` would recreate it.
+pub(super) fn pin(
+    project: &Project,
+    cluster: &Cluster<'_>,
+    files: &mut ComposeFiles<'_>,
+) -> anyhow::Result<()> {
+    let mut services = broker_services(cluster);
+    services.extend(project.zookeepers.keys().map(String::as_str));
+    services.retain(|service| !files.is_managed(service));
+    for container in project.containers_of(&services)? {
+        let service = container.service();
+        let mut mounts = project.engine.used_mounts(&container);
+        let declared = files
+            .documents
+            .iter()
+            .flat_map(|document| entries(&document["volumes"]))
+            .collect_vec();
+        mounts.retain(|mount| {
+            mount.is_anonymous() && !declared.iter().any(|(_, volume)| volume["name"] == mount.name)
+        });
+        let mut hostname = None;
+        if let Some((id, _)) = cluster
+            .deployment
+            .brokers
+            .iter()
+            .find(|(_, broker)| broker.name == service)
+        {
+            let config = cluster.workload(*id, Program::KafkaOld, Stage::Original)?.config;
+            let is_advertised = |name: &str| cluster.plan.manifest.brokers().any(|node| node.host == name);
+            hostname = (container.generated_hostname())
+                .filter(|name| is_advertised(name) || String::from_utf8_lossy(&config).contains(name));
+        } else if mounts.is_empty() || project.engine.has_zookeeper_data_in_layer(&container)? {
+            continue;
+        }
+        for document in files.defining(service) {
+            mounts
+                .iter()
+                .for_each(|mount| definition::pin_volume(document, service, mount));
+            if let Some(hostname) = hostname {
+                document["services"][service]["hostname"] = json!(hostname);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Stores a workload's secrets, and edits its service to run it.
+pub(super) fn manage(
+    project: &Project,
+    cluster: &Cluster<'_>,
+    files: &mut ComposeFiles<'_>,
+    workload: &Workload,
+) -> anyhow::Result<()> {
+    let service = service_name(cluster, workload.node)?;
+    if !files.is_managed(service) {
+        take_over(project, cluster, files, workload)?;
+    }
+    let needs_bundle = workload.program == Program::KraftBridge;
+    if needs_bundle {
+        temporary::install_bundle(project, &workload.image)?;
+    }
+    let command = workload.command(
+        &Path::new(CONFIG_MOUNT).join(secrets::PROPERTIES),
+        Path::new(BUNDLE_MOUNT),
+    );
+    let has_check = files.parts(service).any(|part| part["healthcheck"].is_object());
+    let launch = Launch {
+        image: &workload.image,
+        user: &workload.user,
+        command: secrets::with_variables().into_iter().chain(command).collect(),
+        mounts: project.store(service, workload)?,
+        needs_bundle,
+        health_port: has_check.then(|| first_port(&workload.config)).transpose()?,
+    };
+    // A return to ZooKeeper needs the dependencies that the final stage has dropped.
+    if workload.stage != Stage::Final
+        && let Some(saved) = project.saved(service)?
+    {
+        for (document, own) in files.documents.iter_mut().zip(&saved) {
+            if document["services"][service].is_object() {
+                definition::copy_keys(
+                    &mut document["services"][service],
+                    &own["services"][service],
+                    &DEPENDENCY_KEYS,
+                );
+            }
+        }
+    }
+    let (brokers, ensemble) = (
+        broker_services(cluster),
+        zookeeper::ensemble(project, cluster, files)?,
+    );
+    for document in files.defining(service) {
+        definition::manage(document, service, &launch);
+        let part = &mut document["services"][service];
+        // A combined node cannot become healthy before its peers have started.
+        definition::retain(part, "depends_on", |name| {
+            !brokers.iter().any(|broker| name == broker)
+        });
+        if workload.stage == Stage::Final {
+            definition::detach(part, &ensemble);
+        }
+    }
+    Ok(())
+}
+
+/// Adds a controller's service, or saves a broker's and writes down what it got from Docker and from its image.
+fn take_over(
+    project: &Project,
+    cluster: &Cluster<'_>,
+    files: &mut ComposeFiles<'_>,
+    workload: &Workload,
+) -> anyhow::Result<()> {
+    let (service, broker) = (
+        service_name(cluster, workload.node)?,
+        cluster.template(workload.node),
+    );
+    ensure!(
+        files.defines(&broker.name),
+        "the Compose files no longer define service {}; restore it",
+        broker.name
+    );
+    if workload.node == workload.template {
+        files.save(service)?;
+        let container = project.broker_container(cluster, service)?;
+        for part in files
+            .defining(service)
+            .map(|document| &mut document["services"][service])
+        {
+            if let Some(hostname) = container.generated_hostname() {
+                part["hostname"] = json!(hostname);
+            }
+            if container.config["Healthcheck"].is_object() {
+                part["healthcheck"] = json!({});
+            }
+        }
+    } else {
+        ensure!(
+            !files.defines(service),
+            "service {service} is not a controller of this plan; rename it"
+        );
+        temporary::controller_mount(project, service, workload)?;
+        for document in files.defining(&broker.name) {
+            definition::add_controller(document, service, &broker.name, &broker.log_dirs);
+        }
+    }
+    // Compose joins the lists of all files, and rejects duplicates.
+    for group in workload
+        .user
+        .groups
+        .iter()
+        .filter(|group| **group != workload.user.gid)
+    {
+        let is_listed = files
+            .parts(service)
+            .flat_map(|part| items(&part["group_add"]))
+            .any(|it| it == group || it.as_str() == Some(&group.to_string()));
+        if !is_listed && let Some(document) = files.defining(service).next() {
+            definition::push(
+                &mut document["services"][service],
+                "group_add",
+                json!(group.to_string()),
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Returns the port of the first listener. A combined node's controller listener follows those of the broker.
+fn first_port(config: &[u8]) -> anyhow::Result<u16> {
+    let properties = Properties::decode(Path::new(secrets::PROPERTIES), config)?.resolved();
+    let listeners = properties
+        .non_empty("listeners")
+        .or(properties.non_empty("port"))
+        .unwrap_or("9092");
+    let port = listeners
+        .split(',')
+        .find_map(|listener| listener.rsplit(':').next()?.trim().parse().ok());
+    port.with_context(|| format!("listeners={listeners} has no port for the health check"))
+}

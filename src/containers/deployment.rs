@@ -1,0 +1,151 @@
+//! The directory `PLAN/containers`.
+//!
+//! ```text
+//! deployment.json   the Deployment
+//! NAME.properties   the configuration that the broker in this service or pod last had
+//! brokers/ID/       copies of the files that it names, at their paths in the container
+//! view/             the same for all brokers, as this process reads them; the lowest id takes precedence
+//! ```
+
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use kraft_bridge_files::atomic_file::{FileError, parent, replace_with_mode};
+use kraft_bridge_files::private::{FILE_MODE, create_directory};
+use kraft_bridge_plan::Plan;
+use kraft_bridge_protocol::NodeId;
+
+use super::inspect::Inspected;
+use super::{Broker, Cluster, Deployment, Location, Platform};
+
+const DEPLOYMENT: &str = "deployment.json";
+pub(super) const VIEW: &str = "view";
+/// The timeout of the commands that have no `--hook-timeout`.
+const TIMEOUT: Duration = Duration::from_mins(10);
+
+impl Location {
+    pub(crate) fn platform(&self) -> &dyn Platform {
+        match self {
+            Location::Compose(project) => project,
+            Location::StatefulSet(set) => set,
+        }
+    }
+}
+
+impl<'a> Cluster<'a> {
+    pub(crate) fn platform(&self) -> &'a dyn Platform {
+        self.deployment.location.platform()
+    }
+}
+
+impl Deployment {
+    /// Reads the deployment of a plan; `None` unless the plan is for containers.
+    pub(crate) fn load(plan: &Plan) -> anyhow::Result<Option<Deployment>> {
+        if !plan.has_containers() {
+            return Ok(None);
+        }
+        let path = plan.containers().join(DEPLOYMENT);
+        let bytes = fs::read(&path).map_err(FileError::at(&path, "read"))?;
+        let invalid = || {
+            format!(
+                "{} is invalid; use the kraft-bridge build that wrote it",
+                path.display()
+            )
+        };
+        serde_json::from_slice(&bytes).map(Some).with_context(invalid)
+    }
+
+    pub(crate) fn cluster<'a>(&'a self, plan: &'a Plan) -> Cluster<'a> {
+        Cluster {
+            plan,
+            deployment: self,
+            timeout: TIMEOUT,
+        }
+    }
+
+    /// Writes the deployment, with the files of the `inspected` brokers, which are ordered by id. Each file is
+    /// replaced atomically. Returns true if one has changed.
+    pub(crate) fn save(&self, directory: &Path, inspected: &[Inspected]) -> anyhow::Result<bool> {
+        let mut has_changed = false;
+        for Inspected {
+            id,
+            broker,
+            config,
+            files,
+            ..
+        } in inspected
+        {
+            update(&config_of(directory, broker), config)?;
+            for (path, content) in files {
+                has_changed |= update(&copy_of(directory, *id, path), content)?;
+                if !self
+                    .brokers
+                    .range(..id)
+                    .any(|(lower, _)| copy_of(directory, *lower, path).exists())
+                {
+                    // A path such as `bin/../config/file` also needs the directories that it passes through.
+                    for passed in parent(path).ancestors() {
+                        create_directories(&below(directory.join(VIEW), passed))?;
+                    }
+                    update(&below(directory.join(VIEW), path), content)?;
+                }
+            }
+        }
+        Ok(update(&directory.join(DEPLOYMENT), &serde_json::to_vec_pretty(self)?)? || has_changed)
+    }
+}
+
+/// Returns the path of the copy of a broker's configuration.
+pub(crate) fn config_of(directory: &Path, broker: &Broker) -> PathBuf {
+    directory.join(format!("{}.properties", broker.name))
+}
+
+/// Returns the path of the copy of a file in a broker's container.
+pub(crate) fn copy_of(directory: &Path, broker: NodeId, path: &Path) -> PathBuf {
+    below(directory.join(format!("brokers/{broker}")), path)
+}
+
+/// Resolves `path` as if `root` were the root directory.
+fn below(root: PathBuf, path: &Path) -> PathBuf {
+    let mut relative = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::Normal(name) => relative.push(name),
+            Component::ParentDir => _ = relative.pop(),
+            _ => {}
+        }
+    }
+    root.join(relative)
+}
+
+/// Writes a private file unless it has this content. Returns true if it was written.
+fn update(path: &Path, content: &[u8]) -> Result<bool, FileError> {
+    if fs::read(path).is_ok_and(|old| old == content) {
+        return Ok(false);
+    }
+    create_directories(parent(path))?;
+    replace_with_mode(path, content, FILE_MODE).map(|()| true)
+}
+
+fn create_directories(path: &Path) -> Result<(), FileError> {
+    let missing = Vec::from_iter(path.ancestors().take_while(|it| !it.exists()));
+    missing.into_iter().rev().try_for_each(create_directory)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copy_stays_in_the_directory_of_its_broker() {
+        let copy = |path| copy_of(Path::new("/plan"), NodeId(1), Path::new(path));
+
+        assert_eq!(
+            copy("/opt/bin/../store.jks"),
+            Path::new("/plan/brokers/1/opt/store.jks")
+        );
+        assert_eq!(copy("/../../store.jks"), Path::new("/plan/brokers/1/store.jks"));
+    }
+}

@@ -1,0 +1,101 @@
+//! Accessors for Kubernetes objects. The objects stay JSON, so that fields of any release are preserved.
+
+use serde_json::{Value, json};
+
+use crate::containers::json::{entries, items};
+
+/// Returns a string; it is empty if the field is absent.
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+pub(super) fn name(object: &Value) -> &str {
+    text(&object["metadata"]["name"])
+}
+
+/// Returns the name under which kubectl finds an object, such as `statefulset/kafka`.
+pub(super) fn reference(object: &Value) -> String {
+    format!("{}/{}", text(&object["kind"]).to_lowercase(), name(object))
+}
+
+/// Returns the element of a list with this `name`, or null.
+pub(super) fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
+    items(list)
+        .find(|item| item["name"] == name)
+        .unwrap_or(&Value::Null)
+}
+
+pub(super) fn pod_spec(set: &Value) -> &Value {
+    &set["spec"]["template"]["spec"]
+}
+
+pub(super) fn is_terminating(object: &Value) -> bool {
+    !object["metadata"]["deletionTimestamp"].is_null()
+}
+
+/// Returns true if the StatefulSet controller has acted on the set's current definition.
+pub(super) fn is_observed(set: &Value) -> bool {
+    set["status"]["observedGeneration"] == set["metadata"]["generation"]
+}
+
+pub(super) fn push(list: &mut Value, item: Value) {
+    match list.as_array_mut() {
+        Some(list) => list.push(item),
+        None => *list = json!([item]),
+    }
+}
+
+pub(super) fn retain(list: &mut Value, keep: impl Fn(&Value) -> bool) {
+    *list = items(list).filter(|item| keep(item)).cloned().collect();
+}
+
+pub(super) fn remove(map: &mut Value, keys: &[&str]) {
+    if let Some(map) = map.as_object_mut() {
+        map.retain(|key, _| !keys.contains(&key.as_str()));
+    }
+}
+
+/// Returns a copy of a map with only these `keys`.
+pub(super) fn pick(map: &Value, keys: &[&str]) -> Value {
+    let kept = entries(map).filter(|(key, _)| keys.contains(&key.as_str()));
+    kept.map(|(key, value)| (key.clone(), value.clone())).collect()
+}
+
+/// Returns an object without the fields that the API server assigns.
+pub(super) fn manifest(object: &Value) -> Value {
+    let mut manifest = object.clone();
+    remove(&mut manifest, &["status"]);
+    manifest["metadata"] = pick(&object["metadata"], &["name", "namespace", "labels"]);
+    for (key, value) in entries(&object["metadata"]["annotations"]) {
+        if key != "kubectl.kubernetes.io/last-applied-configuration" {
+            manifest["metadata"]["annotations"][key] = value.clone();
+        }
+    }
+    if object["kind"] == "Service" && object["spec"]["clusterIP"] != "None" {
+        remove(&mut manifest["spec"], &["clusterIP", "clusterIPs"]);
+    }
+    manifest
+}
+
+/// Returns true if a label selector matches `labels`.
+pub(super) fn selects(selector: &Value, labels: &Value) -> bool {
+    let holds = |expression: &Value| {
+        let label = &labels[text(&expression["key"])];
+        let is_listed = items(&expression["values"]).any(|value| value == label);
+        match text(&expression["operator"]) {
+            "In" => is_listed,
+            "NotIn" => !is_listed,
+            "Exists" => !label.is_null(),
+            _ => label.is_null(),
+        }
+    };
+    entries(&selector["matchLabels"]).all(|(key, value)| labels[key] == *value)
+        && items(&selector["matchExpressions"]).all(holds)
+}
+
+pub(super) fn mentions_zookeeper(value: &Value) -> bool {
+    let content = value.to_string().to_lowercase();
+    ["zookeeper", ":2181", " 2181"]
+        .iter()
+        .any(|word| content.contains(word))
+}

@@ -1,0 +1,131 @@
+//! What a plan knows about its containers, and what a node is to run.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use kraft_bridge_plan::{Plan, Program, Stage};
+use kraft_bridge_protocol::NodeId;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+use super::{Images, compose, kubernetes};
+
+/// The mount point of a dedicated controller's volume. Its metadata log is in the subdirectory `data`.
+pub(crate) const CONTROLLER_VOLUME: &str = "/var/lib/kafka-controller";
+
+/// The content of `PLAN/containers/deployment.json`. It contains secrets.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Deployment {
+    pub(crate) location: Location,
+    pub(crate) images: Images,
+    pub(crate) brokers: BTreeMap<NodeId, Broker>,
+}
+
+/// The platform, with the brokers' definitions from before the migration.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Location {
+    Compose(compose::Project),
+    StatefulSet(kubernetes::StatefulSet),
+}
+
+/// A broker as it ran before the migration.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Broker {
+    /// The name of its service or pod.
+    pub(crate) name: String,
+    pub(crate) image: String,
+    pub(crate) user: User,
+    pub(crate) log_dirs: Vec<PathBuf>,
+    /// Its JVM options in the variables of Kafka's start script, and the other variables that it may read.
+    pub(crate) environment: BTreeMap<String, String>,
+    /// The files that its configuration and its options name.
+    pub(crate) files: BTreeMap<PathBuf, NamedFile>,
+    /// The stores that its configuration names, but that it runs without.
+    pub(crate) unused_stores: Vec<PathBuf>,
+    pub(crate) origin: Origin,
+}
+
+/// The result of starting a broker's own definition.
+#[derive(Clone, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Origin {
+    /// The directory that has Kafka's `bin`; `None` if the image has no start script.
+    pub(crate) home: Option<PathBuf>,
+    /// The version in the name of Kafka's core jar; `None` if that was not found.
+    pub(crate) version: Option<String>,
+    /// The settings; `None` if they would differ in a new container.
+    pub(crate) settings: Option<BTreeMap<String, String>>,
+    /// True if kraft-bridge wrote the definition.
+    pub(crate) is_generated: bool,
+}
+
+/// A file in a broker's container.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct NamedFile {
+    pub(crate) storage: Storage,
+    /// True if a variable or another file names it, and not the configuration itself.
+    pub(crate) is_indirect: bool,
+    #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]
+    pub(crate) content: Vec<u8>,
+}
+
+/// The place where a container's file is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Storage {
+    /// The image, the writable layer, or a volume that is removed with the container.
+    Container,
+    /// A lasting volume with a log directory, which no other node mounts.
+    DataVolume,
+    /// Any other lasting volume.
+    OtherVolume,
+}
+
+/// The identity of a process.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct User {
+    pub(crate) uid: u32,
+    pub(crate) gid: u32,
+    pub(crate) groups: Vec<u32>,
+}
+
+/// A plan with its containers.
+#[derive(Clone, Copy)]
+pub(crate) struct Cluster<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) deployment: &'a Deployment,
+    /// The time that a container has to stop or to be created.
+    pub(crate) timeout: Duration,
+}
+
+/// What a node's container runs. It contains secrets.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Workload {
+    pub(crate) node: NodeId,
+    /// The broker whose networks and other mounts it gets: the node itself, unless it is only a controller.
+    pub(crate) template: NodeId,
+    pub(crate) program: Program,
+    pub(crate) stage: Stage,
+    /// True if the broker's own definition, with its image's entrypoint, would run the same.
+    pub(crate) is_original: bool,
+    pub(crate) image: String,
+    pub(crate) user: User,
+    /// The content of its properties file.
+    pub(crate) config: Vec<u8>,
+    /// The variables that the program needs, such as `KAFKA_HEAP_OPTS` and `LOG_DIR`.
+    pub(crate) environment: BTreeMap<String, String>,
+    /// The files that it needs and that are on no volume, such as stores that the old entrypoint copied.
+    pub(crate) files: BTreeMap<PathBuf, Vec<u8>>,
+}
+
+fn to_hex<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(&hex::encode(bytes))
+}
+
+fn from_hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    hex::decode(String::deserialize(deserializer)?).map_err(de::Error::custom)
+}

@@ -1,0 +1,249 @@
+//! The environment variables that carry a broker's JVM options and surroundings over to another image.
+//!
+//! The options come from the command line. Unlike the variables, it has all that an entrypoint added, and any user
+//! can read it.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+
+/// Names and values of environment variables.
+pub(super) type Variables = BTreeMap<String, String>;
+
+pub(super) const OPTIONS: &str = "KAFKA_OPTS";
+pub(super) const JMX: &str = "KAFKA_JMX_OPTS";
+pub(super) const LOGGING: &str = "KAFKA_LOG4J_OPTS";
+pub(super) const LOG_DIR: &str = "LOG_DIR";
+const HEAP: &str = "KAFKA_HEAP_OPTS";
+const TUNING: &str = "KAFKA_JVM_PERFORMANCE_OPTS";
+/// Marks a process that kraft-bridge started, and lists the variables that a later plan must keep.
+pub(super) const CARRIED: &str = "KRAFT_BRIDGE_VARIABLES";
+
+/// A directory for Kafka's own logs that any user can create. `/tmp/kafka-logs` is the default for data.
+const LOG_DIR_DEFAULT: &str = "/tmp/kafka-server-logs";
+const CONTROLLER_HEAP_MAX_GIB: u64 = 2;
+const RMI_HOST: &str = "-Djava.rmi.server.hostname=";
+const JMX_PORT: &str = "-Dcom.sun.management.jmxremote.port=";
+/// Lets a newer Java start with the operator's options for a collector that it no longer has.
+const IGNORE_UNKNOWN: &str = "-XX:+IgnoreUnrecognizedVMOptions";
+
+/// The variable of the options with each prefix. The first row that matches applies. Options without a variable are
+/// set by each release's start script, or are specific to one release of Java.
+#[rustfmt::skip]
+const PREFIXES: [(Option<&str>, &[&str]); 6] = [
+    (None, &["-Xloggc", "-Xlog:gc", "-XX:+PrintGC", "-XX:+UseGCLog", "-XX:NumberOfGCLog", "-XX:GCLog", "-XX:SharedArchive",
+             "-Xbootclasspath/p", "-Djava.ext.dirs", "-Djava.endorsed.dirs", "-Dkafka.logs.dir=", JMX_PORT, IGNORE_UNKNOWN]),
+    (Some(HEAP), &["-Xmx", "-Xms", "-Xmn", "-XX:MaxRAM", "-XX:MinRAM", "-XX:InitialRAM", "-XX:MaxHeapSize", "-XX:InitialHeapSize"]),
+    (Some(JMX), &["-Dcom.sun.management.", RMI_HOST]),
+    (Some(LOGGING), &["-Dlog4j.configuration", "-Dlog4j2.configuration"]),
+    (Some(TUNING), &["-X", "-Djava.awt.headless="]),
+    (Some(OPTIONS), &["-D", "-javaagent:", "-agentpath:", "-agentlib:", "--add-"]),
+];
+/// The tuning that `kafka-run-class.sh` applies by default, in any release.
+const DEFAULT_TUNING: [&str; 7] = [
+    "-XX:+UseG1GC",
+    "-XX:MaxGCPauseMillis=20",
+    "-XX:InitiatingHeapOccupancyPercent=35",
+    "-XX:+ExplicitGCInvokesConcurrent",
+    "-XX:+DisableExplicitGC",
+    "-XX:MaxInlineLevel=15",
+    "-Djava.awt.headless=true",
+];
+/// Variables that the JVM reads, and that are kept even if the image or its entrypoint set them.
+const READ_BY_JAVA: [&str; 6] = [
+    "TZ",
+    "KRB5_CONFIG",
+    "KRB5CCNAME",
+    "JAVA_TOOL_OPTIONS",
+    "JDK_JAVA_OPTIONS",
+    "_JAVA_OPTIONS",
+];
+/// Variables that describe the old container, or whose effect is on the command line.
+#[rustfmt::skip]
+const NOT_CARRIED: [&str; 12] = [
+    "PATH", "HOSTNAME", "HOME", "PWD", "JAVA_HOME", "CLASSPATH", "EXTRA_ARGS", "JMX_PORT", "LD_PRELOAD",
+    "ALLOW_PLAINTEXT_LISTENER", LOG_DIR, CARRIED,
+];
+/// Prefixes of the variables from which entrypoints render files.
+const ENTRYPOINT_PREFIXES: [&str; 5] = ["KAFKA_", "CONFLUENT_", "BITNAMI_", "LOG4J_", "ZOOKEEPER_"];
+
+/// Returns the variables with which Kafka's start script passes the JVM's `options` again. `addresses` are the
+/// container's own, which do not last.
+pub(super) fn from_options(options: &[String], addresses: &[String]) -> Variables {
+    let mut groups = BTreeMap::<&str, Vec<String>>::new();
+    let mut rest = options.iter().cloned();
+    while let Some(mut option) = rest.next() {
+        if option.starts_with("--add-") && !option.contains('=') {
+            option = format!("{option}={}", rest.next().unwrap_or_default());
+        }
+        if let Some(port) = option.strip_prefix(JMX_PORT) {
+            groups.insert("JMX_PORT", vec![port.to_owned()]);
+        }
+        // The JVM's default is the current address.
+        let is_own = option
+            .strip_prefix(RMI_HOST)
+            .is_some_and(|host| addresses.iter().any(|it| it == host));
+        let row = PREFIXES
+            .iter()
+            .find(|(_, prefixes)| prefixes.iter().any(|it| option.starts_with(it)));
+        if let Some((Some(name), _)) = row.filter(|_| !is_own) {
+            let group = groups.entry(name).or_default();
+            group.retain(|earlier| *earlier != option);
+            group.push(option);
+        }
+    }
+    if let Some(tuning) = groups.remove(TUNING)
+        && tuning
+            .iter()
+            .any(|option| !DEFAULT_TUNING.contains(&option.as_str()))
+    {
+        groups.insert(TUNING, [vec![IGNORE_UNKNOWN.to_owned()], tuning].concat());
+    }
+    groups
+        .into_iter()
+        .map(|(name, options)| (name.to_owned(), options.join(" ")))
+        .collect()
+}
+
+/// Returns the variables of a `process` that the JVM or a plugin may read. `chosen` are those that the user set.
+pub(super) fn inherited(process: &Variables, chosen: &[String]) -> Variables {
+    let earlier = process
+        .get(CARRIED)
+        .into_iter()
+        .flat_map(|names| names.split(','));
+    let names = chosen
+        .iter()
+        .map(String::as_str)
+        .chain(earlier)
+        .chain(READ_BY_JAVA);
+    names
+        .filter(|name| is_inheritable(name))
+        .filter_map(|name| Some((name.to_owned(), process.get(name)?.clone())))
+        .collect()
+}
+
+fn is_inheritable(name: &str) -> bool {
+    let is_for_entrypoint =
+        ENTRYPOINT_PREFIXES.iter().any(|it| name.starts_with(it)) || name.ends_with("_COMMAND");
+    is_exportable(name) && !is_for_entrypoint && !NOT_CARRIED.contains(&name)
+}
+
+/// Returns true if a shell can set the variable, and it is not one that every container has its own value of.
+fn is_exportable(name: &str) -> bool {
+    name.starts_with(|first: char| !first.is_ascii_digit())
+        && name.chars().all(|it| it == '_' || it.is_ascii_alphanumeric())
+        && !matches!(name, "PATH" | "HOSTNAME")
+}
+
+/// Returns the variables of a new container of a broker, or of a dedicated controller that is modeled on it.
+pub(super) fn for_node(broker: &Variables, is_broker: bool) -> Variables {
+    let mut variables = broker.clone();
+    variables.retain(|name, _| is_exportable(name));
+    if !is_broker {
+        variables.remove(LOG_DIR);
+        if let Some(jmx) = variables.get_mut(JMX) {
+            *jmx = jmx
+                .split(' ')
+                .filter(|option| !option.starts_with(RMI_HOST))
+                .join(" ");
+        }
+        if let Some(heap) = variables.get_mut(HEAP)
+            && heap_bytes(heap).is_none_or(|bytes| bytes > CONTROLLER_HEAP_MAX_GIB << 30)
+        {
+            *heap = format!("-Xmx{CONTROLLER_HEAP_MAX_GIB}G");
+        }
+    }
+    variables
+        .entry(LOG_DIR.to_owned())
+        .or_insert_with(|| LOG_DIR_DEFAULT.to_owned());
+    let carried = variables.keys().filter(|name| is_inheritable(name)).join(",");
+    variables.insert(CARRIED.to_owned(), carried);
+    variables
+}
+
+/// Returns the rest of the last option that starts with `prefix`.
+pub(super) fn option<'a>(options: &'a str, prefix: &str) -> Option<&'a str> {
+    options
+        .split_whitespace()
+        .rev()
+        .find_map(|option| option.strip_prefix(prefix))
+}
+
+fn heap_bytes(options: &str) -> Option<u64> {
+    let size = option(options, "-Xmx")?.to_lowercase();
+    let mut units = [("k", 10), ("m", 20), ("g", 30), ("", 0)].into_iter();
+    units.find_map(|(unit, shift)| {
+        size.strip_suffix(unit)?
+            .parse::<u64>()
+            .ok()?
+            .checked_mul(1 << shift)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn parse(line: &str) -> Variables {
+        from_options(
+            &line.split(' ').map(str::to_owned).collect_vec(),
+            &["10.0.0.2".to_owned()],
+        )
+    }
+
+    #[test]
+    fn options_of_the_start_script_are_dropped() {
+        let variables = parse(
+            "-Xmx6G -server -XX:+UseG1GC -Xloggc:/l/gc.log -verbose:gc -XX:+PrintGCDateStamps -Dkafka.logs.dir=/l \
+             -Djava.rmi.server.hostname=10.0.0.2 -Dcom.sun.management.jmxremote.port=9 -cp /a.jar -Da=b \
+             --add-opens c/d=E -javaagent:/f.jar",
+        );
+        let expected = [
+            ("JMX_PORT", "9"),
+            (HEAP, "-Xmx6G"),
+            (OPTIONS, "-Da=b --add-opens=c/d=E -javaagent:/f.jar"),
+        ];
+        assert_eq!(
+            variables,
+            expected
+                .map(|(name, value)| (name.to_owned(), value.to_owned()))
+                .into()
+        );
+    }
+
+    #[test]
+    fn own_tuning_is_kept_and_stable() {
+        let variables = parse("-XX:+UseConcMarkSweepGC");
+        assert_eq!(
+            variables[TUNING],
+            format!("{IGNORE_UNKNOWN} -XX:+UseConcMarkSweepGC")
+        );
+        assert_eq!(parse(&variables[TUNING]), variables);
+    }
+
+    #[test]
+    fn only_a_controller_has_a_limited_heap() {
+        let heap = |options, is_broker| for_node(&parse(options), is_broker)[HEAP].clone();
+        assert_eq!(heap("-Xms8g -Xmx8g", true), "-Xms8g -Xmx8g");
+        assert_eq!(heap("-Xms8g -Xmx8g", false), "-Xmx2G");
+        assert_eq!(heap("-XX:MaxRAMPercentage=75", false), "-Xmx2G");
+        assert_eq!(heap("-Xmx256M", false), "-Xmx256M");
+    }
+
+    #[test]
+    fn users_variables_survive_a_second_plan() {
+        let names = [
+            "TZ",
+            "IMAGE_VERSION",
+            "AWS_REGION",
+            "PATH",
+            "KAFKA_BROKER_ID",
+            "a.b",
+        ]
+        .map(str::to_owned);
+        let process = names.clone().map(|name| (name, "x".to_owned())).into();
+        let first = inherited(&process, &names[2..]);
+        assert_eq!(first.keys().collect_vec(), ["AWS_REGION", "TZ"]);
+        assert_eq!(inherited(&for_node(&first, true), &[]), first);
+    }
+}

@@ -1,0 +1,47 @@
+//! The settings, plugins, jars and command line of an Apache Kafka process.
+
+pub(crate) mod classes;
+pub(crate) mod command_line;
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use kraft_bridge_config::keys::{SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION};
+use kraft_bridge_controller::broker_config_history;
+use kraft_bridge_protocol::properties::escape;
+
+/// The keys and values of a configuration.
+pub(crate) type Settings = BTreeMap<String, String>;
+
+/// Returns true if Kafka 4 defines the key, which may have a listener's prefix. Other keys belong to plugins.
+pub(crate) fn is_kafka_key(key: &str) -> bool {
+    let configs = broker_config_history()
+        .iter()
+        .filter(|config| *config.releases.end() >= (4, 0));
+    let mut prefixes = configs.filter_map(|config| key.strip_suffix(config.name));
+    prefixes.any(|prefix| prefix.is_empty() || prefix.starts_with("listener.name.") && prefix.ends_with('.'))
+}
+
+/// Returns true if the key names a key store or trust store of Kafka's listeners.
+pub(crate) fn is_store(key: &str) -> bool {
+    let is_kafkas = key.starts_with("ssl.") || key.starts_with("listener.name.");
+    is_kafkas && (key.ends_with(SSL_KEYSTORE_LOCATION) || key.ends_with(SSL_TRUSTSTORE_LOCATION))
+}
+
+/// Returns the content of a properties file.
+pub(crate) fn encode(settings: &Settings) -> String {
+    let line = |(key, value): (&String, &String)| {
+        let key = key.split(' ').map(escape).join("\\ ");
+        format!("{key}={}\n", escape(value))
+    };
+    settings.iter().map(line).collect()
+}
+
+/// Returns `4.4.0` for `kafka_2.13-4.4.0.jar`.
+pub(crate) fn jar_version(file_name: &str) -> Option<String> {
+    let (_, version) = file_name
+        .strip_prefix("kafka_")?
+        .strip_suffix(".jar")?
+        .split_once('-')?;
+    Some(version.to_owned())
+}

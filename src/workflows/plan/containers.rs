@@ -1,0 +1,247 @@
+//! The inputs of `plan` and of `plan --refresh` that come from running containers.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{self, Path, PathBuf};
+
+use anyhow::{Context, anyhow, bail, ensure};
+use itertools::Itertools;
+use kraft_bridge_config::has_zookeeper_credentials;
+use kraft_bridge_diagnostics::Code;
+use kraft_bridge_files::atomic_file::{FileError, replace_with_mode};
+use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Options};
+use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_protocol::NodeId;
+
+use super::{PlanRequest, generate, write, write_draft};
+use crate::containers::deployment::{config_of, copy_of};
+use crate::containers::images::{ImageChoice, Images};
+use crate::containers::inspect::Inspected;
+use crate::containers::{CONTROLLER_VOLUME, Deployment, Location, running_brokers};
+use crate::output::error_message;
+
+const FIRST_CONTROLLER_ID: i32 = 3000;
+const FIRST_CONTROLLER_PORT: u16 = 9093;
+
+/// Writes the plan for the brokers at `location`. Completes `request` with their files and the default controllers.
+pub(super) fn create(
+    request: &mut PlanRequest,
+    location: Location,
+    directory: &Path,
+) -> anyhow::Result<(Plan, Generated)> {
+    write::check_unused(directory)?;
+    let mut deployment = Deployment {
+        location,
+        images: Images::default(),
+        brokers: Default::default(),
+    };
+    deployment.images.add(&request.images);
+    let inspected = add_brokers(&mut deployment)?;
+    ensure!(
+        !inspected.is_empty(),
+        "no running container has a Kafka broker; start the cluster, and run this command again"
+    );
+    let temporary = write::staging(directory)?;
+    let staged = temporary.path().join("containers");
+    deployment.save(&staged, &inspected)?;
+    deployment.attach(&staged, request.options.release)?;
+
+    let from = staged.to_string_lossy();
+    let (mut generated, zookeeper_jaas) = generate_from(request, &deployment, &inspected, &staged)
+        .map_err(|error| anyhow!(error_message(&error).replace(&format!("{from}/"), "")))?;
+    // The operator has no file that could be edited later.
+    generated
+        .manifest
+        .nodes
+        .iter_mut()
+        .for_each(|node| node.original = None);
+    let unwritten = Plan {
+        path: path::absolute(directory)?,
+        manifest: generated.manifest.clone(),
+    };
+    // A controller's container gets the files of a broker's.
+    generated
+        .findings
+        .retain(|it| it.code != Code::ControllerFilesRequired);
+    for finding in &mut generated.findings {
+        finding.replace_path(&from, &unwritten.containers().to_string_lossy());
+    }
+    let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref());
+    let extras = write::Extras {
+        zookeeper_jaas: zookeeper_jaas.as_deref(),
+        containers: Some(&staged),
+    };
+    let plan = write_draft(request, directory, draft, &generated, false, extras)?;
+    deployment.set_view(&plan.containers());
+    Ok((plan, generated))
+}
+
+/// Generates the files. Also returns the JAAS file for ZooKeeper, if there is one.
+fn generate_from(
+    request: &mut PlanRequest,
+    deployment: &Deployment,
+    inspected: &[Inspected],
+    staged: &Path,
+) -> anyhow::Result<(Generated, Option<PathBuf>)> {
+    let mut files = Vec::new();
+    let mut ports = BTreeSet::new();
+    for found in inspected {
+        let path = config_of(staged, &found.broker);
+        let file = BrokerFile::load(
+            &path,
+            jaas_of(staged, found)
+                .or(request.zookeeper_jaas.clone())
+                .as_deref(),
+        )?;
+        ensure!(
+            !file.uses_controllers(),
+            "{} runs in migration mode or KRaft mode; continue with the plan that began the migration, which has the \
+             original definitions",
+            found.broker.name
+        );
+        ports.extend(
+            file.listeners()?
+                .into_iter()
+                .flat_map(|(advertised, bound)| [advertised.port, bound.port]),
+        );
+        request.broker_configs.push(path);
+        files.push(file.with_id(found.id));
+    }
+    let options = &mut request.options;
+    options.controller_log_dir = log_dir();
+    if options.controllers.is_empty() {
+        let brokers = deployment.brokers.keys().copied().collect_vec();
+        let ids = controller_ids(&brokers, has_combined_nodes(&deployment.location, options));
+        let port = (FIRST_CONTROLLER_PORT..=u16::MAX).find(|port| !ports.contains(port));
+        let port = port.context("no port is free; pass --controller")?;
+        options.controllers = deployment
+            .location
+            .platform()
+            .controllers(&ids, port, &deployment.brokers)?;
+    }
+    let jaas = match request
+        .zookeeper_jaas
+        .clone()
+        .or_else(|| jaas_of(staged, inspected.first()?))
+    {
+        Some(file) if has_zookeeper_credentials(&file)? => Some(file),
+        _ => None,
+    };
+    Ok((generate(request, files, jaas.as_deref())?, jaas))
+}
+
+/// Returns the log directory of a dedicated controller.
+pub(super) fn log_dir() -> String {
+    format!("{CONTROLLER_VOLUME}/data")
+}
+
+fn jaas_of(directory: &Path, found: &Inspected) -> Option<PathBuf> {
+    Some(copy_of(directory, found.id, found.jaas.as_ref()?))
+}
+
+fn has_combined_nodes(location: &Location, options: &Options) -> bool {
+    matches!(location, Location::Compose(_))
+        && options.method == Method::Offline
+        && !options.keeps_controllers
+}
+
+fn controller_ids(brokers: &[NodeId], is_combined: bool) -> Vec<NodeId> {
+    if is_combined {
+        return brokers
+            .iter()
+            .copied()
+            .take(if brokers.len() < 3 { 1 } else { 3 })
+            .collect();
+    }
+    let count = if brokers.len() == 1 { 1 } else { 3 };
+    let ranges = (FIRST_CONTROLLER_ID..).step_by(1000);
+    let mut ranges = ranges.map(|first| (first..first + count).map(NodeId).collect_vec());
+    ranges
+        .find(|ids| !ids.iter().any(|id| brokers.contains(id)))
+        .unwrap_or_default()
+}
+
+/// Inspects the running brokers, and adds or updates them.
+fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
+    let inspected = running_brokers(deployment.location.platform(), |_| true)?;
+    if let Some((one, other)) = inspected
+        .iter()
+        .tuple_windows()
+        .find(|(one, other)| one.id == other.id)
+    {
+        bail!(
+            "{} and {} both run broker {}; stop the containers of the other cluster",
+            one.broker.name,
+            other.broker.name,
+            one.id
+        );
+    }
+    for found in &inspected {
+        let mut broker = found.broker.clone();
+        if let Some(old) = deployment.brokers.get(&found.id) {
+            broker.keep_origin(old);
+        }
+        deployment.brokers.insert(found.id, broker);
+    }
+    Ok(inspected)
+}
+
+/// Reads the containers of a plan again, and attaches to them. Returns true if the plan has changed.
+///
+/// This precedes the rest of a refresh, which needs the current stores to connect. It only adds facts about the
+/// cluster and the `images`, so the plan stays valid if the rest fails.
+pub(super) fn refresh(plan: &Plan, images: &[ImageChoice]) -> anyhow::Result<bool> {
+    let Some(mut deployment) = Deployment::load(plan)? else {
+        ensure!(
+            images.is_empty(),
+            "--image requires a plan that was created with --compose or --statefulset"
+        );
+        return Ok(false);
+    };
+    deployment.images.add(images);
+    if let Location::StatefulSet(set) = &mut deployment.location {
+        set.refresh()?;
+    }
+    let (directory, inspected) = (plan.containers(), add_brokers(&mut deployment)?);
+    let has_changed = deployment.save(&directory, &inspected)?;
+    deployment.attach(&directory, plan.manifest.release)?;
+    if let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))
+        && has_zookeeper_credentials(&file)?
+    {
+        let content = fs::read(&file).map_err(FileError::at(&file, "read"))?;
+        replace_with_mode(&plan.zookeeper_jaas(), &content, FILE_MODE)?;
+    }
+    Ok(has_changed)
+}
+
+/// Removes the brokers that a refreshed plan no longer has from its deployment.
+pub(super) fn forget_removed(plan: &Plan) -> anyhow::Result<()> {
+    if let Some(mut deployment) = Deployment::load(plan)? {
+        deployment
+            .brokers
+            .retain(|id, _| plan.manifest.node(*id).is_some());
+        deployment.save(&plan.containers(), &[])?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn default_controllers_are_one_or_three_with_free_ids() {
+        let ids = |brokers: &[i32], is_combined| {
+            controller_ids(&brokers.iter().copied().map(NodeId).collect_vec(), is_combined)
+                .iter()
+                .join(" ")
+        };
+
+        assert_eq!(ids(&[1, 2], true), "1");
+        assert_eq!(ids(&[1, 2, 5, 6], true), "1 2 5");
+        assert_eq!(ids(&[1001], false), "3000");
+        assert_eq!(ids(&[0, 1], false), "3000 3001 3002");
+        assert_eq!(ids(&[0, 3002], false), "4000 4001 4002");
+    }
+}
