@@ -29,7 +29,13 @@ jobs:
       - uses: taiki-e/install-action@just
       - run: just setup
       - run: tests/harness/packages soak --sudo
+      # The runner has cgroup v2, so the container tests use its engine and a kind cluster.
+      - run: kind create cluster --kubeconfig "$RUNNER_TEMP/kubeconfig"
       - run: ./test all gssapi simulation soak-{1..20}
+        env:
+          KRAFT_BRIDGE_TEST_DOCKER_HOST: unix:///var/run/docker.sock
+          KRAFT_BRIDGE_TEST_KUBECONFIG: ${{ runner.temp }}/kubeconfig
+          KRAFT_BRIDGE_TEST_LOAD_IMAGES: kind load docker-image
 
   fuzz:
     runs-on: ubuntu-24.04

@@ -44,13 +44,18 @@ import org.apache.kafka.common.serialization.StringSerializer;
  *
  * Exits with 1 as soon as a send, a transaction, a poll or a check fails. Admin requests may fail, as they do whenever
  * too few brokers are live for a new topic.
+ *
+ * The system property {@code writers} selects some of {@code send,transaction,change}, and {@code slowdown} multiplies
+ * their pauses.
  */
 public class Traffic {
     private static final Duration POLL = Duration.ofMillis(500);
     private static final Duration READ_TIMEOUT = Duration.ofMinutes(2);
-    private static final long SEND_PAUSE_MILLIS = 200;
-    private static final long TRANSACTION_PAUSE_MILLIS = 500;
-    private static final long CHANGE_PAUSE_MILLIS = 3000;
+    private static final List<String> WRITERS = List.of(System.getProperty("writers", "send,transaction,change").split(","));
+    private static final long SLOWDOWN = Long.getLong("slowdown", 1);
+    private static final long SEND_PAUSE_MILLIS = 200 * SLOWDOWN;
+    private static final long TRANSACTION_PAUSE_MILLIS = 500 * SLOWDOWN;
+    private static final long CHANGE_PAUSE_MILLIS = 3000 * SLOWDOWN;
 
     private interface Work {
         void run() throws Exception;
@@ -104,7 +109,8 @@ public class Traffic {
     }
 
     private void runAndCheck() {
-        List<Thread> writers = List.of(start(this::produce), start(this::transact), start(this::administer));
+        Map<String, Work> work = Map.of("send", this::produce, "transaction", this::transact, "change", this::administer);
+        List<Thread> writers = WRITERS.stream().map(work::get).map(Traffic::start).toList();
         try (var consumer = consumer(name + "-readers", true)) {
             consumer.subscribe(List.of(topic));
             Set<String> received = new TreeSet<>();
@@ -119,6 +125,9 @@ public class Traffic {
             List<String> stored = new ArrayList<>();
             readAll(consumer, stored, "the final read");
             require(stored.size() == written.size(), (stored.size() - written.size()) + " records are duplicates");
+            if (!WRITERS.contains("transaction")) {
+                return;
+            }
             TopicPartition first = new TopicPartition(topic, 0);
             OffsetAndMetadata offset = consumer.committed(Set.of(first)).get(first);
             require(offset != null && offset.offset() == committedOffset, "offset " + committedOffset + " became " + offset);

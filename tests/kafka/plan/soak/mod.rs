@@ -2,6 +2,7 @@
 
 mod ansible;
 mod changes;
+mod containers;
 mod damaged_logs;
 mod gates;
 mod hosts;

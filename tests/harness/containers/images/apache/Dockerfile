@@ -1,0 +1,10 @@
+# In the style of apache/kafka: uid 1000, which owns the installation, and three volumes.
+FROM kraft-bridge-test/jars:newest
+COPY . /opt/kafka/
+RUN mkdir -p /etc/kafka/docker /etc/kafka/secrets /var/lib/kafka/data /mnt/shared/config && \
+    mv /opt/kafka/run /etc/kafka/docker/ && chown -R 1000:1000 /opt/kafka /mnt/shared/config && \
+    chown -R 1000:0 /etc/kafka /var/lib/kafka && chmod -R g+w /etc/kafka /var/lib/kafka && ln -s /usr/lib/jars/libs /opt/kafka/
+ENV JAVA_HOME=/opt/java
+USER appuser
+VOLUME /etc/kafka/secrets /var/lib/kafka/data /mnt/shared/config
+CMD ["/etc/kafka/docker/run"]

@@ -1,0 +1,20 @@
+#!/bin/bash
+set -eu
+[[ $* = */run.sh ]] || exec "$@"
+export KAFKA_HOME=/opt/bitnami/kafka KAFKA_CFG_LOG_DIRS=${KAFKA_CFG_LOG_DIRS:-/bitnami/kafka/data}
+# An alias overrides the variable with the full prefix.
+for alias in KAFKA_{BROKER_ID,ZOOKEEPER_CONNECT,NUM_PARTITIONS,LOG_RETENTION_HOURS}; do
+  [[ ! ${!alias-} ]] || export "${alias/_/_CFG_}=${!alias}"
+done
+render-properties KAFKA_CFG_ $KAFKA_HOME/config/server.properties
+# This file is on no volume.
+[[ ! ${KAFKA_INTER_BROKER_USER-} ]] || cat >$KAFKA_HOME/config/kafka_jaas.conf <<E
+KafkaServer {
+  org.apache.kafka.common.security.plain.PlainLoginModule required
+  username="$KAFKA_INTER_BROKER_USER"
+  password="$KAFKA_INTER_BROKER_PASSWORD"
+  user_$KAFKA_INTER_BROKER_USER="$KAFKA_INTER_BROKER_PASSWORD"
+  user_$KAFKA_CLIENT_USERS="$KAFKA_CLIENT_PASSWORDS";
+};
+E
+exec "$@"

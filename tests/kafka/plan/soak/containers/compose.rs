@@ -1,0 +1,168 @@
+//! `plan --compose`. No project publishes a port.
+
+use itertools::Itertools;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+
+use super::traffic::{SENDS, Traffic, assert_served};
+use super::{
+    APPLY, Host, PAUSED, REVERT, WAIT_IN_SYNC, assert_contains, assert_exit_fails_at_once,
+    assert_missing_image_is_rejected, assert_none_deleted, latest_version, wait_for_output,
+};
+
+const PROJECT: &str = "--compose compose.yaml";
+const UP: &str = "docker compose up --detach";
+const VOLUMES: &str = "docker volume ls --quiet";
+
+#[test]
+#[ignore = "soak test"]
+fn anonymous_volume_migrates_offline_and_reverts() {
+    let host = Host::start("compose-offline", "wurstmeister");
+    let (volumes, others) = (host.run(VOLUMES), other_containers(&host));
+    let traffic = Traffic::start(&host, "migration", SENDS);
+    host.kraft_bridge(
+        &format!("plan {PROJECT} --method offline --dynamic-quorum --output plan"),
+        0,
+    );
+    host.kraft_bridge("rehearse plan", 0);
+
+    assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+    host.run(UP);
+    let processes = host.run("docker compose top kafka");
+    assert!(
+        !processes.contains("kafka.Kafka"),
+        "`up` started the stopped broker"
+    );
+    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    host.kraft_bridge("verify plan", 0);
+    let migration = traffic.finish();
+
+    assert_result_survives_down(&host);
+    assert_served(&host, &[migration]);
+    assert_version(&host, &["kafka"], KAFKA_NEWEST);
+
+    let state = || (host.read_public("compose.yaml"), start_times(&host));
+    let before = state();
+    assert_contains(&host.kraft_bridge("revert plan", 1), "the revert was not checked");
+    assert_eq!(state(), before, "the dry run changed the project");
+
+    let traffic = Traffic::start(&host, "revert", SENDS);
+    host.kraft_bridge(REVERT, 0);
+    let revert = traffic.finish();
+    down_and_up(&host);
+    assert_served(&host, &[migration, revert]);
+    assert_version(&host, &["kafka"], "2.8.2");
+    assert_none_deleted(&volumes, &host.run(VOLUMES));
+    wait_for_output(&others, || other_containers(&host));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn tls_brokers_migrate_online_after_a_rollback() {
+    let host = Host::start("compose-online", "cp-kafka");
+    let (brokers, writers) = (
+        ["kafka-1", "kafka-2", "kafka-3"],
+        ["send", "transaction", "change"],
+    );
+    let (volumes, others) = (host.run(VOLUMES), other_containers(&host));
+    let traffic = Traffic::start(&host, "first-attempt", &writers);
+    let accept = "--accept controller-not-in-certificate";
+    host.kraft_bridge(
+        &format!("plan {PROJECT} --method online {accept} --output plan"),
+        0,
+    );
+
+    // One broker then runs the new release in KRaft mode, and two run the old one.
+    assert_contains(
+        &host.kraft_bridge(&format!("{APPLY} --limit 4"), 1),
+        "paused at step",
+    );
+    let before = start_times(&host);
+    host.run(UP);
+    assert_eq!(start_times(&host), before, "`up` restarted a container");
+    let first = traffic.finish();
+    let images = "docker compose ps --all --format {{.Service}}={{.Image}}";
+    let before = host.run(images);
+    assert_contains(&before, "=kraft-bridge-test/cp-kafka:");
+    host.script("restart");
+    host.kraft_bridge(WAIT_IN_SYNC, 0);
+    host.kraft_bridge("status plan --wait dual-write --timeout 4m", 0);
+    assert_eq!(host.run(images), before);
+    host.kraft_bridge("plan --refresh plan", 0);
+    host.kraft_bridge("verify plan", 0);
+
+    let mut traffic = Traffic::start(&host, "second-attempt", &writers);
+    host.kraft_bridge("rollback plan --apply --timeout 8m", 0);
+    assert_version(&host, &brokers, KAFKA_3_9);
+    traffic.wait_for_progress();
+
+    let output = host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    let second = traffic.finish();
+    for expected in ["[zookeeper-still-referenced]", "topic-browser", "watchdog"] {
+        assert_contains(&output, expected);
+    }
+    assert_result_survives_down(&host);
+    assert_served(&host, &[first, second]);
+    assert_version(&host, &brokers, KAFKA_NEWEST);
+    assert_none_deleted(&volumes, &host.run(VOLUMES));
+    wait_for_output(&others, || other_containers(&host));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn unusable_storage_and_images_fail_early() {
+    let host = Host::start("compose-guards", "wurstmeister");
+    let (before, others) = (start_times(&host), other_containers(&host));
+    host.run("docker compose -f compose.yaml -f writable-layer.yaml up --wait scratch");
+    let plan = format!("plan {PROJECT} --compose writable-layer.yaml --method offline --output scratch");
+    assert_contains(&host.kraft_bridge(&plan, 1), "error[data-not-on-volume]");
+    host.run(&format!("{UP} --remove-orphans --timeout 120"));
+
+    assert_missing_image_is_rejected(&host, PROJECT);
+    assert_eq!(start_times(&host), before, "a container was stopped");
+
+    assert_exit_fails_at_once(&host, PROJECT);
+    wait_for_output(&others, || other_containers(&host));
+}
+
+/// Asserts that the Compose file has no ZooKeeper and no secret, and that it alone starts the migrated cluster.
+fn assert_result_survives_down(host: &Host) {
+    let file = host.read_public("compose.yaml");
+    assert!(!file.contains("kraft-bridge-test/zookeeper"), "{file}");
+    down_and_up(host);
+    host.kraft_bridge(WAIT_IN_SYNC, 0);
+    assert_contains(&host.kraft_bridge("status plan", 0), "finalized");
+}
+
+fn down_and_up(host: &Host) {
+    host.run("docker compose down --remove-orphans");
+    host.run(UP);
+}
+
+fn assert_version(host: &Host, services: &[&str], version: &str) {
+    for service in services {
+        let logs = format!("run docker compose logs {service}");
+        wait_for_output(version, || latest_version(&host.script(&logs)));
+    }
+}
+
+/// Returns the name and the start time of each running container of the project.
+fn start_times(host: &Host) -> String {
+    let names = host.script("run docker compose ps --format {{.Name}}");
+    host.script(
+        &[
+            "run docker inspect --format {{.Name}}={{.State.StartedAt}}",
+            &names,
+        ]
+        .join(" "),
+    )
+}
+
+/// Returns the containers that belong to no service, such as temporary ones.
+fn other_containers(host: &Host) -> String {
+    let list = "run docker ps --all --format {{.Names}}";
+    let services = host.script(&format!("{list} --filter label=com.docker.compose.oneoff=False"));
+    host.script(list)
+        .lines()
+        .filter(|name| !services.lines().contains(name))
+        .join(" ")
+}

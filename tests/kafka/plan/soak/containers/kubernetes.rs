@@ -1,0 +1,203 @@
+//! `plan --statefulset`. kraft-bridge has only the role in `packaging/kubernetes/role.yaml`.
+
+use std::time::Duration;
+
+use kraft_bridge_harness::now;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+use serde_json::json;
+
+use super::traffic::{SENDS, Traffic, assert_served};
+use super::{
+    APPLY, Host, PAUSED, REVERT, WAIT_IN_SYNC, assert_contains, assert_exit_fails_at_once,
+    assert_missing_image_is_rejected, assert_none_deleted, latest_version, wait_for_output,
+};
+
+const CLAIMS: &str =
+    "kubectl get pvc --no-headers -o custom-columns=:metadata.name,:metadata.uid,:metadata.deletionTimestamp";
+/// Selects the pods of the brokers and the controllers.
+const NODES: &str = "-l statefulset.kubernetes.io/pod-name,app!=zookeeper";
+const MANIFESTS: &str = "plan/manifests/kafka.yaml";
+const SECRETS: &str = "plan/manifests/secrets.yaml";
+
+#[test]
+#[ignore = "soak test"]
+fn sasl_set_migrates_online_while_pods_are_deleted() {
+    let host = Host::start("kubernetes-online", "bitnami-chart");
+    let claims = host.run(CLAIMS);
+    let traffic = Traffic::start(&host, "migration", &["send", "change"]);
+    host.kraft_bridge("plan --statefulset kafka --method online --output plan", 0);
+
+    let seed =
+        std::env::var("DELETION_SEED").map_or_else(|_| fastrand::u64(..), |seed| seed.parse().unwrap());
+    println!("DELETION_SEED={seed}");
+    let mut rng = fastrand::Rng::with_seed(seed);
+    run_with_deletions(&host, &mut rng, APPLY, |_, output| output.contains(PAUSED));
+    host.kraft_bridge("status plan --wait dual-write --timeout 4m", 0);
+    host.kraft_bridge("plan --refresh plan", 0);
+    host.kraft_bridge("verify plan", 0);
+    run_with_deletions(&host, &mut rng, &format!("{APPLY} --yes"), |status, _| {
+        status == Some(0)
+    });
+    let migration = traffic.finish();
+
+    host.run("kubectl delete statefulset zookeeper");
+    recreate_from_manifests(&host, "kafka");
+    assert_served(&host, &[migration]);
+    assert_version(&host, 6, KAFKA_NEWEST);
+    assert_none_deleted(&claims, &host.run(CLAIMS));
+    assert_no_temporary_pod(&host);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn ordered_set_migrates_offline_and_reverts() {
+    let host = Host::start("kubernetes-offline", "cp-chart");
+    let claims = host.run(CLAIMS);
+    let mut traffic = Traffic::start(&host, "migration", SENDS);
+    host.kraft_bridge("plan --statefulset cp-kafka --method offline --output plan", 0);
+    host.kraft_bridge("rehearse plan", 0);
+
+    assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+    // If its replacement started a broker, the checks of the next run would fail.
+    host.run("kubectl delete pod cp-kafka-0");
+    host.kraft_bridge(&format!("{APPLY} --yes"), 0);
+    host.kraft_bridge("verify plan", 0);
+    traffic.wait_for_progress();
+    host.run(&format!("kubectl apply -f {SECRETS} -f {MANIFESTS}"));
+    assert_no_roll(&host, 5);
+
+    recreate_from_manifests(&host, "cp-kafka");
+    traffic.wait_for_progress();
+    assert_version(&host, 5, KAFKA_NEWEST);
+    let claims = claims + &host.run(CLAIMS);
+
+    host.kraft_bridge(REVERT, 0);
+    traffic.finish();
+    assert_no_roll(&host, 2);
+    assert_version(&host, 2, KAFKA_3_9);
+    assert_none_deleted(&claims, &host.run(CLAIMS));
+    assert_no_temporary_pod(&host);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn unusable_sets_and_images_fail_early() {
+    let host = Host::start("kubernetes-guards", "cp-chart");
+    let states = "kubectl get pods -l app=cp-kafka -o jsonpath={..containerStatuses[*].state}";
+    let before = host.run(states);
+    host.run("kubectl apply -f empty-dir.yaml");
+    host.run("kubectl rollout status statefulset/scratch");
+    let plan = "plan --statefulset scratch --method offline --output";
+    assert_contains(
+        &host.kraft_bridge(&format!("{plan} scratch"), 1),
+        "error[data-not-on-volume]",
+    );
+
+    // The garbage collector keeps an object whose owner is of an unknown kind.
+    let owner = json!({"apiVersion": "example.com/v1", "kind": "Kafka", "name": "scratch", "uid": "1", "controller": true});
+    let patch = json!({"metadata": {"ownerReferences": [owner]}});
+    host.run(&format!("kubectl patch statefulset scratch --patch {patch}"));
+    assert_contains(
+        &host.kraft_bridge(&format!("{plan} owned"), 1),
+        "error[statefulset-owned]",
+    );
+    host.run("kubectl delete -f empty-dir.yaml");
+
+    assert_missing_image_is_rejected(&host, "--statefulset cp-kafka");
+    assert_eq!(host.run(states), before, "a broker was stopped");
+
+    assert_exit_fails_at_once(&host, "--statefulset cp-kafka");
+    assert_no_temporary_pod(&host);
+}
+
+/// Runs a command until `is_done`, and deletes up to three random pods meanwhile. A check may fail while a node is
+/// missing, so the command is resumed after a run with a deletion.
+fn run_with_deletions(
+    host: &Host,
+    rng: &mut fastrand::Rng,
+    arguments: &str,
+    is_done: fn(Option<i32>, &str) -> bool,
+) {
+    // Counting steps spreads the deletions over the run at any speed of the machine.
+    let (mut steps_left, mut next) = (rng.usize(1..=4), now());
+    let mut deleted = 0;
+    loop {
+        let (before, mut seen) = (deleted, 0);
+        let (status, output) = host.kraft_bridge_during(arguments, |output| {
+            let steps = output.matches("done in ").count();
+            if steps_left > 0 && steps > seen {
+                steps_left -= 1;
+                next = now() + Duration::from_secs(rng.u64(0..20));
+            }
+            seen = steps;
+            if deleted < 3 && steps_left == 0 && now() > next {
+                let pod = rng.choice(pods(host)).unwrap();
+                host.run(&format!("kubectl delete --ignore-not-found {pod}"));
+                deleted += 1;
+                steps_left = rng.usize(2..=4);
+            }
+        });
+        if is_done(status, &output) {
+            break;
+        }
+        assert!(
+            deleted > before,
+            "kraft-bridge {arguments} failed without a deletion"
+        );
+        // The wait times out if the failed run has left a broker stopped, which the next run starts.
+        host.try_kraft_bridge("status plan --wait in-sync --timeout 2m");
+    }
+    assert!(deleted > 0, "kraft-bridge {arguments} ended before a deletion");
+    host.kraft_bridge(WAIT_IN_SYNC, 0);
+}
+
+/// Asserts that the manifests have no ZooKeeper and no secret, and that they start the migrated cluster.
+fn recreate_from_manifests(host: &Host, brokers: &str) {
+    let manifests = host.read_public(MANIFESTS);
+    assert!(!manifests.contains("ZOOKEEPER_CONNECT"), "{manifests}");
+    let files = format!("-f {SECRETS} -f {MANIFESTS}");
+    host.run(&format!("kubectl apply {files}"));
+    // The brokers need the controllers for a controlled shutdown.
+    host.run(&format!(
+        "kubectl delete --cascade=foreground statefulset {brokers}"
+    ));
+    host.run(&format!(
+        "kubectl delete --cascade=foreground --ignore-not-found {files}"
+    ));
+    host.run(&format!("kubectl apply {files}"));
+    host.kraft_bridge(WAIT_IN_SYNC, 0);
+    assert_contains(&host.kraft_bridge("status plan", 0), "finalized");
+}
+
+/// Asserts that rolling updates are enabled and complete, and that all `count` pods are still those of the run.
+fn assert_no_roll(host: &Host, count: usize) {
+    // This command fails for the strategy OnDelete.
+    host.run("kubectl rollout status statefulset");
+    let pods = host.script(&format!("run kubectl get pods {NODES} -o json"));
+    assert_eq!(
+        pods.matches(r#"isFinished\":false"#).count(),
+        count,
+        "a pod was replaced"
+    );
+    assert!(!pods.contains("deletionTimestamp"), "a pod is being replaced");
+}
+
+fn pods(host: &Host) -> Vec<String> {
+    let names = host.script(&format!("run kubectl get pods {NODES} -o name"));
+    names.lines().map(str::to_owned).collect()
+}
+
+/// Asserts that there are `count` brokers and controllers, all of this Kafka version.
+fn assert_version(host: &Host, count: usize, version: &str) {
+    wait_for_output(&count.to_string(), || pods(host).len().to_string());
+    for pod in pods(host) {
+        let logs = format!("run kubectl logs --all-containers {pod}");
+        wait_for_output(version, || latest_version(&host.script(&logs)));
+    }
+}
+
+fn assert_no_temporary_pod(host: &Host) {
+    wait_for_output("pod/clients", || {
+        host.run("kubectl get pods -l !statefulset.kubernetes.io/pod-name -o name")
+    });
+}

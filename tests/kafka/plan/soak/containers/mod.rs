@@ -1,0 +1,83 @@
+//! Migrations on a real Docker engine and a real Kubernetes, which `tests/harness/containers/host` provides.
+
+mod compose;
+mod host;
+mod kubernetes;
+mod traffic;
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use kraft_bridge_harness::{pause, timed, wait_for};
+
+use self::host::Host;
+
+/// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
+const APPLY: &str = "apply plan --timeout 8m";
+const REVERT: &str = "revert plan --apply --yes --timeout 8m";
+const WAIT_IN_SYNC: &str = "status plan --wait in-sync --timeout 8m";
+const PAUSED: &str = "paused at the last point of rollback";
+
+#[track_caller]
+fn assert_contains(output: &str, expected: &str) {
+    assert!(output.contains(expected), "`{expected}` is not in:\n{output}");
+}
+
+/// Asserts that each line of `before`, which names a volume or a claim, is also in `after`.
+#[track_caller]
+fn assert_none_deleted(before: &str, after: &str) {
+    let [before, after] = [before, after].map(|text| text.lines().collect::<BTreeSet<_>>());
+    assert!(
+        !before.is_empty() && before.is_subset(&after),
+        "{before:?} became {after:?}"
+    );
+}
+
+/// Waits until `output` returns `expected`. Containers take some time to start or to be removed.
+fn wait_for_output(expected: &str, output: impl Fn() -> String) {
+    wait_for(Duration::from_mins(1), || {
+        let actual = output();
+        if actual.trim() == expected {
+            return Ok(());
+        }
+        pause(Duration::from_secs(2));
+        Err(format!("found [{actual}] instead of [{expected}]"))
+    })
+    .unwrap();
+}
+
+/// Returns the Kafka version of the latest start in a container's log, or an empty string.
+fn latest_version(log: &str) -> String {
+    let rest = log.rsplit_once("Kafka version: ").map_or("", |(_, rest)| rest);
+    rest.split(' ').take(1).collect()
+}
+
+/// Asserts that `plan` or `apply` rejects an image that does not exist. `target` names the cluster.
+fn assert_missing_image_is_rejected(host: &Host, target: &str) {
+    // No registry listens on this port, so a developer's engine does not contact one either.
+    let image = "localhost:1/missing:1";
+    let mut result = host.try_kraft_bridge(&format!(
+        "plan {target} --method offline --image {image} --output missing"
+    ));
+    if result.0 == Some(0) {
+        result = host.try_kraft_bridge("apply missing --yes");
+    }
+    assert!(matches!(result.0, Some(1 | 2)), "{:?}", result.0);
+    assert_contains(&result.1, image);
+}
+
+/// Asserts that `apply` fails with the log of a container that exits, long before its timeout.
+fn assert_exit_fails_at_once(host: &Host, target: &str) {
+    host.script("images exiting");
+    host.kraft_bridge(
+        &format!("plan {target} --method offline --image kraft-bridge-test/exiting:1 --output plan"),
+        0,
+    );
+    let (output, elapsed) =
+        timed(|| host.kraft_bridge("apply plan --yes --timeout 15m --hook-timeout 15m", 1));
+    assert_contains(&output, "This image cannot start Kafka");
+    assert!(
+        elapsed < Duration::from_mins(15),
+        "`apply` waited for its timeout"
+    );
+}
