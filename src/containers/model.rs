@@ -1,4 +1,4 @@
-//! What a plan knows about its containers, and what a node is to run.
+//! The containers of a plan, and the workloads of its nodes.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -102,7 +102,7 @@ pub(crate) struct Cluster<'a> {
     pub(crate) timeout: Duration,
 }
 
-/// What a node's container runs. It contains secrets.
+/// The program, image and files of a node's container. It contains secrets.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Workload {
     pub(crate) node: NodeId,

@@ -42,7 +42,7 @@ pub(crate) struct Deliverables {
     pub(crate) secret: Vec<PathBuf>,
     /// The directory with the definitions from before the migration.
     pub(crate) originals: PathBuf,
-    /// What remains to be done, such as for a service that still refers to ZooKeeper.
+    /// The remaining manual work, such as a service that still refers to ZooKeeper.
     pub(crate) findings: Vec<Finding>,
 }
 
