@@ -6,7 +6,6 @@ use std::net::IpAddr;
 use std::path::Path;
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use anyhow::Context;
 use kraft_bridge_config::view;
@@ -16,10 +15,8 @@ use kraft_bridge_plan::generate::BrokerFile;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::deployment::{VIEW, config_of};
-use super::{Deployment, Location, TaskContainer, exec};
+use super::{Deployment, Location, TaskContainer};
 use crate::output::error_message;
-
-const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// It is global because the tunnel is.
 static GATEWAY: Mutex<Option<TaskContainer>> = Mutex::new(None);
@@ -71,7 +68,7 @@ impl Deployment {
     fn relay(&self, release: Release) -> anyhow::Result<Command> {
         let mut gateway = gateway();
         let container = gateway.as_mut().context("the command has ended")?;
-        if exec::run(container.kraft_bridge(["--version"]), &[], PROBE_TIMEOUT).is_err() {
+        if !container.is_running() {
             *container = self.create_gateway(release)?;
         }
         Ok(container.kraft_bridge(["relay"]))

@@ -12,7 +12,7 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::text::shell_quoted;
 
 use super::workload::{CONFIG, FIND_START_SCRIPT};
-use super::{Broker, Cluster, Exec, Platform, Workload, references, variables};
+use super::{Broker, Cluster, Exec, Workload, references, variables};
 use crate::kafka::classes::required_classes;
 use crate::kafka::{Settings, jar_version};
 
@@ -36,11 +36,7 @@ pub(super) struct KafkaInstallation {
 /// # Errors
 ///
 /// Fails with every reason that it would not start.
-pub(crate) fn check_workload(
-    platform: &dyn Platform,
-    cluster: &Cluster<'_>,
-    workload: &Workload,
-) -> anyhow::Result<String> {
+pub(crate) fn check_workload(cluster: &Cluster<'_>, workload: &Workload) -> anyhow::Result<String> {
     let Workload {
         node, program, image, ..
     } = workload;
@@ -51,7 +47,7 @@ pub(crate) fn check_workload(
     let check = || {
         let checks = checks(broker, workload)?;
         run(
-            &platform.trial(cluster, workload)?.exec,
+            &cluster.platform().trial(cluster, workload)?.exec,
             &workload.environment_script(),
             &checks,
         )

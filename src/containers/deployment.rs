@@ -7,13 +7,15 @@
 //! view/             the same for all brokers, as this process reads them; the lowest id takes precedence
 //! ```
 
-use std::fs;
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_files::atomic_file::{FileError, parent, replace_with_mode};
-use kraft_bridge_files::private::{FILE_MODE, create_directory};
+use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{FileError, parent, replace_with_mode, sync_parent};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::NodeId;
 
@@ -65,35 +67,29 @@ impl Deployment {
         }
     }
 
-    /// Writes the deployment, with the files of the `inspected` brokers, which are ordered by id. Each file is
-    /// replaced atomically. Returns true if one has changed.
+    /// Writes the deployment, and the configurations of the `inspected` brokers. Each file is replaced atomically.
+    /// Returns true if the deployment has changed.
     pub(crate) fn save(&self, directory: &Path, inspected: &[Inspected]) -> anyhow::Result<bool> {
-        let mut has_changed = false;
-        for Inspected {
-            id,
-            broker,
-            config,
-            files,
-            ..
-        } in inspected
-        {
-            update(&config_of(directory, broker), config)?;
-            for (path, content) in files {
-                has_changed |= update(&copy_of(directory, *id, path), content)?;
-                if !self
-                    .brokers
-                    .range(..id)
-                    .any(|(lower, _)| copy_of(directory, *lower, path).exists())
-                {
-                    // A path such as `bin/../config/file` also needs the directories that it passes through.
-                    for passed in parent(path).ancestors() {
-                        create_directories(&below(directory.join(VIEW), passed))?;
-                    }
-                    update(&below(directory.join(VIEW), path), content)?;
-                }
+        for found in inspected {
+            update(&config_of(directory, &found.broker), &found.config)?;
+        }
+        let files = self.brokers.values().flat_map(|broker| &broker.files);
+        for (path, file) in files.unique_by(|(path, _)| *path) {
+            // A path such as `bin/../config/file` also needs the directories that it passes through.
+            for passed in parent(path).ancestors() {
+                create_directories(&below(directory.join(VIEW), passed))?;
+            }
+            update(&below(directory.join(VIEW), path), &file.content)?;
+        }
+        for (id, broker) in &self.brokers {
+            for (path, file) in &broker.files {
+                update(&copy_of(directory, *id, path), &file.content)?;
             }
         }
-        Ok(update(&directory.join(DEPLOYMENT), &serde_json::to_vec_pretty(self)?)? || has_changed)
+        Ok(update(
+            &directory.join(DEPLOYMENT),
+            &serde_json::to_vec_pretty(self)?,
+        )?)
     }
 }
 
@@ -129,9 +125,11 @@ fn update(path: &Path, content: &[u8]) -> Result<bool, FileError> {
     replace_with_mode(path, content, FILE_MODE).map(|()| true)
 }
 
-fn create_directories(path: &Path) -> Result<(), FileError> {
-    let missing = Vec::from_iter(path.ancestors().take_while(|it| !it.exists()));
-    missing.into_iter().rev().try_for_each(create_directory)
+/// Creates a directory and its missing parents, all private.
+pub(super) fn create_directories(path: &Path) -> Result<(), FileError> {
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
+    created.map_err(FileError::at(path, "create"))?;
+    sync_parent(path)
 }
 
 #[cfg(test)]

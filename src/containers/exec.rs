@@ -17,6 +17,7 @@ use super::{TaskContainer, bundle};
 
 /// The time for a short script, a transfer of files, or the removal of a container.
 pub(super) const TIMEOUT: Duration = Duration::from_mins(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Number of a failed command's last lines that the error quotes.
 const QUOTED_LINES_MAX: usize = 15;
 
@@ -61,6 +62,11 @@ impl TaskContainer {
     pub(super) fn with_bundle(self) -> anyhow::Result<TaskContainer> {
         bundle::install(&self.exec, &self.bundle)?;
         Ok(self)
+    }
+
+    /// Returns true if the container still runs commands.
+    pub(crate) fn is_running(&self) -> bool {
+        run(self.kraft_bridge(["--version"]), &[], PROBE_TIMEOUT).is_ok()
     }
 
     /// Returns the command that runs kraft-bridge in the container.

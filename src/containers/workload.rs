@@ -24,6 +24,11 @@ pub(crate) const HOLD: &str = "trap 'exit 0' TERM INT; while :; do sleep 3600 & 
 /// A script that sets `start` to Kafka's start script. Confluent's has no extension.
 pub(super) const FIND_START_SCRIPT: &str = "start=$(PATH=${KAFKA_HOME:-/opt/kafka}/bin:/opt/bitnami/kafka/bin:$PATH; \
     command -v kafka-server-start.sh || command -v kafka-server-start)";
+/// A script that sets `kafka` to the id of the container's Kafka process. With a shared process namespace, only the
+/// mount namespace identifies the container.
+pub(super) const FIND_KAFKA: &str = r"kafka=; for p in /proc/[0-9]*; do
+  [ $p/ns/mnt -ef /proc/self/ns/mnt ] && tr '\0' '\n' <$p/cmdline | grep -qx '[a-z.]*[.][A-Za-z]*Kafka' && kafka=${p##*/}
+done";
 /// The path at which both platforms mount [`Workload::config`].
 pub(super) const CONFIG: &str = "/etc/kraft-bridge/server.properties";
 /// The path of the plan's JAAS file in the container of a kraft-bridge controller.
@@ -77,6 +82,11 @@ impl<'a> Cluster<'a> {
             environment: environment(broker, program, template == node),
             files,
         })
+    }
+
+    /// Returns the workload that a broker ran before the migration.
+    pub(super) fn original_workload(&self, broker: NodeId) -> anyhow::Result<Workload> {
+        self.workload(broker, Program::KafkaOld, Stage::Original)
     }
 
     fn image(&self, broker: &Broker, program: Program) -> anyhow::Result<String> {

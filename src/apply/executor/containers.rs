@@ -20,13 +20,12 @@ use crate::apply::files;
 use crate::apply::process::Job;
 use crate::apply::tasks::read_response;
 use crate::containers::check::check_workload;
-use crate::containers::{Cluster, Deployment, TaskContainer, Workload, concurrently, exec};
+use crate::containers::{Cluster, Deployment, TaskContainer, Workload, concurrently};
 use crate::output::error_message;
 
 /// The number of containers in which a task is tried, because a pod can be deleted at any time.
 const ATTEMPTS_MAX: usize = 4;
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
-const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The containers of a plan.
 pub(in crate::apply) struct Containers<'a> {
@@ -122,7 +121,7 @@ impl<'a> Containers<'a> {
 fn may_be_writing(exchange: &Exchange<'_>, container: &TaskContainer) -> bool {
     !Action::Run(exchange.task, vec![exchange.node.id]).is_check()
         && read_response(exchange).is_err()
-        && exec::run(container.kraft_bridge(["--version"]), &[], PROBE_TIMEOUT).is_ok()
+        && container.is_running()
 }
 
 impl Services for &Containers<'_> {
@@ -155,18 +154,11 @@ impl Services for &Containers<'_> {
         let mut problems = Vec::new();
         // One program at a time, so that a node has only one trial container.
         for group in new.chunk_by(|one, other| one.program == other.program) {
-            let results = concurrently(group, |workload| {
-                check_workload(cluster.platform(), &cluster, workload)
-            });
+            let results = concurrently(group, |workload| check_workload(&cluster, workload));
             for (workload, result) in group.iter().zip(results) {
                 match result {
                     Ok(output) => checked.push((workload.clone(), output)),
-                    Err(error) => problems.push(format!(
-                        "{} on node {}: {}",
-                        workload.program,
-                        workload.node,
-                        error_message(&error)
-                    )),
+                    Err(error) => problems.push(error_message(&error)),
                 }
             }
         }

@@ -14,6 +14,7 @@ use super::idle::Attachment;
 use super::{PRIVATE_DIRECTORY, Project, secrets};
 use crate::containers::Candidate;
 use crate::containers::json::entries;
+use crate::kafka::command_line::is_main_class;
 
 impl Project {
     /// Finds the project whose running brokers were created from `files`, and possibly from further files.
@@ -166,9 +167,7 @@ fn processes(engine: &Engine, container: &Container) -> anyhow::Result<String> {
 }
 
 fn runs_kafka(processes: &str) -> bool {
-    processes
-        .split_whitespace()
-        .any(|word| word == "kafka.Kafka" || word.ends_with(".SupportedKafka"))
+    processes.split_whitespace().any(is_main_class)
 }
 
 fn runs_zookeeper(processes: &str) -> bool {

@@ -81,6 +81,12 @@ impl Engine {
         output(self.command(arguments), COMMAND_TIMEOUT)
     }
 
+    /// Stops a container, and kills it after `timeout`.
+    pub(super) fn stop(&self, container: &Container, timeout: Duration) -> anyhow::Result<()> {
+        let command = self.command(&["stop", "-t", &timeout.as_secs().to_string(), &container.id]);
+        output(command, timeout + COMMAND_TIMEOUT).map(drop)
+    }
+
     /// Returns the prefix that runs a command in a container, as the arguments of `wrapper`.
     pub(super) fn exec(&self, container: &str, wrapper: &[&str]) -> Exec {
         Exec::new(

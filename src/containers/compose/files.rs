@@ -10,7 +10,8 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use serde_json::Value;
 
 use super::engine::{COMMAND_TIMEOUT, output};
-use super::{Project, definition, secrets, text};
+use super::{Project, definition, text};
+use crate::containers::deployment::create_directories;
 use crate::containers::json::entries;
 use crate::containers::yaml;
 
@@ -177,7 +178,7 @@ impl ComposeFiles<'_> {
         }
         let texts = self.render()?;
         self.project.private_directory()?;
-        secrets::create_directory(&self.project.originals)?;
+        create_directories(&self.project.originals)?;
         for (path, text) in self.project.original_paths().iter().zip(&self.texts) {
             if !path.exists() {
                 atomic_file::replace_with_mode(path, text.as_bytes(), 0o600)?;

@@ -2,26 +2,23 @@
 
 use anyhow::ensure;
 use itertools::Itertools;
-use kraft_bridge_plan::{Program, Stage};
+use kraft_bridge_plan::Stage;
 use kraft_bridge_protocol::NodeId;
 
-use super::engine::{COMMAND_TIMEOUT, Container, output};
+use super::engine::{Container, output};
 use super::files::WriteOrder;
 use super::services::{manage, pin};
 use super::{Project, controller_services, definition, secrets, service_names};
 use crate::containers::json::strings;
-use crate::containers::workload::HOLD;
+use crate::containers::workload::{FIND_KAFKA, HOLD};
 use crate::containers::{Cluster, Workload, concurrently};
 
 /// The exit status after SIGKILL.
 const KILLED: i64 = 137;
 
 /// Stops a JVM that is not the container's first process, which may not pass on the signal or wait for the JVM.
-const STOP_JVM: &str = r#"for p in /proc/[0-9]*; do
-  if [ $p != /proc/1 ] && tr '\0' '\n' <$p/cmdline | grep -qxE 'kafka\.Kafka|[a-z.]+SupportedKafka'; then
-    kill ${p#/proc/} && while [ -e $p/exe ]; do sleep 1; done
-  fi
-done"#;
+const STOP_JVM: &str =
+    "[ $kafka = 1 ] || { kill $kafka && while [ -e /proc/$kafka/exe ]; do sleep 1; done; }";
 
 pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {
     let mut services = service_names(cluster, nodes.iter().copied())?;
@@ -29,12 +26,7 @@ pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -
     pin(project, cluster, &mut files)?;
     for (node, service) in nodes.iter().zip(&services) {
         if !files.parts(service).all(definition::is_managed) {
-            manage(
-                project,
-                cluster,
-                &mut files,
-                &cluster.workload(*node, Program::KafkaOld, Stage::Original)?,
-            )?;
+            manage(project, cluster, &mut files, &cluster.original_workload(*node)?)?;
         }
         files
             .defining(service)
@@ -63,18 +55,15 @@ fn shut_down(
     if container.is_running()
         && secrets::mounted_directory(container).is_none()
         && let Err(error) = output(
-            engine.command(&["exec", id, "sh", "-c", STOP_JVM]),
+            engine.command(&["exec", id, "sh", "-c", &format!("{FIND_KAFKA}; {STOP_JVM}")]),
             cluster.timeout,
         )
     {
         // This is normal: the script ends with the container. `docker stop` covers the other cases.
         tracing::debug!(%error, "The script that stops the JVM did not finish");
     }
-    let seconds = cluster.timeout.as_secs().to_string();
-    output(
-        engine.command(&["stop", "-t", &seconds, id]),
-        cluster.timeout + COMMAND_TIMEOUT,
-    )?;
+    engine.stop(container, cluster.timeout)?;
+    let seconds = cluster.timeout.as_secs();
     let is_killed = project
         .containers()?
         .iter()
@@ -134,13 +123,7 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
         .filter(|it| it.failure().is_some())
     {
         // The next start resets the count of restarts, which would be taken for a new failure.
-        let command = project.engine.command(&[
-            "stop",
-            "-t",
-            &cluster.timeout.as_secs().to_string(),
-            &container.id,
-        ]);
-        output(command, cluster.timeout + COMMAND_TIMEOUT)?;
+        project.engine.stop(container, cluster.timeout)?;
     }
     project.up(cluster, "--detach", &services)
 }

@@ -4,8 +4,8 @@
 //! so any uid in a container can read them, and kraft-bridge needs no permission to change their owner.
 
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, Permissions};
-use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
@@ -15,6 +15,7 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use super::engine::Container;
 use super::{CONFIG_MOUNT, PRIVATE_DIRECTORY, Project};
 use crate::containers::Workload;
+use crate::containers::deployment::create_directories;
 
 pub(super) const PROPERTIES: &str = "server.properties";
 const ENVIRONMENT: &str = "environment.sh";
@@ -24,7 +25,7 @@ impl Project {
     pub(super) fn private_directory(&self) -> anyhow::Result<PathBuf> {
         let root = self.directory.join(PRIVATE_DIRECTORY);
         let (directory, ignore) = (root.join(&self.name), root.join(".gitignore"));
-        create_directory(&directory)?;
+        create_directories(&directory)?;
         // A copy of the project may have lost the mode.
         set_mode(&root, 0o700)?;
         fs::write(&ignore, "*\n").map_err(FileError::at(&ignore, "write"))?;
@@ -69,7 +70,7 @@ impl Project {
 /// Returns the numbered subdirectory that has these files, and creates it atomically if there is none. A digest as
 /// its name would let readers of the Compose file test guesses of a password.
 fn store_version(parent: &Path, files: &[(String, &[u8])]) -> anyhow::Result<PathBuf> {
-    create_directory(parent)?;
+    create_directories(parent)?;
     for directory in (1..u32::MAX).map(|version| parent.join(version.to_string())) {
         if !directory.exists() {
             let draft = tempfile::tempdir_in(parent).map_err(FileError::at(parent, "write"))?;
@@ -128,15 +129,6 @@ pub(super) fn variable_names(container: &Container) -> anyhow::Result<Vec<String
     let script = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
     let name = |line: &str| Some(line.strip_prefix("export ")?.split_once('=')?.0.to_owned());
     Ok(script.lines().filter_map(name).collect())
-}
-
-pub(super) fn create_directory(path: &Path) -> Result<(), FileError> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(path)
-        .map_err(FileError::at(path, "create"))?;
-    atomic_file::sync_parent(path)
 }
 
 fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {

@@ -44,7 +44,7 @@ pub(super) fn pin(
             .iter()
             .find(|(_, broker)| broker.name == service)
         {
-            let config = cluster.workload(*id, Program::KafkaOld, Stage::Original)?.config;
+            let config = cluster.original_workload(*id)?.config;
             let is_advertised = |name: &str| cluster.plan.manifest.brokers().any(|node| node.host == name);
             hostname = (container.generated_hostname())
                 .filter(|name| is_advertised(name) || String::from_utf8_lossy(&config).contains(name));

@@ -6,7 +6,6 @@ use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_plan::{Program, Stage};
 use serde_json::{Value, json};
 
 use super::definition::{self, DEPENDENCY_KEYS, remove_services, services};
@@ -32,7 +31,7 @@ pub(super) fn ensemble<'a>(
     };
     let mut text = String::new();
     for id in cluster.deployment.brokers.keys() {
-        let config = cluster.workload(*id, Program::KafkaOld, Stage::Original)?.config;
+        let config = cluster.original_workload(*id)?.config;
         let properties = Properties::decode(Path::new(secrets::PROPERTIES), &config)?.resolved();
         text.extend([properties.get("zookeeper.connect").unwrap_or_default(), " "]);
     }

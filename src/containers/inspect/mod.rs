@@ -3,10 +3,11 @@
 mod mounts;
 mod process;
 
+use std::mem::take;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use kraft_bridge_config::keys::{BROKER_ID, NODE_ID, PROCESS_ROLES};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_diagnostics::{Code, Finding};
@@ -27,10 +28,6 @@ pub(crate) struct Inspected {
     pub(crate) broker: Broker,
     /// The file that it was started with, followed by the values of `--override`.
     pub(crate) config: Vec<u8>,
-    /// The JVM's JAAS file, which is one of `files`.
-    pub(crate) jaas: Option<PathBuf>,
-    /// The files that its configuration and its options name.
-    pub(crate) files: Files,
     pub(crate) findings: Vec<Finding>,
 }
 
@@ -98,7 +95,6 @@ fn read_broker(candidate: &Candidate, process: &KafkaProcess) -> anyhow::Result<
     let stores = references::stores(&resolved).into_iter();
     Ok(Some(Inspected {
         id,
-        jaas: jaas_file(&environment).filter(|path| files.contains_key(path)),
         findings: findings
             .chain(own_addresses(name, &resolved, &process.addresses))
             .collect(),
@@ -115,29 +111,23 @@ fn read_broker(candidate: &Candidate, process: &KafkaProcess) -> anyhow::Result<
             origin: read_origin(exec, process, properties::decode(&config)?)?,
         },
         config,
-        files,
     }))
 }
 
 impl Broker {
+    /// Returns the JVM's JAAS file, which is one of `files`.
+    pub(crate) fn jaas(&self) -> Option<PathBuf> {
+        jaas_file(&self.environment).filter(|path| self.files.contains_key(path))
+    }
+
     /// Keeps what an `earlier` inspection found about the old image, if kraft-bridge has started the broker since.
     pub(crate) fn keep_origin(&mut self, earlier: &Broker) {
         if self.origin.is_generated {
             self.image.clone_from(&earlier.image);
             self.origin = earlier.origin.clone();
             // A revert needs the stores and variables that only the ZooKeeper settings refer to.
-            self.files = earlier
-                .files
-                .clone()
-                .into_iter()
-                .chain(self.files.clone())
-                .collect();
-            self.environment = earlier
-                .environment
-                .clone()
-                .into_iter()
-                .chain(self.environment.clone())
-                .collect();
+            self.files = chain(earlier.files.clone(), take(&mut self.files)).collect();
+            self.environment = chain(earlier.environment.clone(), take(&mut self.environment)).collect();
             self.unused_stores.clone_from(&earlier.unused_stores);
         }
     }

@@ -43,15 +43,11 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
     };
 
     let Inspected {
-        id,
-        broker,
-        jaas,
-        findings,
-        ..
+        id, broker, findings, ..
     } = read_broker(&candidate, &process).unwrap().unwrap();
 
     assert_eq!(
-        (id, jaas, findings),
+        (id, broker.jaas(), findings),
         (NodeId(1001), Some(root.join("jaas")), Vec::new())
     );
     assert_eq!(

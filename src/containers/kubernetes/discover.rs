@@ -15,13 +15,8 @@ use super::state::{Assignment, State};
 use super::template::FILES_VOLUME;
 use super::{Role, StatefulSet};
 use crate::containers::json::{entries, items};
+use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Broker, Candidate, exec};
-
-/// A script that sets `kafka` to the id of the container's Kafka process. With a shared process namespace, only the
-/// mount namespace identifies the container.
-pub(super) const FIND_KAFKA: &str = r"kafka=; for p in /proc/[0-9]*; do
-  [ $p/ns/mnt -ef /proc/self/ns/mnt ] && tr '\0' '\n' <$p/cmdline | grep -qx '[a-z.]*[.][A-Za-z]*Kafka' && kafka=${p##*/}
-done";
 
 impl StatefulSet {
     /// Reads a set, by default in kubectl's current context and namespace.

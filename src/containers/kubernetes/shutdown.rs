@@ -3,11 +3,11 @@
 use serde_json::Value;
 
 use super::StatefulSet;
-use super::discover::FIND_KAFKA;
 use super::kubectl::CALL_TIMEOUT;
 use super::object::{name, named, text};
 use super::state::Assignment;
 use crate::containers::json::items;
+use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Cluster, exec};
 
 /// The shortest grace period. With 0, the API server would not wait for the containers.

@@ -14,10 +14,10 @@ use sha2::{Digest, Sha256};
 
 use super::StatefulSet;
 use super::object::{name, text};
+use crate::containers::workload::CONFIG;
 use crate::containers::{CONTROLLER_VOLUME, Cluster, User, Workload};
 
 pub(super) const ANNOTATION: &str = "kraft-bridge/state";
-pub(super) const CONFIG: &str = crate::containers::workload::CONFIG;
 pub(super) const ENVIRONMENT: &str = "/etc/kraft-bridge/environment";
 /// The key that a pod gets in place of a file that only other pods have.
 pub(super) const EMPTY_KEY: &str = "empty";

@@ -190,7 +190,7 @@ impl StatefulSet {
 /// Returns the workload of a node that kraft-bridge has not started.
 pub(super) fn first_workload(cluster: &Cluster<'_>, role: Role, node: NodeId) -> anyhow::Result<Workload> {
     match role {
-        Role::Broker => cluster.workload(node, Program::KafkaOld, Stage::Original),
+        Role::Broker => cluster.original_workload(node),
         Role::Controller => cluster.workload(node, Program::KafkaNew, Stage::Final),
     }
 }

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use super::StatefulSet;
 use super::object::{mentions_zookeeper, named, pick, pod_spec, push, remove, retain, text};
-use super::state::{Assignment, CONFIG, EMPTY_KEY, ENVIRONMENT, State};
+use super::state::{Assignment, EMPTY_KEY, ENVIRONMENT, State};
 use crate::containers::json::{entries, items};
-use crate::containers::workload::HOLD;
+use crate::containers::workload::{CONFIG, HOLD};
 
 pub(super) const FILES_VOLUME: &str = "kraft-bridge-files";
 const TMP_VOLUME: &str = "kraft-bridge-tmp";

@@ -5,8 +5,9 @@ use std::process::Command;
 use kraft_bridge_diagnostics::Code;
 
 use super::object::{mentions_zookeeper, text};
-use super::state::{Assignment, CONFIG, ENVIRONMENT, State};
+use super::state::{Assignment, ENVIRONMENT, State};
 use super::*;
+use crate::containers::workload::CONFIG;
 use crate::containers::workload::HOLD;
 use crate::containers::{User, yaml};
 

@@ -137,7 +137,7 @@ pub(super) fn log_dir() -> String {
 }
 
 fn jaas_of(directory: &Path, found: &Inspected) -> Option<PathBuf> {
-    Some(copy_of(directory, found.id, found.jaas.as_ref()?))
+    Some(copy_of(directory, found.id, &found.broker.jaas()?))
 }
 
 fn has_combined_nodes(location: &Location, options: &Options) -> bool {

@@ -8,7 +8,6 @@ use std::net::IpAddr;
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_plan::{Program, Stage};
 use serde_json::Value;
 
 use self::container::{differences, random_ports, upcoming_edits};
@@ -40,7 +39,7 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
             &resolved,
             own.len(),
         ));
-        let config = cluster.workload(*id, Program::KafkaOld, Stage::Original)?.config;
+        let config = cluster.original_workload(*id)?.config;
         for container in own {
             findings.extend(differences(container, &resolved));
             findings.extend(random_ports(
