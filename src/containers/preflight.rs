@@ -2,15 +2,17 @@
 
 use std::path::Path;
 
+use itertools::Itertools;
 use kraft_bridge_config::keys::SSL_KEYSTORE_LOCATION;
 use kraft_bridge_config::keystore::{covers_host, load_key_store, pem_certificates};
 use kraft_bridge_config::legacy::advertised_endpoints;
 use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, legacy_control_listener};
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_plan::{Method, Node, Stage, quoted};
+use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 
 use super::attach::is_loopback;
+use super::check::check_workload;
 use super::deployment::copy_of;
 use super::inspect::{Inspected, inspect};
 use super::{Cluster, Platform, concurrently};
@@ -40,9 +42,23 @@ pub(crate) fn running_brokers(
 }
 
 impl Cluster<'_> {
-    /// Returns the findings of `plan` and `preflight`.
-    pub(crate) fn findings(&self) -> anyhow::Result<Vec<Finding>> {
+    /// Returns the findings of `plan` and `preflight`. Once the migration has started, `apply` checks the images.
+    pub(crate) fn findings(&self, is_started: bool) -> anyhow::Result<Vec<Finding>> {
         let (manifest, mut findings) = (&self.plan.manifest, self.live_findings()?);
+        // The trial needs the permissions and volumes that such a blocker reports as missing.
+        if !is_started
+            && !findings.iter().any(|it| {
+                matches!(
+                    it.code,
+                    Code::KubernetesPermissionMissing
+                        | Code::StatefulSetUnsupported
+                        | Code::ComposeUnsupported
+                        | Code::DataNotOnVolume
+                )
+            })
+        {
+            findings.extend(self.unusable_image());
+        }
         findings.extend(
             manifest
                 .controllers()
@@ -70,6 +86,20 @@ impl Cluster<'_> {
                 .flat_map(|it| it.findings),
         );
         Ok(findings)
+    }
+
+    /// Tries the target image for the first broker. `apply` tries it for every node.
+    fn unusable_image(&self) -> Option<Finding> {
+        let workload = self.workload(
+            *self.deployment.brokers.keys().next()?,
+            Program::KafkaNew,
+            Stage::Final,
+        );
+        let error = workload.and_then(|it| check_workload(self, &it)).err()?;
+        Some(image_blocker(
+            &self.deployment.images.target(self.plan.manifest.release),
+            &error,
+        ))
     }
 
     /// Reports a controller whose certificate, which is a broker's, does not name it.
@@ -101,6 +131,10 @@ impl Cluster<'_> {
     }
 }
 
+fn image_blocker(image: &str, error: &anyhow::Error) -> Finding {
+    Code::ImageUnusable.at(image, error_message(error).split_whitespace().join(" "))
+}
+
 /// Reports that the copy of `broker`'s key store does not name `host`. A node task reports one that does not open.
 fn missing_name(listener: &Properties, directory: &Path, broker: NodeId, host: &str) -> Option<Finding> {
     let location = listener.get(SSL_KEYSTORE_LOCATION)?;
@@ -124,6 +158,18 @@ mod tests {
     use std::fs;
 
     use super::*;
+
+    #[test]
+    fn blocker_has_the_reason_of_the_platform_on_one_line() {
+        let error = anyhow::anyhow!("`docker pull` failed\n  manifest unknown").context("cannot pull");
+        let finding = image_blocker("kafka:4", &error);
+
+        assert_eq!(finding.code, Code::ImageUnusable);
+        assert_eq!(
+            finding.problem,
+            "cannot pull: `docker pull` failed manifest unknown"
+        );
+    }
 
     #[test]
     fn certificate_of_the_broker_must_name_the_controller() {

@@ -150,7 +150,7 @@ pub(crate) fn check_plan_with(
     };
     groups.push((CONNECTIONS, connections, skipped));
     if let Some(deployment) = Deployment::load(plan)? {
-        groups.push(("containers", deployment.cluster(plan).findings()?, None));
+        groups.push(("containers", deployment.cluster(plan).findings(is_started)?, None));
     }
     groups.extend(sessions.map(|(findings, skipped)| (zookeeper_sessions::CHECK, findings, skipped)));
     let mut report = PlanReport::default();

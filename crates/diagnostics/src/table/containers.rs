@@ -10,6 +10,10 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
             300`, copy the directory out with `docker cp`, restore its owner, mount the copy at the same path, and \
             set log.dirs to that path. A tmpfs or a pod loses the data when it stops: add brokers with persistent \
             volumes, and move the replicas to them with kafka-reassign-partitions.sh";
+    ImageUnusable = "image-unusable", Blocker(Never("the broker would stay down")),
+        summary: "the target image is missing, or cannot run a broker with its user, data and files",
+        impact: "no node could start in KRaft mode",
+        fix: "correct the cause, or choose another image with `kraft-bridge plan --refresh PLAN --image IMAGE`";
     ContainerAddressInConfig = "container-address-in-config", Blocker(ByCode),
         summary: "a setting contains the IP address of the broker's container",
         impact: "a new container gets another address, so the broker would not start or not be reachable",
@@ -27,7 +31,8 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
     AnonymousVolume = "anonymous-volume", Warning,
         summary: "a service keeps data in an anonymous volume",
         impact: "`docker compose down` detaches the volume until `apply` has added its name to the Compose file. \
-            `docker volume prune` deletes it whenever the project is down",
+            `docker volume prune` deletes it whenever the project is down. Once the names are in the file, \
+            `docker compose up` restarts the services that `apply` has not restarted yet, all at once",
         fix: "do not run `docker compose down` before `apply`, and do not prune volumes while the project is down";
     HealthCheckReplaced = "health-check-replaced", Warning,
         summary: "a broker's health check is replaced by a check of its port",

@@ -52,18 +52,16 @@ fn latest_version(log: &str) -> String {
     rest.split(' ').take(1).collect()
 }
 
-/// Asserts that `plan` or `apply` rejects an image that does not exist. `target` names the cluster.
+/// Asserts that `plan` and `apply` reject an image that does not exist. `target` names the cluster.
 fn assert_missing_image_is_rejected(host: &Host, target: &str) {
     // No registry listens on this port, so a developer's engine does not contact one either.
     let image = "localhost:1/missing:1";
-    let mut result = host.try_kraft_bridge(&format!(
-        "plan {target} --method offline --image {image} --output missing"
-    ));
-    if result.0 == Some(0) {
-        result = host.try_kraft_bridge("apply missing --yes");
+    let plan = format!("plan {target} --method offline --image {image} --output missing");
+    for command in [&plan, "apply missing --yes"] {
+        let output = host.kraft_bridge(command, 1);
+        assert_contains(&output, "error[image-unusable]");
+        assert_contains(&output, image);
     }
-    assert!(matches!(result.0, Some(1 | 2)), "{:?}", result.0);
-    assert_contains(&result.1, image);
 }
 
 /// Asserts that `apply` fails with the log of a container that exits, long before its timeout.
