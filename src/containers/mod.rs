@@ -4,6 +4,7 @@
 //! temporary gateway container, and reads the brokers' stores from copies in the plan.
 
 mod attach;
+mod backup;
 pub(crate) mod bundle;
 pub(crate) mod check;
 pub(crate) mod compose;

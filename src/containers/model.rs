@@ -56,8 +56,9 @@ pub(crate) struct Origin {
     pub(crate) home: Option<PathBuf>,
     /// The version in the name of Kafka's core jar; `None` if that was not found.
     pub(crate) version: Option<String>,
-    /// The settings; `None` if they would differ in a new container.
-    pub(crate) settings: Option<BTreeMap<String, String>>,
+    pub(crate) settings: BTreeMap<String, String>,
+    /// False if the settings would differ in a new container.
+    pub(crate) is_repeatable: bool,
     /// True if kraft-bridge wrote the definition.
     pub(crate) is_generated: bool,
 }

@@ -79,6 +79,12 @@ pub(crate) trait Platform: Sync {
         task: Task,
     ) -> anyhow::Result<TaskContainer>;
 
+    /// Stores a backup with the platform's secrets, and replaces an earlier one.
+    fn write_backup(&self, content: &[u8]) -> anyhow::Result<()>;
+
+    /// Returns the backup, if there is one.
+    fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>>;
+
     /// Shuts nodes down cleanly, and holds them: nothing but [`Platform::start`] starts their programs again.
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()>;
 

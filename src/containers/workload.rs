@@ -69,13 +69,13 @@ impl<'a> Cluster<'a> {
             files.insert(ZOOKEEPER_JAAS.into(), read(&jaas)?);
         }
         let is_rendered =
-            properties::decode(&config).is_ok_and(|settings| Some(settings) == broker.origin.settings);
+            properties::decode(&config).is_ok_and(|settings| settings == broker.origin.settings);
         Ok(Workload {
             node,
             template,
             program,
             stage,
-            is_original: program == Program::KafkaOld && is_rendered,
+            is_original: program == Program::KafkaOld && broker.origin.is_repeatable && is_rendered,
             image: self.image(broker, program)?,
             user: broker.user.clone(),
             config,

@@ -1,6 +1,6 @@
 //! The executor of a plan for Docker Compose or a StatefulSet.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::fs;
 use std::time::Duration;
 
@@ -34,6 +34,7 @@ pub(in crate::apply) struct Containers<'a> {
     timeout: Duration,
     /// The workloads that have passed their check in this run, each with its output.
     checked: RefCell<Vec<(Workload, String)>>,
+    is_backed_up: Cell<bool>,
 }
 
 impl<'a> Containers<'a> {
@@ -44,6 +45,7 @@ impl<'a> Containers<'a> {
             deployment,
             timeout,
             checked: RefCell::default(),
+            is_backed_up: Cell::new(false),
         }))
     }
 
@@ -135,6 +137,10 @@ impl Services for &Containers<'_> {
         for service in services {
             let line = format!("--- {} {} {}\n", rfc3339(wall()), verb.name(), service.program);
             files::append(&files::node_log(self.plan, service.node), &line)?;
+        }
+        if !self.is_backed_up.get() {
+            self.deployment.back_up()?;
+            self.is_backed_up.set(true);
         }
         let cluster = self.cluster();
         match verb {

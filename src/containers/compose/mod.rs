@@ -18,18 +18,21 @@ mod text;
 mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Context;
 use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
+use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 
 use self::engine::{Container, Engine, output};
-use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload};
+use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup};
 
 /// The directory of the secrets and saved definitions, in the project's directory.
 const PRIVATE_DIRECTORY: &str = ".kraft-bridge";
@@ -191,6 +194,16 @@ impl Platform for Project {
 
     fn task_container(&self, cluster: &Cluster<'_>, node: NodeId, _: Task) -> anyhow::Result<TaskContainer> {
         temporary::for_task(self, cluster, node)
+    }
+
+    fn write_backup(&self, content: &[u8]) -> anyhow::Result<()> {
+        let path = self.private_directory()?.join(backup::FILE);
+        Ok(replace_with_mode(&path, content, FILE_MODE)?)
+    }
+
+    fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>> {
+        let path = self.private_directory()?.join(backup::FILE);
+        Ok(if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?)
     }
 
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {

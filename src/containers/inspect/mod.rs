@@ -242,7 +242,8 @@ fn read_origin(exec: &Exec, process: &KafkaProcess, settings: Settings) -> anyho
         home: installation.home,
         version: installation.version,
         // kraft-bridge replaces the file of a definition that it wrote.
-        settings: (is_repeatable && !is_generated).then_some(settings),
+        is_repeatable: is_repeatable && !is_generated,
+        settings,
         is_generated,
     })
 }

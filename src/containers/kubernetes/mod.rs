@@ -31,6 +31,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use anyhow::Context;
+use base64::prelude::{BASE64_STANDARD, Engine};
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_plan::Program;
 use kraft_bridge_plan::sequencer::Task;
@@ -40,8 +41,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use self::kubectl::Kubectl;
-use self::object::{name, named, pod_spec};
-use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, bundle};
+use self::object::{name, named, pod_spec, text};
+use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup, bundle};
 use crate::containers::json::items;
 
 const CLUSTER_LABEL: &str = "kraft-bridge/cluster";
@@ -76,6 +77,10 @@ impl StatefulSet {
             // With more than 52 characters, the name of a revision does not fit into a label.
             Role::Controller => format!("{:.41}-controller", name(&self.original)),
         }
+    }
+
+    fn backup_name(&self) -> String {
+        format!("{}-kraft-bridge", name(&self.original))
     }
 
     /// Returns the labels of a new object. The brokers' Services and selectors do not match them.
@@ -162,6 +167,25 @@ impl Platform for StatefulSet {
         task: Task,
     ) -> anyhow::Result<TaskContainer> {
         self.container_for_task(cluster, node, task)
+    }
+
+    fn write_backup(&self, content: &[u8]) -> anyhow::Result<()> {
+        let secret = json!({
+            "apiVersion": "v1",
+            "kind": "Secret",
+            "metadata": {"name": self.backup_name(), "labels": self.labels("backup")},
+            "data": {backup::FILE: BASE64_STANDARD.encode(content)},
+        });
+        self.kubectl.put(&secret).map(drop)
+    }
+
+    fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>> {
+        let reference = format!("secret/{}", self.backup_name());
+        let secret = self.kubectl.get(&reference)?;
+        let content = secret.map(|it| BASE64_STANDARD.decode(text(&it["data"][backup::FILE])));
+        content
+            .transpose()
+            .with_context(|| format!("cannot decode {reference}"))
     }
 
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {

@@ -6,15 +6,16 @@ use std::path::{self, Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_config::has_zookeeper_credentials;
+use kraft_bridge_config::{Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, replace_with_mode};
 use kraft_bridge_files::private::FILE_MODE;
-use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Options};
-use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_health::Phase;
+use kraft_bridge_plan::generate::{BrokerFile, Generated, Options};
+use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 
-use super::{PlanRequest, generate, write, write_draft};
+use super::{PlanRequest, draft, write, write_draft};
 use crate::containers::deployment::{config_of, copy_of};
 use crate::containers::images::{ImageChoice, Images};
 use crate::containers::inspect::Inspected;
@@ -25,92 +26,104 @@ const FIRST_CONTROLLER_ID: i32 = 3000;
 const FIRST_CONTROLLER_PORT: u16 = 9093;
 
 /// Writes the plan for the brokers at `location`. Completes `request` with their files and the default controllers.
+/// Also returns the phase if the plan adopts a migration that has begun.
 pub(super) fn create(
     request: &mut PlanRequest,
     location: Location,
     directory: &Path,
-) -> anyhow::Result<(Plan, Generated)> {
+) -> anyhow::Result<(Plan, Generated, Option<Phase>)> {
     write::check_unused(directory)?;
-    let mut deployment = Deployment {
-        location,
-        images: Images::default(),
-        brokers: Default::default(),
-    };
-    deployment.images.add(&request.images);
-    let inspected = add_brokers(&mut deployment)?;
-    ensure!(
-        !inspected.is_empty(),
-        "no running container has a Kafka broker; start the cluster, and run this command again"
-    );
+    let (deployment, inspected) = discover(request, location)?;
     let temporary = write::staging(directory)?;
     let staged = temporary.path().join("containers");
     deployment.save(&staged, &inspected)?;
     deployment.attach(&staged, request.options.release)?;
 
     let from = staged.to_string_lossy();
-    let (mut generated, zookeeper_jaas) = generate_from(request, &deployment, &inspected, &staged)
+    let zookeeper_jaas = match request
+        .zookeeper_jaas
+        .clone()
+        .or_else(|| jaas_of(&staged, inspected.first()?))
+    {
+        Some(file) if has_zookeeper_credentials(&file)? => Some(file),
+        _ => None,
+    };
+    let (mut generated, mut draft, phase) = complete_request(request, &deployment, &inspected, &staged)
+        .and_then(|files| draft(request, files, zookeeper_jaas.as_deref()))
         .map_err(|error| anyhow!(error_message(&error).replace(&format!("{from}/"), "")))?;
     // The operator has no file that could be edited later.
-    generated
+    draft
         .manifest
         .nodes
         .iter_mut()
         .for_each(|node| node.original = None);
-    let unwritten = Plan {
-        path: path::absolute(directory)?,
-        manifest: generated.manifest.clone(),
-    };
     // A controller's container gets the files of a broker's.
     generated
         .findings
         .retain(|it| it.code != Code::ControllerFilesRequired);
+    let unwritten = Plan {
+        path: path::absolute(directory)?,
+        manifest: draft.manifest.clone(),
+    };
     for finding in &mut generated.findings {
         finding.replace_path(&from, &unwritten.containers().to_string_lossy());
     }
-    let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref());
     let extras = write::Extras {
         zookeeper_jaas: zookeeper_jaas.as_deref(),
         containers: Some(&staged),
     };
-    let plan = write_draft(request, directory, draft, &generated, false, extras)?;
+    let plan = write_draft(request, directory, draft, &generated, phase.is_some(), extras)?;
     deployment.set_view(&plan.containers());
-    Ok((plan, generated))
+    Ok((plan, generated, phase))
 }
 
-/// Generates the files. Also returns the JAAS file for ZooKeeper, if there is one.
-fn generate_from(
+/// Reads the brokers. If their migration has begun, the original definitions come from the backup.
+fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(Deployment, Vec<Inspected>)> {
+    let mut deployment = Deployment {
+        location,
+        images: Images::default(),
+        brokers: Default::default(),
+    };
+    let mut inspected = add_brokers(&mut deployment)?;
+    ensure!(
+        !inspected.is_empty(),
+        "no running container has a Kafka broker; start the cluster, and run this command again"
+    );
+    let uses_controllers = |found: &Inspected| {
+        let file = Properties::decode(Path::new(&found.broker.name), &found.config);
+        file.is_ok_and(|file| RunningConfig::from_file(&file).uses_controllers())
+    };
+    if inspected.iter().any(uses_controllers) {
+        deployment = Deployment::restore(deployment.location.platform())?;
+        let running = add_brokers(&mut deployment)?;
+        inspected = deployment.adopted_brokers(&running)?;
+        request.source_release = request.source_release.or(deployment.source_release());
+    }
+    deployment.images.add(&request.images);
+    Ok((deployment, inspected))
+}
+
+/// Adds the brokers' files and the default controllers to `request`, and returns those files.
+fn complete_request(
     request: &mut PlanRequest,
     deployment: &Deployment,
     inspected: &[Inspected],
     staged: &Path,
-) -> anyhow::Result<(Generated, Option<PathBuf>)> {
-    let mut files = Vec::new();
-    let mut ports = BTreeSet::new();
+) -> anyhow::Result<Vec<BrokerFile>> {
+    let (mut files, mut ports) = (Vec::new(), BTreeSet::new());
     for found in inspected {
         let path = config_of(staged, &found.broker);
-        let file = BrokerFile::load(
-            &path,
-            jaas_of(staged, found)
-                .or(request.zookeeper_jaas.clone())
-                .as_deref(),
-        )?;
-        ensure!(
-            !file.uses_controllers(),
-            "{} runs in migration mode or KRaft mode; continue with the plan that began the migration, which has the \
-             original definitions",
-            found.broker.name
-        );
-        ports.extend(
-            file.listeners()?
-                .into_iter()
-                .flat_map(|(advertised, bound)| [advertised.port, bound.port]),
-        );
+        let jaas = jaas_of(staged, found).or(request.zookeeper_jaas.clone());
+        let file = BrokerFile::load(&path, jaas.as_deref())?;
+        for (advertised, bound) in file.listeners()? {
+            ports.extend([advertised.port, bound.port]);
+        }
         request.broker_configs.push(path);
         files.push(file.with_id(found.id));
     }
     let options = &mut request.options;
     options.controller_log_dir = log_dir();
-    if options.controllers.is_empty() {
+    if options.controllers.is_empty() && !files.iter().any(BrokerFile::uses_controllers) {
         let brokers = deployment.brokers.keys().copied().collect_vec();
         let ids = controller_ids(&brokers, has_combined_nodes(&deployment.location, options));
         let port = (FIRST_CONTROLLER_PORT..=u16::MAX).find(|port| !ports.contains(port));
@@ -120,15 +133,7 @@ fn generate_from(
             .platform()
             .controllers(&ids, port, &deployment.brokers)?;
     }
-    let jaas = match request
-        .zookeeper_jaas
-        .clone()
-        .or_else(|| jaas_of(staged, inspected.first()?))
-    {
-        Some(file) if has_zookeeper_credentials(&file)? => Some(file),
-        _ => None,
-    };
-    Ok((generate(request, files, jaas.as_deref())?, jaas))
+    Ok(files)
 }
 
 /// Returns the log directory of a dedicated controller.

@@ -63,10 +63,7 @@ pub(crate) fn create_plan(
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
     let (mut plan, generated, adopted_in) = match location {
-        Some(location) => {
-            let (plan, generated) = containers::create(&mut request, location, directory)?;
-            (plan, generated, None)
-        }
+        Some(location) => containers::create(&mut request, location, directory)?,
         None => create(&request, directory)?,
     };
     plan.manifest.accepted = accepted;
@@ -109,23 +106,28 @@ fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Gene
         Some(file) if has_zookeeper_credentials(file)? => Some(file),
         _ => None,
     };
-    let (generated, draft, phase) = match adopt::detect(request, &files) {
-        Some(node) => {
-            let (generated, draft, phase) = adopt::adopt(request, &files, node, zookeeper_jaas)?;
-            (generated, draft, Some(phase))
-        }
-        None => {
-            let generated = generate(request, files, zookeeper_jaas)?;
-            let draft = Draft::new(&generated, jaas);
-            (generated, draft, None)
-        }
-    };
+    let (generated, draft, phase) = draft(request, files, zookeeper_jaas)?;
     let extras = write::Extras {
         zookeeper_jaas,
         containers: None,
     };
     let plan = write_draft(request, directory, draft, &generated, phase.is_some(), extras)?;
     Ok((plan, generated, phase))
+}
+
+/// Generates the files, or adopts those of a migration that has begun, whose phase it then returns.
+fn draft(
+    request: &PlanRequest,
+    files: Vec<BrokerFile>,
+    zookeeper_jaas: Option<&Path>,
+) -> anyhow::Result<(Generated, Draft, Option<Phase>)> {
+    if let Some(node) = adopt::detect(request, &files) {
+        let (generated, draft, phase) = adopt::adopt(request, &files, node, zookeeper_jaas)?;
+        return Ok((generated, draft, Some(phase)));
+    }
+    let generated = generate(request, files, zookeeper_jaas)?;
+    let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref());
+    Ok((generated, draft, None))
 }
 
 fn write_draft(

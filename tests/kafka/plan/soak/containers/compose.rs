@@ -40,6 +40,8 @@ fn anonymous_volume_migrates_offline_and_reverts() {
     assert_served(&host, &[migration]);
     assert_version(&host, &["kafka"], KAFKA_NEWEST);
 
+    host.run("rm -r plan");
+    host.kraft_bridge(&format!("plan {PROJECT} --method offline --output plan"), 0);
     let state = || (host.read_public("compose.yaml"), start_times(&host));
     let before = state();
     assert_contains(&host.kraft_bridge("revert plan", 1), "the revert was not checked");
