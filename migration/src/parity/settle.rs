@@ -8,6 +8,7 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use super::Settling;
@@ -40,8 +41,9 @@ pub struct DifferenceTracker {
 #[derive(Clone, Debug)]
 struct Candidate {
     item: DiffItem,
-    /// Time at which it was first seen with these values.
-    since: Duration,
+    /// From the end of the first read with these values to the start of the last one. A slow read proves nothing
+    /// about the time that it took.
+    seen: Range<Duration>,
 }
 
 impl DifferenceTracker {
@@ -54,15 +56,21 @@ impl DifferenceTracker {
         }
     }
 
-    /// Records the differences that a pass found within `scopes`. Other scopes are unaffected.
-    pub fn record_pass(&mut self, now: Duration, scopes: &BTreeSet<Scope>, found: Vec<DiffItem>) {
+    /// Records the differences that a pass found within `scopes` during `read`. Other scopes are unaffected.
+    pub fn record_pass(&mut self, read: Range<Duration>, scopes: &BTreeSet<Scope>, found: Vec<DiffItem>) {
         let mut found: BTreeMap<DifferenceKey, DiffItem> =
             found.into_iter().map(|item| (key_for(&item), item)).collect();
         let settled = &mut self.settled;
+        let new = |item| Candidate {
+            item,
+            seen: read.end..read.end,
+        };
         self.candidates.retain(|key, candidate| match found.remove(key) {
             Some(item) => {
-                if item != candidate.item {
-                    *candidate = Candidate { item, since: now };
+                if item == candidate.item {
+                    candidate.seen.end = read.start;
+                } else {
+                    *candidate = new(item);
                 }
                 true
             }
@@ -72,19 +80,17 @@ impl DifferenceTracker {
                 !in_scope
             }
         });
-        let new = found
-            .into_iter()
-            .map(|(key, item)| (key, Candidate { item, since: now }));
-        self.candidates.extend(new);
+        self.candidates
+            .extend(found.into_iter().map(|(key, item)| (key, new(item))));
     }
 
-    /// Returns the confirmed and pending differences as of `now`, and resets the settled count.
-    pub fn confirm(&mut self, now: Duration, rounds: u32) -> ConfirmedDifferences {
+    /// Returns the confirmed and pending differences, and resets the settled count.
+    pub fn confirm(&mut self, rounds: u32) -> ConfirmedDifferences {
         let settled = std::mem::take(&mut self.settled);
         let (confirmed, pending): (Vec<_>, Vec<_>) = self
             .candidates
             .iter()
-            .partition(|(_, candidate)| self.is_confirmed(candidate, now));
+            .partition(|(_, candidate)| self.is_confirmed(candidate));
         ConfirmedDifferences {
             keys: confirmed.into_iter().map(|(key, _)| key.clone()).collect(),
             pending: pending
@@ -96,14 +102,14 @@ impl DifferenceTracker {
     }
 
     /// Returns whether any difference is not confirmed yet.
-    pub fn has_pending(&self, now: Duration) -> bool {
+    pub fn has_pending(&self) -> bool {
         self.candidates
             .values()
-            .any(|candidate| !self.is_confirmed(candidate, now))
+            .any(|candidate| !self.is_confirmed(candidate))
     }
 
-    fn is_confirmed(&self, candidate: &Candidate, now: Duration) -> bool {
-        now.saturating_sub(candidate.since) >= self.window
+    fn is_confirmed(&self, candidate: &Candidate) -> bool {
+        candidate.seen.end.saturating_sub(candidate.seen.start) >= self.window
     }
 
     /// Returns the scopes to compare again.
@@ -146,27 +152,36 @@ mod tests {
         BTreeSet::from([Scope::All])
     }
 
-    fn seconds(seconds: u64) -> Duration {
-        Duration::from_secs(seconds)
+    fn at(seconds: u64) -> Range<Duration> {
+        Duration::from_secs(seconds)..Duration::from_secs(seconds)
     }
 
     #[test]
     fn difference_is_confirmed_after_unchanged_window() {
         let mut tracker = DifferenceTracker::new(WINDOW);
-        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
-        tracker.record_pass(seconds(9), &all_scopes(), vec![topic("orders", "b")]);
-        assert!(tracker.has_pending(seconds(9)) && tracker.confirm(seconds(9), 1).keys.is_empty());
-        tracker.record_pass(seconds(10), &all_scopes(), vec![topic("orders", "b")]);
-        assert!(!tracker.has_pending(seconds(10)));
-        assert_eq!(tracker.confirm(seconds(10), 2).keys.len(), 1);
+        tracker.record_pass(at(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.record_pass(at(9), &all_scopes(), vec![topic("orders", "b")]);
+        assert!(tracker.has_pending() && tracker.confirm(1).keys.is_empty());
+        tracker.record_pass(at(10), &all_scopes(), vec![topic("orders", "b")]);
+        assert!(!tracker.has_pending());
+        assert_eq!(tracker.confirm(2).keys.len(), 1);
+    }
+
+    #[test]
+    fn slow_read_does_not_confirm_a_difference() {
+        let mut tracker = DifferenceTracker::new(WINDOW);
+        for read in [Duration::ZERO..WINDOW, WINDOW..WINDOW * 3] {
+            tracker.record_pass(read, &all_scopes(), vec![topic("orders", "b")]);
+        }
+        assert!(tracker.confirm(1).keys.is_empty());
     }
 
     #[test]
     fn changed_values_restart_window() {
         let mut tracker = DifferenceTracker::new(WINDOW);
-        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
-        tracker.record_pass(seconds(9), &all_scopes(), vec![topic("orders", "c")]);
-        let confirmed = tracker.confirm(seconds(12), 1);
+        tracker.record_pass(at(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.record_pass(at(9), &all_scopes(), vec![topic("orders", "c")]);
+        let confirmed = tracker.confirm(1);
         assert_eq!((confirmed.keys.len(), confirmed.pending.len()), (0, 1));
     }
 
@@ -174,23 +189,19 @@ mod tests {
     fn transient_difference_is_counted_but_not_reported() {
         let mut tracker = DifferenceTracker::new(WINDOW);
         tracker.record_pass(
-            seconds(0),
+            at(0),
             &all_scopes(),
             vec![topic("orders", "b"), topic("audit", "b")],
         );
-        tracker.record_pass(seconds(1), &all_scopes(), vec![topic("audit", "b")]);
+        tracker.record_pass(at(1), &all_scopes(), vec![topic("audit", "b")]);
         assert_eq!(
-            tracker.confirm(seconds(30), 1).settling,
+            tracker.confirm(1).settling,
             Settling {
                 rounds: 1,
                 settled: 1
             }
         );
-        assert_eq!(
-            tracker.confirm(seconds(60), 0).settling.settled,
-            0,
-            "counted once"
-        );
+        assert_eq!(tracker.confirm(0).settling.settled, 0, "counted once");
         assert_eq!(
             tracker.scopes(),
             BTreeSet::from([Scope::Topic("audit".to_owned())])
@@ -200,19 +211,19 @@ mod tests {
     #[test]
     fn difference_outside_scope_is_kept() {
         let mut tracker = DifferenceTracker::new(WINDOW);
-        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.record_pass(at(0), &all_scopes(), vec![topic("orders", "b")]);
         tracker.record_pass(
-            seconds(5),
+            at(5),
             &BTreeSet::from([Scope::Topic("audit".to_owned())]),
             Vec::new(),
         );
-        assert_eq!(tracker.confirm(seconds(10), 1).keys.len(), 1);
+        assert_eq!(tracker.confirm(1).pending.len(), 1);
     }
 
     #[test]
     fn zero_window_confirms_immediately() {
         let mut tracker = DifferenceTracker::new(Duration::ZERO);
-        tracker.record_pass(seconds(0), &all_scopes(), vec![topic("orders", "b")]);
-        assert!(!tracker.has_pending(seconds(0)));
+        tracker.record_pass(at(0), &all_scopes(), vec![topic("orders", "b")]);
+        assert!(!tracker.has_pending());
     }
 }

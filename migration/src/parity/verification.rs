@@ -107,8 +107,8 @@ impl<K: KraftSource> Verification<K> {
         self.round(options)?;
         loop {
             let now = self.start.elapsed();
-            if !self.settle.has_pending(now) || now - started > self.window * WINDOWS_MAX {
-                return Ok(self.settle.confirm(now, rounds));
+            if !self.settle.has_pending() || now - started > self.window * WINDOWS_MAX {
+                return Ok(self.settle.confirm(rounds));
             }
             #[expect(clippy::disallowed_methods, reason = "the sources send no change events")]
             thread::sleep(REREAD_INTERVAL.min(self.window));
@@ -118,7 +118,7 @@ impl<K: KraftSource> Verification<K> {
     }
 
     fn round(&mut self, options: &CompareOptions) -> Result<(), PassError<K::Error>> {
-        let mut scopes = self.settle.scopes();
+        let (began, mut scopes) = (self.start.elapsed(), self.settle.scopes());
         if self.relation.is_some() {
             self.zookeeper.catch_up(&self.settle.paths(), &mut scopes)?;
             self.kraft.catch_up(&mut scopes).map_err(PassError::Kraft)?;
@@ -130,7 +130,8 @@ impl<K: KraftSource> Verification<K> {
             scopes.insert(Scope::All);
         }
         let found = parity::unexplained(observed, wanted, options, &scopes);
-        self.settle.record_pass(self.start.elapsed(), &scopes, found);
+        self.settle
+            .record_pass(began..self.start.elapsed(), &scopes, found);
         Ok(())
     }
 

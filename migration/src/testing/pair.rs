@@ -148,13 +148,8 @@ impl ClusterPair {
             let (options, scopes) = (ClusterPair::options(), BTreeSet::from([Scope::All]));
             let mut tracker = DifferenceTracker::new(Duration::from_secs(1));
             let found = unexplained(observed, wanted, &options, &scopes);
-            tracker.record_pass(Duration::ZERO, &scopes, found);
-            compare(
-                observed,
-                wanted,
-                &options,
-                Some(&tracker.confirm(Duration::ZERO, 0)),
-            )
+            tracker.record_pass(Duration::ZERO..Duration::ZERO, &scopes, found);
+            compare(observed, wanted, &options, Some(&tracker.confirm(0)))
         })
     }
 
@@ -164,8 +159,8 @@ impl ClusterPair {
             let scopes = BTreeSet::from([Scope::All]);
             let mut tracker = DifferenceTracker::new(Duration::ZERO);
             let found = unexplained(observed, wanted, options, &scopes);
-            tracker.record_pass(Duration::ZERO, &scopes, found);
-            summarize(observed, wanted, options, &tracker.confirm(Duration::ZERO, 0))
+            tracker.record_pass(Duration::ZERO..Duration::ZERO, &scopes, found);
+            summarize(observed, wanted, options, &tracker.confirm(0))
         })
     }
 
