@@ -11,7 +11,7 @@ use super::traffic::Traffic;
 use crate::fencing::assert_no_spurious_fencing;
 use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize};
 use crate::online::soak::rolling::{upgrade, wait_for_replicas};
-use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, verify};
+use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, verify_with_settle};
 use crate::verify::watching::VerifyWatch;
 use crate::{fresh_dir, serve};
 
@@ -92,7 +92,12 @@ pub(crate) fn migrate_under_load(case: &Case) {
     }
     cluster.wait_for_dual_write().unwrap();
     assert_verify_equal(&cluster, DUAL_WRITE);
-    let mut watch = VerifyWatch::start(&mut verify(&cluster, &ensemble(&cluster), &quorum(&cluster)));
+    let mut watch = VerifyWatch::start(&mut verify_with_settle(
+        "10s",
+        &cluster,
+        &ensemble(&cluster),
+        &quorum(&cluster),
+    ));
     assert_equal(&mut watch);
     for broker in &brokers.members {
         cluster.move_broker(broker).unwrap();
