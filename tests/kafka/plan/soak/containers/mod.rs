@@ -26,7 +26,8 @@ fn assert_contains(output: &str, expected: &str) {
 /// Asserts that each line of `before`, which names a volume or a claim, is also in `after`.
 #[track_caller]
 fn assert_none_deleted(before: &str, after: &str) {
-    let [before, after] = [before, after].map(|text| text.lines().collect::<BTreeSet<_>>());
+    let [before, after] = [before, after]
+        .map(|text| BTreeSet::from_iter(text.lines().map(|line| Vec::from_iter(line.split_whitespace()))));
     assert!(
         !before.is_empty() && before.is_subset(&after),
         "{before:?} became {after:?}"
