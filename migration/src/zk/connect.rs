@@ -58,7 +58,8 @@ pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> 
     }
     loop {
         let server = servers.next().unwrap_or_default().trim();
-        let connecting = connect_once(options, connector.clone(), server);
+        // An unoptimized build would copy this large future into the stack frame of every caller.
+        let connecting = Box::pin(connect_once(options, connector.clone(), server));
         let connected = timeout(attempt_timeout, connecting).await.unwrap_or_else(|_| {
             attempt_timeout *= 2;
             Err(Error::Timeout)
@@ -73,7 +74,10 @@ pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> 
                     });
             }
             Err(Error::AuthFailed) => {
-                return Err(ensemble_error(options, auth_failure_message(options).await));
+                return Err(ensemble_error(
+                    options,
+                    Box::pin(auth_failure_message(options)).await,
+                ));
             }
             Err(Error::BadArguments(problem)) => return Err(ensemble_error(options, (*problem).to_owned())),
             Err(error) => {
@@ -173,4 +177,17 @@ pub(super) async fn with_connection_timeout<T>(
     let reasons = reasons.unwrap_or_default();
     let problem = format!("no server could be reached within {waited:?}: {reasons}");
     Err(ensemble_error(options, problem))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn future_of_a_connection_is_small() {
+        fn size<'a, F>(_: fn(&'a ConnectOptions, &'a Connector) -> F) -> usize {
+            size_of::<F>()
+        }
+        assert!(size(connect) < 4096, "{} bytes", size(connect));
+    }
 }
