@@ -28,14 +28,15 @@ impl Situation<'_> {
         let mut nodes = group.ids(self.manifest);
         // The step does nothing more to a node that it has started.
         nodes.retain(|node| self.observation.unreachable.contains(node) && !self.done.started.contains(node));
-        // The host name of a container does not resolve before its first start.
-        let is_new =
-            |node: &NodeId| !self.history.may_have_run(*node) && !self.done.running_at.contains_key(node);
-        let is_expected = matches!(step, Step::StartControllers(_)) && nodes.iter().all(is_new);
+        // The host name of a container does not resolve before its first start, or while it is replaced.
+        let is_expected = nodes.iter().all(|node| {
+            let is_new = matches!(step, Step::StartControllers(_)) && !self.history.may_have_run(*node);
+            (is_new || self.done.stopped.contains(node)) && !self.done.running_at.contains_key(node)
+        });
         self.have_exited(&nodes, |nodes| {
             if is_expected {
                 return Wait::new(format!(
-                    "{nodes} cannot be reached yet; checking for running processes"
+                    "{nodes} cannot be reached; checking for running processes"
                 ));
             }
             self.missing(&format!(
