@@ -98,7 +98,7 @@ impl Driver<'_> {
             pause(POLL_INTERVAL / 3);
         }
         self.report(Progress::Warning(
-            "ZooKeeper was down, and now runs for the revert".to_owned(),
+            "ZooKeeper was down; it is defined and running again for the revert".to_owned(),
         ))
     }
 

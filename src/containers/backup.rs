@@ -50,7 +50,7 @@ impl Deployment {
     /// Fails if the platform has none.
     pub(crate) fn restore(platform: &dyn Platform) -> anyhow::Result<Deployment> {
         let content = platform.read_backup()?.context(
-            "the brokers already use KRaft controllers, and kraft-bridge has no backup of their original \
+            "a migration has begun, but kraft-bridge has no backup of the brokers' original \
              definitions; continue with the plan or the tool that began the migration",
         )?;
         serde_json::from_reader(GzDecoder::new(content.as_slice())).context(

@@ -88,6 +88,9 @@ pub(crate) trait Platform: Sync {
     /// Shuts nodes down cleanly, and holds them: nothing but [`Platform::start`] starts their programs again.
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()>;
 
+    /// Returns true if [`Platform::stop`] has stopped a node that has not been started since.
+    fn has_held_node(&self) -> anyhow::Result<bool>;
+
     /// Starts nodes, without waiting until they are ready.
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()>;
 

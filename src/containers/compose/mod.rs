@@ -210,6 +210,10 @@ impl Platform for Project {
         lifecycle::stop(self, cluster, nodes)
     }
 
+    fn has_held_node(&self) -> anyhow::Result<bool> {
+        Ok(self.containers()?.iter().any(lifecycle::is_held))
+    }
+
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
         lifecycle::start(self, cluster, workloads)
     }

@@ -206,6 +206,12 @@ impl Platform for StatefulSet {
         Ok(())
     }
 
+    fn has_held_node(&self) -> anyhow::Result<bool> {
+        // The controllers' pods are also held before their first start.
+        let state = self.snapshot(Role::Broker)?.state()?.unwrap_or_default();
+        Ok(state.pods.values().any(|pod| pod.is_held))
+    }
+
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
         for workload in workloads
             .iter()

@@ -85,20 +85,20 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
         brokers: Default::default(),
     };
     let mut inspected = add_brokers(&mut deployment)?;
-    ensure!(
-        !inspected.is_empty(),
-        "no running container has a Kafka broker; start the cluster, and run this command again"
-    );
     let uses_controllers = |found: &Inspected| {
         let file = Properties::decode(Path::new(&found.broker.name), &found.config);
         file.is_ok_and(|file| RunningConfig::from_file(&file).uses_controllers())
     };
-    if inspected.iter().any(uses_controllers) {
+    if inspected.iter().any(uses_controllers) || deployment.location.platform().has_held_node()? {
         deployment = Deployment::restore(deployment.location.platform())?;
         let running = add_brokers(&mut deployment)?;
         inspected = deployment.adopted_brokers(&running)?;
         request.source_release = request.source_release.or(deployment.source_release());
     }
+    ensure!(
+        !inspected.is_empty(),
+        "no running container has a Kafka broker; start the cluster, and run this command again"
+    );
     deployment.images.add(&request.images);
     Ok((deployment, inspected))
 }

@@ -126,6 +126,24 @@ fn unusable_storage_and_images_fail_early() {
     wait_for_output(&others, || other_containers(&host));
 }
 
+#[test]
+#[ignore = "soak test"]
+fn outage_is_rolled_back_without_its_plan() {
+    let host = Host::start("compose-lost-plan", "wurstmeister");
+    let sends = Traffic::start(&host, "outage", SENDS).finish();
+    let plan = format!("plan {PROJECT} --method offline --output plan");
+    host.kraft_bridge(&plan, 0);
+    assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+
+    host.run("rm -r plan");
+    down_and_up(&host);
+    host.try_kraft_bridge(&plan);
+    host.kraft_bridge("rollback plan --apply --timeout 8m", 0);
+
+    assert_served(&host, &[sends]);
+    assert_version(&host, &["kafka"], "2.8.2");
+}
+
 /// Asserts that the Compose file has no ZooKeeper and no secret, and that it alone starts the migrated cluster.
 fn assert_result_survives_down(host: &Host) {
     let file = host.read_public("compose.yaml");
