@@ -184,6 +184,16 @@ fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
     }
     for found in &inspected {
         let mut broker = found.broker.clone();
+        let mut known = deployment.brokers.iter();
+        if let Some((id, _)) = known.find(|(id, it)| it.name == broker.name && **id != found.id) {
+            bail!(
+                "{0} runs broker {1} instead of broker {id}, so its definition or its volume was replaced\n\
+                 during a migration, stop it, as with `docker compose stop {0}`, and repeat `apply` or `rollback`, \
+                 which write its definition again; otherwise create a new plan",
+                broker.name,
+                found.id
+            );
+        }
         if let Some(old) = deployment.brokers.get(&found.id) {
             broker.keep_origin(old);
         }

@@ -144,6 +144,29 @@ fn outage_is_rolled_back_without_its_plan() {
     assert_version(&host, &["kafka"], "2.8.2");
 }
 
+#[test]
+#[ignore = "soak test"]
+fn outage_is_rolled_back_after_the_file_was_overwritten() {
+    let host = Host::start("compose-overwritten", "wurstmeister");
+    let sends = Traffic::start(&host, "outage", SENDS).finish();
+    host.run("cp compose.yaml committed.yaml");
+    host.kraft_bridge(&format!("plan {PROJECT} --method offline --output plan"), 0);
+    assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+
+    // The new container has another log directory, and therefore gets another id.
+    host.run("cp committed.yaml compose.yaml");
+    host.run(UP);
+    assert_version(&host, &["kafka"], "2.8.2");
+    assert_contains(
+        &host.kraft_bridge("plan --refresh plan", 2),
+        "docker compose stop kafka",
+    );
+    host.run("docker compose stop kafka");
+    host.kraft_bridge("rollback plan --apply --timeout 8m", 0);
+
+    assert_served(&host, &[sends]);
+}
+
 /// Asserts that the Compose file has no ZooKeeper and no secret, and that it alone starts the migrated cluster.
 fn assert_result_survives_down(host: &Host) {
     let file = host.read_public("compose.yaml");
