@@ -135,7 +135,7 @@ impl Driver<'_> {
         loop {
             self.find_missing()?;
             let mut awaited = self.missing_for(|time| time < timeout);
-            awaited.retain(|id| self.containers.running.contains(id) || self.failures(&[*id]).is_empty());
+            awaited.retain(|id| self.containers.running.contains(id) || self.may_return(*id));
             if awaited.is_empty() || interrupt::is_requested() {
                 return Ok(has_waited);
             }
@@ -148,6 +148,20 @@ impl Driver<'_> {
             }
             pause(POLL_INTERVAL / 3);
         }
+    }
+
+    /// Returns false if a node has failed, or is held although the journal, which may be new, does not show that.
+    fn may_return(&self, id: NodeId) -> bool {
+        let is_held = |cluster: Cluster<'_>| {
+            let broker = cluster.deployment.brokers.get(&id);
+            broker.is_some_and(|it| {
+                cluster
+                    .platform()
+                    .held()
+                    .is_ok_and(|held| held.contains(&it.name))
+            })
+        };
+        self.failures(&[id]).is_empty() && !self.cluster().is_some_and(is_held)
     }
 
     fn find_missing(&mut self) -> anyhow::Result<()> {

@@ -88,8 +88,8 @@ pub(crate) trait Platform: Sync {
     /// Shuts nodes down cleanly, and holds them: nothing but [`Platform::start`] starts their programs again.
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()>;
 
-    /// Returns true if [`Platform::stop`] has stopped a node that has not been started since.
-    fn has_held_node(&self) -> anyhow::Result<bool>;
+    /// Returns the services, or the brokers' pods, that [`Platform::stop`] has stopped and still holds.
+    fn held(&self) -> anyhow::Result<Vec<String>>;
 
     /// Starts nodes, without waiting until they are ready.
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()>;

@@ -210,8 +210,9 @@ impl Platform for Project {
         lifecycle::stop(self, cluster, nodes)
     }
 
-    fn has_held_node(&self) -> anyhow::Result<bool> {
-        Ok(self.containers()?.iter().any(lifecycle::is_held))
+    fn held(&self) -> anyhow::Result<Vec<String>> {
+        let held = self.containers()?.into_iter().filter(lifecycle::is_held);
+        Ok(held.map(|it| it.service().to_owned()).collect())
     }
 
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {

@@ -206,10 +206,11 @@ impl Platform for StatefulSet {
         Ok(())
     }
 
-    fn has_held_node(&self) -> anyhow::Result<bool> {
+    fn held(&self) -> anyhow::Result<Vec<String>> {
         // The controllers' pods are also held before their first start.
         let state = self.snapshot(Role::Broker)?.state()?.unwrap_or_default();
-        Ok(state.pods.values().any(|pod| pod.is_held))
+        let held = state.pods.into_iter().filter(|(_, pod)| pod.is_held);
+        Ok(held.map(|(name, _)| name).collect())
     }
 
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {

@@ -89,7 +89,7 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
         let file = Properties::decode(Path::new(&found.broker.name), &found.config);
         file.is_ok_and(|file| RunningConfig::from_file(&file).uses_controllers())
     };
-    if inspected.iter().any(uses_controllers) || deployment.location.platform().has_held_node()? {
+    if inspected.iter().any(uses_controllers) || !deployment.location.platform().held()?.is_empty() {
         deployment = Deployment::restore(deployment.location.platform())?;
         let running = add_brokers(&mut deployment)?;
         inspected = deployment.adopted_brokers(&running)?;

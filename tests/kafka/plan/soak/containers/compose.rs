@@ -137,8 +137,15 @@ fn outage_is_rolled_back_without_its_plan() {
 
     host.run("rm -r plan");
     down_and_up(&host);
-    host.try_kraft_bridge(&plan);
-    host.kraft_bridge("rollback plan --apply --timeout 8m", 0);
+    host.kraft_bridge(&plan, 0);
+    let output = host.kraft_bridge(
+        "rollback plan --apply --timeout 8m --accept settings-not-checked",
+        0,
+    );
+    assert!(
+        !output.contains("may be restarting"),
+        "it waited for a held broker"
+    );
 
     assert_served(&host, &[sends]);
     assert_version(&host, &["kafka"], "2.8.2");
