@@ -25,8 +25,8 @@ impl StatefulSet {
         let originals = self.save_originals(cluster)?;
         let brokers = self.finish_set(cluster, Role::Broker)?;
         let is_restored = pod_spec(&brokers) == pod_spec(&self.original);
-        if is_restored && let Some(service) = &self.service {
-            self.publish_unready(service["spec"]["publishNotReadyAddresses"] == true)?;
+        if let Some(service) = &self.service {
+            self.publish_unready(!is_restored || service["spec"]["publishNotReadyAddresses"] == true)?;
         }
         let mut sets = vec![brokers];
         if !self.members(cluster, Role::Controller)?.is_empty() {

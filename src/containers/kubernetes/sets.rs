@@ -13,6 +13,11 @@ use crate::containers::json::items;
 
 pub(super) const RETENTION: &str = "persistentVolumeClaimRetentionPolicy";
 pub(super) const CONTROLLER_CLAIM: &str = "kraft-metadata";
+/// The metadata of the first claim template, which is immutable. An annotation there makes the API server reject the
+/// original definition, with which `kubectl apply` or `helm upgrade` would restart the brokers in ZooKeeper mode.
+const CLAIM_METADATA: &str = "/spec/volumeClaimTemplates/0/metadata";
+/// The immutable fields that a migration changes.
+const IMMUTABLE: [&str; 2] = ["/spec/podManagementPolicy", CLAIM_METADATA];
 const CONTROLLER_CLAIM_SIZE: &str = "5Gi";
 
 impl StatefulSet {
@@ -31,6 +36,12 @@ impl StatefulSet {
             ),
         };
         self.add_probes(role, state, &mut base.container);
+        if role == Role::Broker
+            && let Some(claim) = set.pointer_mut(CLAIM_METADATA)
+        {
+            claim["annotations"]["kraft-bridge/guard"] =
+                "rejects the definition from before the migration".into();
+        }
         let spec = &mut set["spec"];
         spec["template"]["spec"] = base.render(state);
         spec["template"]["metadata"]["annotations"][ANNOTATION] = serde_json::to_string(state)?.into();
@@ -45,8 +56,8 @@ impl StatefulSet {
 
     /// Returns the brokers' set with its original pods, but without automatic restarts.
     pub(super) fn restored(&self, live: Option<&Value>) -> Value {
-        let mut set = manifest(live.unwrap_or(&self.original));
-        for key in ["template", "podManagementPolicy", RETENTION] {
+        let mut set = with_immutable_fields(&manifest(live.unwrap_or(&self.original)), &self.original);
+        for key in ["template", RETENTION] {
             if let Some(value) = self.original["spec"].get(key) {
                 set["spec"][key] = value.clone();
             }
@@ -172,4 +183,15 @@ impl StatefulSet {
         let problem = format!("the new pods do not keep these parts: {removed}");
         (!removed.is_empty()).then(|| Code::PodTemplateReduced.at(reference(&self.original), problem))
     }
+}
+
+/// Returns `set` with the immutable fields of `source`.
+pub(super) fn with_immutable_fields(set: &Value, source: &Value) -> Value {
+    let mut set = set.clone();
+    for pointer in IMMUTABLE {
+        if let (Some(field), Some(value)) = (set.pointer_mut(pointer), source.pointer(pointer)) {
+            field.clone_from(value);
+        }
+    }
+    set
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::kubectl::Pending;
 use super::object::{is_terminating, manifest, name, pod_spec, reference, text};
 use super::pods::Snapshot;
-use super::sets::RETENTION;
+use super::sets::{RETENTION, with_immutable_fields};
 use super::state::{Assignment, State};
 use super::{Role, StatefulSet};
 use crate::containers::json::items;
@@ -39,10 +39,13 @@ impl StatefulSet {
         }
         if stored.is_none_or(|stored| stored.is_finished) {
             self.save_originals(cluster)?;
-            match role {
-                Role::Broker => self.publish_unready(true)?,
-                Role::Controller => drop(self.kubectl.put(&self.controller_service())?),
+            if role == Role::Controller {
+                self.kubectl.put(&self.controller_service())?;
             }
+        }
+        if role == Role::Broker {
+            // The original Service may have been applied again.
+            self.publish_unready(true)?;
         }
         let live = snapshot.set.as_ref();
         self.write_set(cluster, &self.definition(role, &state, live)?, live)?;
@@ -108,7 +111,7 @@ impl StatefulSet {
         Ok(assignment)
     }
 
-    /// Writes a set. `podManagementPolicy` is immutable, so a change to it needs a new set, which adopts the pods.
+    /// Writes a set. A change to an immutable field needs a new set, which adopts the pods.
     pub(super) fn write_set(
         &self,
         cluster: &Cluster<'_>,
@@ -116,13 +119,11 @@ impl StatefulSet {
         live: Option<&Value>,
     ) -> anyhow::Result<Value> {
         if let Some(live) = live {
-            let policy = "podManagementPolicy";
-            if !is_terminating(live) && live["spec"][policy] == set["spec"][policy] {
+            let preview = with_immutable_fields(set, live);
+            if !is_terminating(live) && preview == *set {
                 return self.kubectl.write(&["replace", "--save-config"], set);
             }
             // An invalid definition must fail while the old set exists.
-            let mut preview = set.clone();
-            preview["spec"][policy] = live["spec"][policy].clone();
             if !is_terminating(live) {
                 self.kubectl.write(&["replace", "--dry-run=server"], &preview)?;
                 self.release_claims(cluster, live)?;

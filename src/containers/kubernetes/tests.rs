@@ -109,6 +109,15 @@ fn each_pod_runs_only_its_own_program() {
 }
 
 #[test]
+fn claim_template_differs_from_the_original_until_the_set_is_restored() {
+    let (platform, set) = (platform(), during_roll());
+    let is_original = |set: &Value| {
+        set["spec"]["volumeClaimTemplates"] == platform.original["spec"]["volumeClaimTemplates"]
+    };
+    assert!(!is_original(&set) && is_original(&platform.restored(Some(&set))));
+}
+
+#[test]
 fn idle_containers_reserve_nothing_and_are_not_killed() {
     let set = during_roll();
     let containers = &pod_spec(&set)["containers"];

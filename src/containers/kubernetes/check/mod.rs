@@ -13,6 +13,7 @@ use super::manifests::{ZOOKEEPER_PORT, runs_zookeeper};
 use super::network_policy::Connection;
 use super::object::{is_terminating, name, pod_spec, reference, text};
 use super::pods::Snapshot;
+use super::sets::with_immutable_fields;
 use super::state::State;
 use super::{CLUSTER_LABEL, Role, StatefulSet};
 use crate::containers::Cluster;
@@ -66,7 +67,7 @@ impl StatefulSet {
             // The API server adds the defaults.
             Some(state) => self.kubectl.write(
                 &["replace", "--dry-run=server"],
-                &self.definition(Role::Broker, &state, Some(live))?,
+                &with_immutable_fields(&self.definition(Role::Broker, &state, Some(live))?, live),
             )?,
             None => self.original.clone(),
         };

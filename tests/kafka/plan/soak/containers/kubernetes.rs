@@ -33,6 +33,9 @@ fn sasl_set_migrates_online_while_pods_are_deleted() {
     let mut rng = fastrand::Rng::with_seed(seed);
     run_with_deletions(&host, &mut rng, APPLY, |_, output| output.contains(PAUSED));
     host.kraft_bridge("status plan --wait dual-write --timeout 4m", 0);
+    let mut stale = host.spawn("stale", "run kubectl apply -f kafka.yaml");
+    assert!(!stale.wait_for_exit(Duration::from_mins(2)).unwrap().success());
+    assert_contains(&stale.output().unwrap(), "The StatefulSet \"kafka\" is invalid");
     host.run("rm -r plan");
     host.kraft_bridge("plan --statefulset kafka --method online --output plan", 0);
     host.kraft_bridge("plan --refresh plan", 0);
