@@ -33,6 +33,17 @@ pub(super) struct ContainerWatch {
     /// The time since each node that was ready went missing.
     missing: BTreeMap<NodeId, Clock>,
     last_poll: Option<Clock>,
+    /// The value of `--timeout`.
+    timeout: Duration,
+}
+
+impl ContainerWatch {
+    pub(super) fn new(timeout: Duration) -> ContainerWatch {
+        ContainerWatch {
+            timeout,
+            ..ContainerWatch::default()
+        }
+    }
 }
 
 impl Driver<'_> {
@@ -134,7 +145,7 @@ impl Driver<'_> {
         let mut has_waited = false;
         loop {
             self.find_missing()?;
-            let mut awaited = self.missing_for(|time| time < timeout);
+            let mut awaited = self.missing_for(|time| time < timeout.min(self.containers.timeout));
             awaited.retain(|id| self.containers.running.contains(id) || self.may_return(*id));
             if awaited.is_empty() || interrupt::is_requested() {
                 return Ok(has_waited);

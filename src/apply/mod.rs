@@ -210,7 +210,7 @@ impl<'a> Driver<'a> {
             reported_clients: Vec::new(),
             read_nodes: BTreeSet::new(),
             capture: CaptureParts::default(),
-            containers: ContainerWatch::default(),
+            containers: ContainerWatch::new(options.timeout),
             recording: None,
             has_stopped_clients: false,
             watch: options.watch,
