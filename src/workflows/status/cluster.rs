@@ -7,7 +7,7 @@ use kraft_bridge_health::Phase;
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{ControllerState, MigrationState, Observation};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::text::counted;
+use kraft_bridge_protocol::text::{counted, short_list};
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
@@ -56,6 +56,7 @@ impl ClusterStatus {
         manifest: Option<&Manifest>,
         progress: Option<Progress>,
     ) -> ClusterStatus {
+        seen.problems.extend(rejected_brokers(&seen));
         let voters = seen.controllers.take().unwrap_or_default();
         let planned = manifest.into_iter().flat_map(Manifest::controllers);
         let ids: BTreeSet<NodeId> = voters
@@ -128,6 +129,22 @@ impl ClusterStatus {
             Phase::Zookeeper | Phase::RolledBack | Phase::Finalized => None,
         }
     }
+}
+
+/// Describes the brokers that count as down although they run.
+fn rejected_brokers(seen: &Observation) -> Option<String> {
+    let ids = Vec::from_iter(
+        seen.zookeeper_processes
+            .keys()
+            .filter(|id| seen.is_rejected(**id)),
+    );
+    (!ids.is_empty()).then(|| {
+        format!(
+            "these brokers were restarted with an earlier configuration, and serve no clients: {}. Pause the tool \
+             that deploys it; the next `apply` or `rollback` restarts them",
+            short_list(ids)
+        )
+    })
 }
 
 impl ControllerStatus {
@@ -261,6 +278,15 @@ pub(super) mod tests {
             ("nothing responds", status(unknown)),
         ];
         assessment::assert_output("status-plan", &cases, ClusterStatus::render);
+    }
+
+    #[test]
+    fn broker_in_zookeeper_mode_is_a_problem_during_dual_write() {
+        let mut seen = dual_write(&[1, 2, 3], &[1, 2, 3]);
+        seen.zookeeper_processes = seen.health.clone().unwrap().brokers;
+        assert_eq!(rejected_brokers(&seen), None);
+        seen.zookeeper_processes.get_mut(&NodeId(3)).unwrap().mode = BrokerMode::Zookeeper;
+        assert!(status(seen).problems[0].contains("serve no clients: 3."));
     }
 
     #[test]

@@ -89,7 +89,7 @@ impl Situation<'_> {
             Part::Stop if self.are_live(vec![broker]).is_ok() => State::Live,
             Part::Stop
                 if self
-                    .can_interrupt(broker, setup, self.is_rejected(broker))
+                    .can_interrupt(broker, setup, self.observation.is_rejected(broker))
                     .is_err() =>
             {
                 State::MaybeBooting

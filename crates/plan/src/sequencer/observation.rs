@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_health::{ClusterHealth, LiveBroker, Phase};
+use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, Phase};
 use kraft_bridge_protocol::NodeId;
 use serde::Serialize;
 
@@ -48,6 +48,15 @@ pub struct Observation {
 }
 
 impl Observation {
+    /// Returns true if a broker runs in a mode that the controllers no longer accept, so that it serves no clients.
+    pub fn is_rejected(&self, broker: NodeId) -> bool {
+        let mode = self.zookeeper_processes.get(&broker).map(|process| process.mode);
+        matches!(
+            (self.phase, mode),
+            (Some(Phase::DualWrite), Some(BrokerMode::Zookeeper)) | (Some(Phase::Finalized), Some(_))
+        )
+    }
+
     /// Returns true if the node's port is open, or if it is unreachable and the cluster counts the node as live.
     pub fn is_running(&self, node: NodeId) -> bool {
         let voter = self.controllers.as_ref().and_then(|voters| voters.get(&node));

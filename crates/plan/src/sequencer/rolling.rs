@@ -76,24 +76,13 @@ impl Situation<'_> {
         self.policy.repairs_brokers || self.history.is_repairing()
     }
 
-    /// Returns true if a broker runs in a mode that the controllers no longer accept, so that it serves no clients.
-    pub(super) fn is_rejected(&self, broker: NodeId) -> bool {
-        let mode = self
-            .observation
-            .zookeeper_processes
-            .get(&broker)
-            .map(|process| process.mode);
-        matches!(
-            (self.observation.phase, mode),
-            (Some(Phase::DualWrite), Some(BrokerMode::Zookeeper)) | (Some(Phase::Finalized), Some(_))
-        )
-    }
-
     /// Returns true if a broker is not live, and its stop need not wait for the other brokers.
     pub(super) fn is_down(&self, broker: NodeId) -> bool {
         self.health()
             .is_ok_and(|health| !health.brokers.contains_key(&broker))
-            && (self.policy.repairs_brokers || !self.is_listening(broker) || self.is_rejected(broker))
+            && (self.policy.repairs_brokers
+                || !self.is_listening(broker)
+                || self.observation.is_rejected(broker))
     }
 
     /// Opens if the services that a broker needs in `stage` are available.
@@ -136,7 +125,7 @@ impl Situation<'_> {
         others.retain(|other| !brokers.contains(other));
         none_are(
             "broker",
-            select(&others, |id| self.is_rejected(id)),
+            select(&others, |id| self.observation.is_rejected(id)),
             "running with an earlier file",
         )?;
         self.are_live(others)?;

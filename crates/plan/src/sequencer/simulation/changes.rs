@@ -142,6 +142,18 @@ fn each_change_during_dual_write_allows_each_goal() {
     }
 }
 
+#[test]
+fn original_files_on_all_brokers_allow_each_goal() {
+    for goal in [Goal::Migrate, Goal::RollBack] {
+        let mut driver = Driver::paused(&scenario(Method::Online));
+        driver.changes = vec![(0, Change::FileRestored); 4];
+        driver.maybe_change_cluster();
+        assert!(driver.changes.is_empty());
+
+        assert!(driver.operate(goal).unwrap().is_some(), "{goal:?}");
+    }
+}
+
 /// Set `SEQUENCER_SEEDS` for a longer run.
 #[test]
 fn printed_commands_reach_the_goal_after_several_changes() {
