@@ -139,7 +139,7 @@ impl<'a> Summary<'a> {
     /// Adds the command that undoes an unfinished revert.
     fn with_undo(&self, diagnostic: Diagnostic) -> Diagnostic {
         match self.position.revert {
-            None => diagnostic.line("note", "the cluster was not changed"),
+            None => diagnostic.line("note", "no broker or controller was changed"),
             Some(_) if self.position.is_start_in_doubt => diagnostic.line(
                 "undo",
                 format!("unless a broker has run, {}", self.revert_command(" --undo")),
