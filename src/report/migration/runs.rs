@@ -26,7 +26,7 @@ pub(crate) enum Outcome {
 /// One run of `apply`, `finalize`, `rollback` or `revert`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Run {
-    pub(super) goal: Goal,
+    pub(crate) goal: Goal,
     pub(crate) began: Timestamp,
     /// `None` if the run is in progress, or was killed.
     pub(super) end: Option<RunEnd>,

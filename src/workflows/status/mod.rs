@@ -85,11 +85,15 @@ impl Subject {
         let progress = match position.zip(self.plan.as_ref()) {
             Some((mut position, plan)) => {
                 let nodes = plan.manifest.nodes.iter().map(|node| node.id);
-                position.down = nodes.filter(|&id| !seen.is_running(id)).collect();
+                position.down = nodes
+                    .filter(|&id| !seen.is_running(id) || seen.is_rejected(id))
+                    .collect();
                 let path = quoted(&plan.path);
                 let mut progress = Progress::new(position, &path, &executor(plan)?);
                 let runs: Vec<Run> = read_json(&plan.runs())?.unwrap_or_default();
-                progress.last_problem = runs.last().and_then(Run::problem);
+                if let Some((run, problem)) = runs.last().and_then(|run| Some((run, run.problem()?))) {
+                    progress.set_failed_run(run.goal, problem, &path);
+                }
                 Some(progress)
             }
             None => None,

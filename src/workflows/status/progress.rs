@@ -24,7 +24,7 @@ pub(super) struct Progress {
     next_command: Option<String>,
     /// The failure or the blockers with which the last run ended.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) last_problem: Option<String>,
+    last_problem: Option<String>,
 }
 
 impl Progress {
@@ -50,6 +50,14 @@ impl Progress {
             is_past_rollback: position.is_past_rollback,
             next_command,
             last_problem: None,
+        }
+    }
+
+    /// Adds the problem of the last run. The journal does not show a rollback that failed before its first change.
+    pub(super) fn set_failed_run(&mut self, goal: Goal, problem: String, plan: &str) {
+        self.last_problem = Some(problem);
+        if goal == Goal::RollBack && !self.is_past_rollback {
+            self.next_command = Some(format!("kraft-bridge rollback {plan} --apply"));
         }
     }
 
@@ -88,7 +96,17 @@ fn goal_name<S: serde::Serializer>(goal: &Goal, serializer: S) -> Result<S::Ok, 
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_plan::sequencer::position;
+
+    use super::super::cluster::tests::manifest;
     use super::*;
+
+    #[test]
+    fn blocked_rollback_is_the_next_command() {
+        let mut progress = Progress::new(position(&manifest(), &[]).unwrap(), "p", "");
+        progress.set_failed_run(Goal::RollBack, "blocked".to_owned(), "p");
+        assert_eq!(progress.next_command.unwrap(), "kraft-bridge rollback p --apply");
+    }
 
     #[test]
     fn next_command_follows_the_goal() {
