@@ -70,6 +70,26 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Restores overwritten definitions, with which the platform would restart the brokers in ZooKeeper mode.
+    pub(super) fn restore_definitions(&mut self) -> anyhow::Result<()> {
+        let Some(cluster) = self.cluster() else {
+            return Ok(());
+        };
+        let Some(problem) = cluster.overwritten()? else {
+            return Ok(());
+        };
+        if self.dry_run.is_some() {
+            return self.report(Progress::Warning(format!("{problem}; a real run restores it")));
+        }
+        cluster
+            .platform()
+            .restore_definitions(&cluster)
+            .context(problem.clone())?;
+        self.report(Progress::Warning(format!(
+            "{problem}; restored it for the containers that were not replaced. Pause the tool that deploys it"
+        )))
+    }
+
     /// Starts ZooKeeper for a revert, after it has left the definitions. A dry run only requires that it runs.
     pub(super) fn restore_zookeeper(&mut self) -> anyhow::Result<()> {
         let Some(cluster) = self.cluster() else {
@@ -164,13 +184,10 @@ impl Driver<'_> {
     /// Returns false if a node has failed, or is held although the journal, which may be new, does not show that.
     fn may_return(&self, id: NodeId) -> bool {
         let is_held = |cluster: Cluster<'_>| {
-            let broker = cluster.deployment.brokers.get(&id);
-            broker.is_some_and(|it| {
-                cluster
-                    .platform()
-                    .held()
-                    .is_ok_and(|held| held.contains(&it.name))
-            })
+            let broker = cluster.deployment.brokers.get(&id).map(|it| &it.name);
+            // A controller's service has the name of its host.
+            let name = broker.or(self.plan.manifest.node(id).map(|it| &it.host));
+            name.is_some_and(|name| cluster.platform().held().is_ok_and(|held| held.contains(name)))
         };
         self.failures(&[id]).is_empty() && !self.cluster().is_some_and(is_held)
     }
@@ -179,12 +196,14 @@ impl Driver<'_> {
         let (ready, seen) = (self.position()?.ready, self.observer.observe(Scope::Nodes));
         self.containers.missing.retain(|id, _| ready.contains(id));
         for node in self.nodes(ready)? {
-            let is_serving = node.broker.is_none()
+            // Waiting does not help a rejected broker. The sequencer restarts it.
+            let has_started = node.broker.is_none()
+                || seen.is_rejected(node.id)
                 || seen
                     .health
                     .as_ref()
                     .is_none_or(|it| it.brokers.contains_key(&node.id));
-            if is_serving && seen.listening.contains(&node.id) {
+            if has_started && seen.listening.contains(&node.id) {
                 self.containers.missing.remove(&node.id);
                 self.containers.running.insert(node.id);
             } else {
@@ -248,15 +267,16 @@ impl Driver<'_> {
 
     /// Writes the final definitions if the run has reached its goal.
     pub(super) fn finish_containers(&mut self, ending: &Ending) -> anyhow::Result<Option<Deliverables>> {
-        let Some(cluster) = self.cluster() else {
-            return Ok(None);
-        };
         let uses_zookeeper = match ending {
             Ending::Migrated { .. } => false,
             // A revert can also begin before the last step of the migration.
             Ending::RevertUndone if self.position()?.next.is_none() => false,
             Ending::RolledBack | Ending::Reverted { .. } => true,
             _ => return Ok(None),
+        };
+        self.restore_definitions()?;
+        let Some(cluster) = self.cluster() else {
+            return Ok(None);
         };
         let deliverables = cluster.platform().finish(&cluster, uses_zookeeper).context(
             "all steps have succeeded, but the definitions of the containers are not final; run the command again",

@@ -250,6 +250,7 @@ impl<'a> Driver<'a> {
 
     fn drive(&mut self, goal: Goal, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
         self.wait_for_orphans()?;
+        self.restore_definitions()?;
         if matches!(goal, Goal::Revert(_)) {
             self.restore_zookeeper()?;
         }
@@ -395,6 +396,7 @@ impl<'a> Driver<'a> {
                 Verb::Stop => self.containers.running.remove(&launch.node),
             };
         }
+        self.restore_definitions()?;
         self.console.print_new_findings()?;
         self.executor
             .control(verb, &self.services(launches)?, &mut self.console)

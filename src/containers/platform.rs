@@ -85,6 +85,13 @@ pub(crate) trait Platform: Sync {
     /// Returns the backup, if there is one.
     fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>>;
 
+    /// Returns the services or pods that no longer have the definition that kraft-bridge wrote.
+    fn overwritten(&self) -> anyhow::Result<Vec<String>>;
+
+    /// Restores the overwritten definitions whose containers were not replaced. Restarts no node: only the sequencer can
+    /// decide what a replaced container may run.
+    fn restore_definitions(&self, cluster: &Cluster<'_>) -> anyhow::Result<()>;
+
     /// Shuts nodes down cleanly, and holds them: nothing but [`Platform::start`] starts their programs again.
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()>;
 

@@ -10,6 +10,7 @@ use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, lega
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::short_list;
 
 use super::attach::is_loopback;
 use super::check::check_workload;
@@ -86,6 +87,12 @@ impl Cluster<'_> {
                 .flat_map(|it| it.findings),
         );
         Ok(findings)
+    }
+
+    /// Returns a description if the nodes' definitions were overwritten.
+    pub(crate) fn overwritten(&self) -> anyhow::Result<Option<String>> {
+        let names = self.platform().overwritten()?;
+        Ok((!names.is_empty()).then(|| format!("the definition of {} was overwritten", short_list(names))))
     }
 
     /// Tries the target image for the first broker. `apply` tries it for every node.

@@ -246,9 +246,13 @@ impl Container {
     }
 }
 
+pub(super) fn is_anonymous_volume(name: &str) -> bool {
+    name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
 impl Mount {
     pub(super) fn is_anonymous(&self) -> bool {
-        self.name.len() == 64 && self.name.bytes().all(|byte| byte.is_ascii_hexdigit())
+        is_anonymous_volume(&self.name)
     }
 
     /// Returns the name of the volume, or the path on the host.

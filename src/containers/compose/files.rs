@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
@@ -14,6 +14,9 @@ use super::{Project, definition, text};
 use crate::containers::deployment::create_directories;
 use crate::containers::json::entries;
 use crate::containers::yaml;
+
+/// The subdirectory of the originals that receives the files after each edit.
+const LAST_WRITTEN: &str = "last-written";
 
 /// An edit of the Compose files. Variables and relative paths are not resolved.
 pub(super) struct ComposeFiles<'a> {
@@ -33,8 +36,25 @@ pub(super) enum WriteOrder {
 
 impl Project {
     pub(super) fn read(&self) -> anyhow::Result<ComposeFiles<'_>> {
+        self.read_from(&self.files)
+    }
+
+    /// Returns the documents after this plan's last edit; none before its first.
+    pub(super) fn last_written(&self) -> anyhow::Result<Vec<Value>> {
+        let paths = self
+            .last_written_paths()
+            .into_iter()
+            .take_while(|path| path.exists());
+        Ok(self.read_from(&paths.collect_vec())?.documents)
+    }
+
+    pub(super) fn last_written_paths(&self) -> Vec<PathBuf> {
+        self.copies_in(&self.originals.join(LAST_WRITTEN))
+    }
+
+    fn read_from(&self, paths: &[PathBuf]) -> anyhow::Result<ComposeFiles<'_>> {
         let (mut texts, mut documents) = (Vec::new(), Vec::new());
-        for path in &self.files {
+        for path in paths {
             let text = fs::read_to_string(path).map_err(FileError::at(path, "read"))?;
             let document =
                 yaml::decode(&text).with_context(|| format!("cannot decode {}", path.display()))?;
@@ -79,7 +99,7 @@ impl Project {
     }
 
     /// Returns the path of the copy of each file. Files in different directories may have the same name.
-    fn original_paths(&self) -> Vec<PathBuf> {
+    fn copies_in(&self, directory: &Path) -> Vec<PathBuf> {
         let names = self.files.iter().map(|path| path.file_name().unwrap_or_default());
         let are_unique = names.clone().all_unique();
         let prefix = |index| {
@@ -91,10 +111,7 @@ impl Project {
         };
         names
             .enumerate()
-            .map(|(index, name)| {
-                self.originals
-                    .join(format!("{}{}", prefix(index), name.display()))
-            })
+            .map(|(index, name)| directory.join(format!("{}{}", prefix(index), name.display())))
             .collect()
     }
 }
@@ -136,7 +153,11 @@ impl ComposeFiles<'_> {
     /// Returns the new texts, if Compose accepts them and reads the services that were not edited as before.
     pub(super) fn render(&self) -> anyhow::Result<Vec<String>> {
         let (mut texts, mut drafts) = (self.texts.clone(), Vec::new());
-        for (index, (text, original)) in texts.iter_mut().zip(self.project.original_paths()).enumerate() {
+        for (index, (text, original)) in texts
+            .iter_mut()
+            .zip(self.project.copies_in(&self.project.originals))
+            .enumerate()
+        {
             if self.documents[index] != self.unedited[index] {
                 let earlier =
                     if_exists(fs::read_to_string(&original)).map_err(FileError::at(&original, "read"))?;
@@ -178,8 +199,13 @@ impl ComposeFiles<'_> {
         }
         let texts = self.render()?;
         self.project.private_directory()?;
-        create_directories(&self.project.originals)?;
-        for (path, text) in self.project.original_paths().iter().zip(&self.texts) {
+        create_directories(&self.project.originals.join(LAST_WRITTEN))?;
+        for (path, text) in self
+            .project
+            .copies_in(&self.project.originals)
+            .iter()
+            .zip(&self.texts)
+        {
             if !path.exists() {
                 atomic_file::replace_with_mode(path, text.as_bytes(), 0o600)?;
             }
@@ -196,6 +222,9 @@ impl ComposeFiles<'_> {
         }
         for index in changed {
             atomic_file::replace(&self.project.files[index], texts[index].as_bytes())?;
+        }
+        for (path, text) in self.project.last_written_paths().iter().zip(&texts) {
+            atomic_file::replace_with_mode(path, text.as_bytes(), 0o600)?;
         }
         Ok(())
     }

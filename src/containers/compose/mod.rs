@@ -11,6 +11,7 @@ mod engine;
 mod files;
 mod idle;
 mod lifecycle;
+mod restore;
 mod secrets;
 mod services;
 mod temporary;
@@ -204,6 +205,16 @@ impl Platform for Project {
     fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>> {
         let path = self.private_directory()?.join(backup::FILE);
         Ok(if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?)
+    }
+
+    fn overwritten(&self) -> anyhow::Result<Vec<String>> {
+        let last = self.last_written()?;
+        let services = restore::overwritten(&self.read()?.documents, &last);
+        Ok(services.into_iter().map(str::to_owned).collect())
+    }
+
+    fn restore_definitions(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+        restore::restore(self, cluster)
     }
 
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {

@@ -146,7 +146,10 @@ fn take_over(
             .defining(service)
             .map(|document| &mut document["services"][service])
         {
-            if let Some(hostname) = container.generated_hostname() {
+            if let Some(hostname) = container
+                .generated_hostname()
+                .filter(|_| part["hostname"].is_null())
+            {
                 part["hostname"] = json!(hostname);
             }
             if container.config["Healthcheck"].is_object() {

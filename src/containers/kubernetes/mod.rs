@@ -188,6 +188,14 @@ impl Platform for StatefulSet {
             .with_context(|| format!("cannot decode {reference}"))
     }
 
+    fn overwritten(&self) -> anyhow::Result<Vec<String>> {
+        self.overwritten_pods(&self.snapshot(Role::Broker)?)
+    }
+
+    fn restore_definitions(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+        self.update(cluster, Role::Broker, |_| Ok(())).map(drop)
+    }
+
     fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {
         // A broker needs the controllers for a controlled shutdown.
         for role in ROLES.into_iter().rev() {

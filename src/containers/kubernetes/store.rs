@@ -88,6 +88,20 @@ impl StatefulSet {
         Ok(state)
     }
 
+    /// Returns the pods that an eviction would return to the original template. Any other template is a blocker.
+    pub(super) fn overwritten_pods(&self, brokers: &Snapshot) -> anyhow::Result<Vec<String>> {
+        let mut pods = Vec::new();
+        if brokers.state()?.is_none() && brokers.set.as_ref().map(pod_spec) == Some(pod_spec(&self.original))
+        {
+            for pod in &brokers.pods {
+                if Assignment::of(pod)?.is_some_and(|own| own.is_held || !own.is_original) {
+                    pods.push(name(pod).to_owned());
+                }
+            }
+        }
+        Ok(pods)
+    }
+
     /// Fails if the brokers' set is gone, unless its pods remain, as after an interruption of [`Self::write_set`].
     pub(super) fn require_set(&self, role: Role, snapshot: &Snapshot) -> anyhow::Result<()> {
         ensure!(

@@ -19,8 +19,10 @@ pub(crate) use self::cluster::ClusterStatus;
 pub(crate) use self::condition::{Condition, WaitResult};
 use self::progress::Progress;
 pub(crate) use self::quorum::quorum_status;
+use crate::containers::Deployment;
 use crate::journal::{self, read_json};
 use crate::observe::Observer;
+use crate::output::error_message;
 use crate::report::migration::Run;
 
 /// Minimum time between two observations of `--wait`.
@@ -81,13 +83,14 @@ impl Subject {
         &mut self,
         executor: fn(&Plan) -> anyhow::Result<String>,
     ) -> anyhow::Result<ClusterStatus> {
-        let (seen, position) = self.observe(Scope::Partitions)?;
+        let (mut seen, position) = self.observe(Scope::Partitions)?;
         let progress = match position.zip(self.plan.as_ref()) {
             Some((mut position, plan)) => {
                 let nodes = plan.manifest.nodes.iter().map(|node| node.id);
                 position.down = nodes
                     .filter(|&id| !seen.is_running(id) || seen.is_rejected(id))
                     .collect();
+                seen.problems.extend(definition_problem(plan)?);
                 let path = quoted(&plan.path);
                 let mut progress = Progress::new(position, &path, &executor(plan)?);
                 let runs: Vec<Run> = read_json(&plan.runs())?.unwrap_or_default();
@@ -135,6 +138,21 @@ impl Subject {
             sleep(pause(started, WAIT_INTERVAL).min(remaining));
         }
     }
+}
+
+/// Describes the definitions of a plan's containers if they were overwritten, or cannot be read.
+fn definition_problem(plan: &Plan) -> anyhow::Result<Option<String>> {
+    Ok(
+        Deployment::load(plan)?.and_then(|deployment| match deployment.cluster(plan).overwritten() {
+            Ok(problem) => {
+                problem.map(|it| format!("{it}; the next `apply`, `rollback` or `revert` restores it"))
+            }
+            Err(error) => Some(format!(
+                "the containers were not checked: {}",
+                error_message(&error)
+            )),
+        }),
+    )
 }
 
 /// Removes what the plan, its journal or the ports show to be wrong.

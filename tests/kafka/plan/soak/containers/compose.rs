@@ -5,8 +5,9 @@ use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 
 use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
-    APPLY, Host, PAUSED, REVERT, WAIT_IN_SYNC, assert_contains, assert_exit_fails_at_once,
-    assert_missing_image_is_rejected, assert_none_deleted, latest_version, wait_for_output,
+    APPLY, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC, assert_contains,
+    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, latest_version,
+    wait_for_output, wait_until_rejected,
 };
 
 const PROJECT: &str = "--compose compose.yaml";
@@ -93,7 +94,7 @@ fn tls_brokers_migrate_online_after_a_rollback() {
     host.kraft_bridge("verify plan", 0);
 
     let mut traffic = Traffic::start(&host, "second-attempt", &writers);
-    host.kraft_bridge("rollback plan --apply --timeout 8m", 0);
+    host.kraft_bridge(ROLLBACK, 0);
     assert_version(&host, &brokers, KAFKA_3_9);
     traffic.wait_for_progress();
 
@@ -138,14 +139,7 @@ fn outage_is_rolled_back_without_its_plan() {
     host.run("rm -r plan");
     down_and_up(&host);
     host.kraft_bridge(&plan, 0);
-    let output = host.kraft_bridge(
-        "rollback plan --apply --timeout 8m --accept settings-not-checked",
-        0,
-    );
-    assert!(
-        !output.contains("may be restarting"),
-        "it waited for a held broker"
-    );
+    roll_back_with_held_nodes(&host);
 
     assert_served(&host, &[sends]);
     assert_version(&host, &["kafka"], "2.8.2");
@@ -160,6 +154,17 @@ fn outage_is_rolled_back_after_the_file_was_overwritten() {
     host.kraft_bridge(&format!("plan {PROJECT} --method offline --output plan"), 0);
     assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
 
+    host.run("cp committed.yaml compose.yaml");
+    down_and_up(&host);
+    let output = host.kraft_bridge(ROLLBACK, 2);
+    assert_contains(&output, "no container mounts the volume");
+    output
+        .split('`')
+        .nth(1)
+        .unwrap()
+        .split("&&")
+        .for_each(|command| drop(host.run(command)));
+
     // The new container has another log directory, and therefore gets another id.
     host.run("cp committed.yaml compose.yaml");
     host.run(UP);
@@ -169,9 +174,45 @@ fn outage_is_rolled_back_after_the_file_was_overwritten() {
         "docker compose stop kafka",
     );
     host.run("docker compose stop kafka");
-    host.kraft_bridge("rollback plan --apply --timeout 8m", 0);
+    host.kraft_bridge(ROLLBACK, 0);
 
     assert_served(&host, &[sends]);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
+    let host = Host::start("compose-dual-write", "cp-kafka");
+    host.run("cp compose.yaml committed.yaml");
+    let accept = "--accept controller-not-in-certificate";
+    host.kraft_bridge(
+        &format!("plan {PROJECT} --method online {accept} --output plan"),
+        0,
+    );
+    host.kraft_bridge(&format!("{APPLY} --limit 3"), 1);
+
+    host.run("cp committed.yaml compose.yaml");
+    assert_contains(&host.kraft_bridge("status plan", 0), OVERWRITTEN);
+    assert_contains(&host.kraft_bridge(&format!("{APPLY} --limit 1"), 1), OVERWRITTEN);
+    let before = start_times(&host);
+    host.run(&format!("{UP} --remove-orphans"));
+    assert_eq!(start_times(&host), before, "`up` restarted a container");
+    let sends = Traffic::start(&host, "dual-write", SENDS).finish();
+
+    host.run("cp committed.yaml compose.yaml");
+    host.run(UP);
+    wait_until_rejected(&host, "1, 2, 3");
+    host.run(&format!("{UP} --remove-orphans"));
+    roll_back_with_held_nodes(&host);
+
+    assert_served(&host, &[sends]);
+    assert!(!host.kraft_bridge("status plan", 0).contains(OVERWRITTEN));
+}
+
+/// Rolls back while nodes are held whose stop the journal does not show, so that their settings are unknown.
+fn roll_back_with_held_nodes(host: &Host) {
+    let output = host.kraft_bridge(&format!("{ROLLBACK} --accept settings-not-checked"), 0);
+    assert!(!output.contains("may be restarting"), "it waited for a held node");
 }
 
 /// Asserts that the Compose file has no ZooKeeper and no secret, and that it alone starts the migrated cluster.

@@ -8,8 +8,9 @@ use serde_json::json;
 
 use super::traffic::{SENDS, Traffic, assert_served};
 use super::{
-    APPLY, Host, PAUSED, REVERT, WAIT_IN_SYNC, assert_contains, assert_exit_fails_at_once,
-    assert_missing_image_is_rejected, assert_none_deleted, latest_version, wait_for_output,
+    APPLY, Host, OVERWRITTEN, PAUSED, REVERT, ROLLBACK, WAIT_IN_SYNC, assert_contains,
+    assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, latest_version,
+    wait_for_output, wait_until_rejected,
 };
 
 const CLAIMS: &str =
@@ -113,6 +114,30 @@ fn unusable_sets_and_images_fail_early() {
 
     assert_exit_fails_at_once(&host, "--statefulset cp-kafka");
     assert_no_temporary_pod(&host);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn dual_write_is_rolled_back_after_the_set_was_recreated() {
+    let host = Host::start("kubernetes-dual-write", "cp-chart");
+    host.kraft_bridge("plan --statefulset cp-kafka --method online --output plan", 0);
+    host.kraft_bridge(&format!("{APPLY} --limit 2"), 1);
+
+    // The rolling update begins at once, so the run may also find a replaced pod.
+    host.run("kubectl delete statefulset cp-kafka --cascade=orphan");
+    host.run("kubectl apply -f kafka.yaml");
+    let output = host.kraft_bridge(APPLY, 1);
+    assert_contains(&output, OVERWRITTEN);
+    assert_contains(&output, PAUSED);
+    let sends = Traffic::start(&host, "dual-write", SENDS).finish();
+
+    host.run("kubectl delete statefulset cp-kafka --cascade=foreground");
+    host.run("kubectl apply -f kafka.yaml");
+    wait_until_rejected(&host, "0, 1");
+    host.kraft_bridge(ROLLBACK, 0);
+
+    assert_served(&host, &[sends]);
+    assert_version(&host, 2, KAFKA_3_9);
 }
 
 /// Runs a command until `is_done`, and deletes up to three random pods meanwhile. A check may fail while a node is

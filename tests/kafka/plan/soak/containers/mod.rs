@@ -15,6 +15,8 @@ use self::host::Host;
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
 const APPLY: &str = "apply plan --timeout 8m";
 const REVERT: &str = "revert plan --apply --yes --timeout 8m";
+const ROLLBACK: &str = "rollback plan --apply --timeout 8m";
+const OVERWRITTEN: &str = "was overwritten";
 const WAIT_IN_SYNC: &str = "status plan --wait in-sync --timeout 8m";
 const PAUSED: &str = "paused at the last point of rollback";
 
@@ -43,6 +45,17 @@ fn wait_for_output(expected: &str, output: impl Fn() -> String) {
         }
         pause(Duration::from_secs(2));
         Err(format!("found [{actual}] instead of [{expected}]"))
+    })
+    .unwrap();
+}
+
+/// Waits until `status` reports that these brokers run with their original definition during dual write.
+fn wait_until_rejected(host: &Host, brokers: &str) {
+    let expected = format!("serve no clients: {brokers}.");
+    wait_for(Duration::from_mins(4), || {
+        pause(Duration::from_secs(10));
+        let (_, output) = host.try_kraft_bridge("status plan");
+        output.contains(&expected).then_some(()).ok_or(output)
     })
     .unwrap();
 }

@@ -1,0 +1,124 @@
+//! Restores the services that the Compose files have lost, as after a `git checkout`.
+
+use anyhow::bail;
+use itertools::Itertools;
+use kraft_bridge_plan::quoted;
+use serde_json::Value;
+
+use super::definition::{hold, is_managed};
+use super::engine::is_anonymous_volume;
+use super::files::WriteOrder;
+use super::services::pin;
+use super::{Project, secrets};
+use crate::containers::Cluster;
+use crate::containers::json::entries;
+
+/// Returns the services that are managed in the `last` written documents, but not in the `current` ones.
+pub(super) fn overwritten<'a>(current: &[Value], last: &'a [Value]) -> Vec<&'a str> {
+    let lost = current.iter().zip(last).flat_map(|(current, last)| {
+        entries(&last["services"])
+            .filter(|(name, service)| is_managed(service) && !is_managed(&current["services"][name]))
+    });
+    lost.map(|(name, _)| name.as_str()).sorted().dedup().collect()
+}
+
+pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+    let (mut files, last) = (project.read()?, project.last_written()?);
+    let services = overwritten(&files.documents, &last);
+    pin(project, cluster, &mut files)?;
+    if let Some(volume) = detached_volume(&files.documents, &last) {
+        let copies = project.last_written_paths().into_iter().zip(&project.files);
+        let mut commands = copies.map(|(copy, file)| format!("cp {} {}", quoted(&copy), quoted(file)));
+        bail!(
+            "no container mounts the volume {volume} any more, which has data of the cluster\n\
+             run `{} && docker compose up -d`, and then this command again",
+            commands.join(" && ")
+        );
+    }
+    let mut containers = project.containers_of(&services)?;
+    containers.retain(|container| secrets::mounted_directory(container).is_some());
+    let (intact, others): (Vec<_>, Vec<_>) = services
+        .into_iter()
+        .partition(|service| containers.iter().any(|it| it.service() == *service));
+    // The name of a removed controller does not resolve, so the sequencer could not observe that it is down.
+    let (replaced, removed): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| files.defines(it));
+    for service in &intact {
+        if files.defines(service) && !files.is_managed(service) {
+            files.save(service)?;
+        }
+    }
+    for (document, last) in files.documents.iter_mut().zip(&last) {
+        restore_services(document, last, &[&intact[..], &removed].concat(), &replaced);
+    }
+    for service in &removed {
+        files
+            .defining(service)
+            .for_each(|document| hold(&mut document["services"][service]));
+    }
+    files.write(WriteOrder::BaseFirst)?;
+    project.up(cluster, "--detach", &removed)
+}
+
+/// Returns a volume that was pinned, and that nothing refers to now.
+fn detached_volume<'a>(current: &[Value], last: &'a [Value]) -> Option<&'a str> {
+    volume_names(last).find(|name| is_anonymous_volume(name) && !volume_names(current).contains(name))
+}
+
+fn volume_names(documents: &[Value]) -> impl Iterator<Item = &str> {
+    let volumes = documents
+        .iter()
+        .flat_map(|document| entries(&document["volumes"]));
+    volumes.filter_map(|(_, volume)| volume["name"].as_str())
+}
+
+/// Copies the `whole` services from the `last` document, and only the host names of the `replaced` ones.
+fn restore_services(document: &mut Value, last: &Value, whole: &[&str], replaced: &[&str]) {
+    for (name, service) in entries(&last["services"]) {
+        if whole.contains(&name.as_str()) {
+            document["services"][name] = service.clone();
+        } else if replaced.contains(&name.as_str())
+            && let Some(hostname) = service.get("hostname")
+        {
+            document["services"][name]["hostname"] = hostname.clone();
+        }
+    }
+    for (name, volume) in entries(&last["volumes"]) {
+        if document["volumes"].get(name).is_none() {
+            document["volumes"][name] = volume.clone();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn replaced_and_unrelated_services_keep_their_definitions() {
+        let mounts = json!(["./private:/etc/kraft-bridge"]);
+        let last = [json!({"services": {
+            "a": {"volumes": mounts},
+            "b": {"volumes": mounts, "hostname": "pinned"},
+            "controller": {"volumes": mounts},
+            "other": {"image": "1"},
+        }})];
+        let mut current = [json!({"services": {"a": {"image": "old"}, "b": {}, "other": {"image": "2"}}})];
+        assert_eq!(overwritten(&current, &last), ["a", "b", "controller"]);
+
+        restore_services(&mut current[0], &last[0], &["a"], &["b"]);
+
+        let expected =
+            json!({"a": {"volumes": mounts}, "b": {"hostname": "pinned"}, "other": {"image": "2"}});
+        assert_eq!(current[0]["services"], expected);
+    }
+
+    #[test]
+    fn pinned_volume_must_still_be_declared() {
+        let [old, new] = ["a", "b"].map(|digit| [json!({"volumes": {"data": {"name": digit.repeat(64)}}})]);
+
+        assert_eq!(detached_volume(&old, &old), None);
+        assert_eq!(detached_volume(&new, &old).unwrap(), "a".repeat(64));
+    }
+}
