@@ -13,15 +13,14 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::BrokerFile;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_tunnel::Target;
 
 use super::deployment::{VIEW, config_of};
 use super::{Deployment, Location, TaskContainer};
 use crate::output::error_message;
 
-/// It is global because the tunnel is.
+/// The container of the relay. It is global because the tunnel is.
 static GATEWAY: Mutex<Option<TaskContainer>> = Mutex::new(None);
-
-type Address = (String, u16);
 
 /// Connects this process to the containers of a plan, if it has any, until [`detach`].
 pub(crate) fn attach(plan: &Plan) -> anyhow::Result<()> {
@@ -88,18 +87,16 @@ impl Deployment {
     }
 
     /// Returns the container's own address for each listener that is advertised at another one.
-    fn aliases(&self, directory: &Path) -> anyhow::Result<BTreeMap<Address, Address>> {
+    fn aliases(&self, directory: &Path) -> anyhow::Result<BTreeMap<Target, Target>> {
         let is_compose = matches!(self.location, Location::Compose(_));
-        let mut aliases = BTreeMap::new();
+        let (platform, mut aliases) = (self.location.platform(), BTreeMap::new());
         for (id, broker) in &self.brokers {
             for (advertised, bound) in BrokerFile::load(&config_of(directory, broker), None)?.listeners()? {
                 if !needs_alias(&advertised, &bound, is_compose) {
                     continue;
                 }
                 // The listener of a combined node has the name of its container.
-                let own = self
-                    .location
-                    .platform()
+                let own = platform
                     .controllers(&[*id], bound.port, &self.brokers)?
                     .remove(id);
                 let target = own.filter(|_| is_wildcard(&bound.host)).unwrap_or(bound);
@@ -110,7 +107,8 @@ impl Deployment {
     }
 }
 
-/// Any address in Compose may be a published port, whose proxy accepts connections even while the broker is stopped.
+/// Returns true if the gateway must avoid the advertised address. In Compose, it may be a published port, whose proxy
+/// accepts connections even while the broker is stopped.
 fn needs_alias(advertised: &Endpoint, bound: &Endpoint, is_compose: bool) -> bool {
     advertised != bound && (is_compose || is_loopback(&advertised.host))
 }

@@ -17,7 +17,7 @@ use crate::kafka::{Settings, encode};
 
 /// The name of the file, or the key in the Secret.
 pub(super) const FILE: &str = "deployment.json.gz";
-/// In bytes. A Secret holds 1 MiB.
+/// The size of the largest complete backup, in bytes. A Secret holds 1 MiB.
 const SIZE_MAX: usize = 1_000_000;
 
 impl Deployment {

@@ -23,13 +23,13 @@ const LOADER: &str = "kraft-bridge-loader";
 const RESOLVER_LIBRARIES: [&str; 3] = ["libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"];
 
 /// Returns 12 hexadecimal digits that identify this build.
-pub(crate) fn id() -> String {
+fn id() -> String {
     let build = format!("{} {}", env!("KRAFT_BRIDGE_BUILD_ID"), cfg!(feature = "kerberos"));
     hex::encode(&Sha256::digest(build)[..6])
 }
 
 /// Returns the arguments that run the bundle in `directory`.
-pub(crate) fn command(directory: &Path) -> Vec<String> {
+pub(super) fn command(directory: &Path) -> Vec<String> {
     vec!["sh".to_owned(), directory.join(PROGRAM).display().to_string()]
 }
 
@@ -38,7 +38,7 @@ pub(crate) fn command(directory: &Path) -> Vec<String> {
 /// # Errors
 ///
 /// Fails if the directory cannot be written, or the executable does not run there.
-pub(crate) fn install(exec: &Exec, directory: &Path) -> anyhow::Result<()> {
+pub(super) fn install(exec: &Exec, directory: &Path) -> anyhow::Result<()> {
     ensure!(
         cfg!(target_os = "linux"),
         "this build of kraft-bridge cannot run in a container; run the command on Linux"
@@ -78,7 +78,7 @@ fn files(name: &str) -> anyhow::Result<Files> {
     if let Some(loader) = loader(&maps) {
         let mut list = Command::new(loader);
         list.arg("--list").arg(&executable);
-        sources = libraries(&String::from_utf8_lossy(&exec::run(list, &[], exec::TIMEOUT)?));
+        sources = libraries(&exec::output(list, exec::TIMEOUT)?);
         let resolvers = RESOLVER_LIBRARIES.map(|name| (name.into(), loader.with_file_name(name)));
         sources.extend(resolvers.into_iter().filter(|(_, path)| path.exists()));
         sources.push((LOADER.into(), loader.to_owned()));

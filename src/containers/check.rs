@@ -90,19 +90,14 @@ fn checks(broker: &Broker, workload: &Workload) -> anyhow::Result<String> {
         format!("check_user {}", workload.user.uid),
         format!("check_file {CONFIG}"),
     ];
-    if workload.node == workload.template {
-        calls.extend(
-            broker
-                .log_dirs
-                .iter()
-                .map(|path| format!("check_data {} {}", quoted(path), workload.node)),
-        );
+    if workload.is_broker {
+        for path in &broker.log_dirs {
+            calls.push(format!("check_data {} {}", quoted(path), workload.node));
+        }
     }
-    calls.extend(
-        required_files(broker, workload, &settings)
-            .iter()
-            .map(|path| format!("check_file {}", quoted(path))),
-    );
+    for path in required_files(broker, workload, &settings) {
+        calls.push(format!("check_file {}", quoted(&path)));
+    }
     if workload.program != Program::KraftBridge {
         calls.push("check_runtime".to_owned());
         let jmx = workload.environment.get(variables::JMX);
@@ -129,14 +124,8 @@ fn required_files(broker: &Broker, workload: &Workload, settings: &Settings) -> 
     let named = references::paths(settings.values());
     // A file that only a removed setting names is no longer needed.
     let is_needed = |path: &&PathBuf| named.contains(*path) || broker.files[*path].is_indirect;
-    paths.extend(
-        broker
-            .files
-            .keys()
-            .filter(is_needed)
-            .chain(workload.files.keys())
-            .cloned(),
-    );
+    paths.extend(broker.files.keys().filter(is_needed).cloned());
+    paths.extend(workload.files.keys().cloned());
     paths
 }
 

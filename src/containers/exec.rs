@@ -3,6 +3,7 @@
 use std::ffi::{OsStr, OsString};
 use std::io::{ErrorKind, Write};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
@@ -17,6 +18,8 @@ use super::{TaskContainer, bundle};
 
 /// The time for a short script, a transfer of files, or the removal of a container.
 pub(super) const TIMEOUT: Duration = Duration::from_mins(5);
+/// The time for a command that neither pulls an image nor waits for a node.
+pub(super) const COMMAND_TIMEOUT: Duration = Duration::from_mins(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Number of a failed command's last lines that the error quotes.
 const QUOTED_LINES_MAX: usize = 15;
@@ -38,14 +41,15 @@ impl Exec {
         command
     }
 
-    /// Returns the command that runs a script without secrets, with `arguments` from `$1` on.
-    pub(crate) fn shell(
-        &self,
-        script: &str,
-        arguments: impl IntoIterator<Item = impl AsRef<OsStr>>,
-    ) -> Command {
+    /// Runs `arguments` in the container, and returns their trimmed output.
+    pub(super) fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
+        output(self.command(arguments), COMMAND_TIMEOUT)
+    }
+
+    /// Returns the command that runs a script without secrets, with `directory` as `$1`.
+    pub(super) fn shell(&self, script: &str, directory: &Path) -> Command {
         let mut command = self.command(["sh", "-c", script, "sh"]);
-        command.args(arguments);
+        command.arg(directory);
         command
     }
 
@@ -90,7 +94,7 @@ impl Drop for TaskContainer {
 /// # Errors
 ///
 /// Fails with the end of its stderr unless it exits with 0 within `timeout`.
-pub(crate) fn run(mut command: Command, stdin: &[u8], timeout: Duration) -> anyhow::Result<Vec<u8>> {
+pub(super) fn run(mut command: Command, stdin: &[u8], timeout: Duration) -> anyhow::Result<Vec<u8>> {
     let mut child = spawn(command.stderr(Stdio::piped()))?;
     let (title, group) = (title(&command), Pid::from_child(&child));
     let (mut pipe, input) = (child.stdin.take().context("stdin is not a pipe")?, stdin.to_vec());
@@ -113,6 +117,12 @@ pub(crate) fn run(mut command: Command, stdin: &[u8], timeout: Duration) -> anyh
         bail!("`{title}` failed ({}){}", output.status, last_lines(&output));
     }
     Ok(output.stdout)
+}
+
+/// Runs a command without input, and returns its trimmed output.
+pub(super) fn output(command: Command, timeout: Duration) -> anyhow::Result<String> {
+    let stdout = run(command, &[], timeout)?;
+    Ok(String::from_utf8_lossy(&stdout).trim().to_owned())
 }
 
 /// Starts a command with pipes for stdin and stdout. It has its own process group, so Ctrl-C does not reach it.

@@ -5,7 +5,7 @@
 
 mod attach;
 mod backup;
-pub(crate) mod bundle;
+mod bundle;
 pub(crate) mod check;
 pub(crate) mod compose;
 pub(crate) mod deployment;
@@ -26,7 +26,7 @@ mod workload;
 mod yaml;
 
 pub(crate) use attach::{attach, detach};
-pub(crate) use exec::Exec;
+use exec::Exec;
 pub(crate) use images::Images;
 pub(crate) use model::{Broker, CONTROLLER_VOLUME, Cluster, Deployment, Location, User, Workload};
 pub(crate) use platform::{Candidate, Deliverables, Platform, TaskContainer};

@@ -94,6 +94,17 @@ pub(crate) struct User {
     pub(crate) groups: Vec<u32>,
 }
 
+impl User {
+    /// Returns `UID:GID`.
+    pub(super) fn owner(&self) -> String {
+        format!("{}:{}", self.uid, self.gid)
+    }
+
+    pub(super) fn supplementary_groups(&self) -> impl Iterator<Item = u32> {
+        self.groups.iter().copied().filter(|group| *group != self.gid)
+    }
+}
+
 /// A plan with its containers.
 #[derive(Clone, Copy)]
 pub(crate) struct Cluster<'a> {
@@ -107,8 +118,8 @@ pub(crate) struct Cluster<'a> {
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Workload {
     pub(crate) node: NodeId,
-    /// The broker whose networks and other mounts it gets: the node itself, unless it is only a controller.
-    pub(crate) template: NodeId,
+    /// False for a dedicated controller, which gets the networks and other mounts of [`Cluster::template`].
+    pub(crate) is_broker: bool,
     pub(crate) program: Program,
     pub(crate) stage: Stage,
     /// True if the broker's own definition, with its image's entrypoint, would run the same.

@@ -8,15 +8,14 @@ use std::path::{Path, PathBuf};
 use std::{fs, thread};
 
 use anyhow::{Context, bail, ensure};
-use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_files::private;
 use kraft_bridge_plan::{Program, Stage, quoted};
 use kraft_bridge_protocol::properties;
-use kraft_bridge_protocol::text::shell_quoted;
 
 use super::references::{self, SEPARATORS, ValueSource};
 use super::transfer::{self, Files};
+use super::workload::command_line;
 use super::{Broker, Cluster, Exec, TaskContainer, bundle, check, exec};
 use crate::output::{Output, Terminal};
 use crate::signal::interruption;
@@ -66,7 +65,7 @@ pub(crate) fn rehearse(cluster: &Cluster<'_>, is_json: bool) -> anyhow::Result<b
     transfer::upload(&trial.exec, &root, &files)?;
 
     let paths = Paths::new(cluster, &root);
-    let mut child = exec::spawn(&mut trial.exec.shell(SUPERVISE, [&root]))?;
+    let mut child = exec::spawn(&mut trial.exec.shell(SUPERVISE, &root))?;
     let (stdin, stdout) = (
         child.stdin.take(),
         child.stdout.take().context("stdout is not a pipe")?,
@@ -95,10 +94,7 @@ pub(crate) fn rehearse(cluster: &Cluster<'_>, is_json: bool) -> anyhow::Result<b
 
 /// Returns the commands that run the rehearsal. Confluent's images have no directory named `libs`.
 fn script(trial: &TaskContainer, root: &Path, libs: &Path, is_json: bool) -> String {
-    let program = bundle::command(&trial.bundle)
-        .iter()
-        .map(|word| shell_quoted(word))
-        .join(" ");
+    let program = command_line(&bundle::command(&trial.bundle));
     let color = if Terminal::stdout().color {
         "export CLICOLOR_FORCE=1\n"
     } else {
@@ -282,12 +278,7 @@ mod tests {
     fn closed_stdin_terminates_the_rehearsal() {
         let root = tempfile::tempdir().unwrap();
         fs::write(root.path().join("run"), "exec sleep 60").unwrap();
-        exec::run(
-            Exec::new(["env"]).shell(SUPERVISE, [root.path()]),
-            &[],
-            exec::TIMEOUT,
-        )
-        .unwrap();
+        exec::output(Exec::new(["env"]).shell(SUPERVISE, root.path()), exec::TIMEOUT).unwrap();
         assert_eq!(fs::read_to_string(root.path().join("status")).unwrap(), "143");
     }
 }

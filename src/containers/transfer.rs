@@ -38,7 +38,7 @@ pub(super) fn upload(exec: &Exec, directory: &Path, files: &Files) -> anyhow::Re
         .map(|(_, content)| content.as_slice())
         .collect_vec()
         .concat();
-    let mut command = exec.shell(UNPACK, [directory]);
+    let mut command = exec.shell(UNPACK, directory);
     command.arg(archive.len().to_string());
     for (path, content) in files {
         command.arg(path).arg(content.len().to_string());

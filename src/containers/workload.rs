@@ -20,7 +20,7 @@ use super::transfer::Files;
 use super::{Broker, Cluster, Location, Workload, bundle, variables};
 
 /// A script that does nothing until SIGTERM, which process 1 ignores unless it has a handler.
-pub(crate) const HOLD: &str = "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait $!; done";
+pub(super) const HOLD: &str = "trap 'exit 0' TERM INT; while :; do sleep 3600 & wait $!; done";
 /// A script that sets `start` to Kafka's start script. Confluent's has no extension.
 pub(super) const FIND_START_SCRIPT: &str = "start=$(PATH=${KAFKA_HOME:-/opt/kafka}/bin:/opt/bitnami/kafka/bin:$PATH; \
     command -v kafka-server-start.sh || command -v kafka-server-start)";
@@ -64,7 +64,8 @@ impl<'a> Cluster<'a> {
             .with_context(|| format!("the plan has no node {node}"))?;
         let config = read(&self.plan.config(planned, stage))?;
         let (&template, broker) = self.template_entry(node);
-        let mut files = self.copied_files(broker, template == node);
+        let is_broker = template == node;
+        let mut files = self.copied_files(broker, is_broker);
         if let (Program::KraftBridge, Some(jaas)) = (program, self.plan.existing_zookeeper_jaas()) {
             files.insert(ZOOKEEPER_JAAS.into(), read(&jaas)?);
         }
@@ -72,14 +73,14 @@ impl<'a> Cluster<'a> {
             properties::decode(&config).is_ok_and(|settings| settings == broker.origin.settings);
         Ok(Workload {
             node,
-            template,
+            is_broker,
             program,
             stage,
             is_original: program == Program::KafkaOld && broker.origin.is_repeatable && is_rendered,
             image: self.image(broker, program)?,
             user: broker.user.clone(),
             config,
-            environment: environment(broker, program, template == node),
+            environment: environment(broker, program, is_broker),
             files,
         })
     }
@@ -153,7 +154,7 @@ fn environment(broker: &Broker, program: Program, is_broker: bool) -> BTreeMap<S
 
 impl Workload {
     /// Returns the arguments that run the program, given the container's paths of its file and of the bundle.
-    pub(crate) fn command(&self, config: &Path, bundle: &Path) -> Vec<String> {
+    pub(super) fn command(&self, config: &Path, bundle: &Path) -> Vec<String> {
         if self.program != Program::KraftBridge {
             let script = format!(
                 r#"{FIND_START_SCRIPT}; exec "${{start:-kafka-server-start.sh}}" {}"#,
@@ -170,12 +171,17 @@ impl Workload {
     }
 
     /// Returns the shell commands that export the variables.
-    pub(crate) fn environment_script(&self) -> String {
+    pub(super) fn environment_script(&self) -> String {
         let variables = self.environment.iter();
         variables
             .map(|(name, value)| format!("export {name}={}\n", shell_quoted(value)))
             .join("")
     }
+}
+
+/// Returns the shell command that runs `arguments`.
+pub(super) fn command_line(arguments: &[String]) -> String {
+    arguments.iter().map(|word| shell_quoted(word)).join(" ")
 }
 
 #[cfg(test)]
@@ -197,7 +203,7 @@ mod tests {
         broker.environment = [("PASSWORD".to_owned(), "a'$b\n".to_owned())].into();
         let workload = Workload {
             node: NodeId(1),
-            template: NodeId(1),
+            is_broker: true,
             program: Program::KafkaOld,
             stage: Stage::Original,
             is_original: false,
@@ -208,9 +214,8 @@ mod tests {
             files: Files::new(),
         };
         let command = workload.command(&config, Path::new("/bundle"));
-        let command = command.iter().map(|word| shell_quoted(word)).join(" ");
 
-        let output = Exec::new(["env"]).script(&(workload.environment_script() + &command));
+        let output = Exec::new(["env"]).script(&(workload.environment_script() + &command_line(&command)));
 
         assert_eq!(output.unwrap(), b"a'$b\n");
     }

@@ -11,7 +11,7 @@ use kraft_bridge_files::atomic_file::FileError;
 use super::definition::is_private;
 use super::engine::{Container, Engine};
 use super::idle::Attachment;
-use super::{PRIVATE_DIRECTORY, Project, lifecycle, secrets};
+use super::{PRIVATE_DIRECTORY, Project, secrets};
 use crate::containers::Candidate;
 use crate::containers::json::entries;
 use crate::kafka::command_line::is_main_class;
@@ -23,7 +23,7 @@ impl Project {
         let (mut brokers, mut zookeepers) = (Vec::new(), Vec::new());
         for container in engine.containers(&format!("project={}", project_name(&engine, files)?))? {
             let processes = processes(&engine, &container)?;
-            if runs_kafka(&processes) || lifecycle::is_held(&container) {
+            if runs_kafka(&processes) || container.is_held() {
                 ensure!(
                     !runs_zookeeper(&processes),
                     "service {} runs both Kafka and ZooKeeper; move ZooKeeper to a service of its own",
@@ -47,9 +47,7 @@ impl Project {
             .into_iter()
             .chain((2..u32::MAX).map(|n| format!("originals-{n}")));
         let originals = names.map(|name| private.join(name)).find(|path| !path.exists());
-        let managed = brokers
-            .iter()
-            .filter(|broker| secrets::mounted_directory(broker).is_some());
+        let managed = brokers.iter().filter(|broker| broker.is_managed());
         Ok(Project {
             engine,
             name: name.to_owned(),

@@ -1,7 +1,7 @@
 //! The `docker` command, and the containers that it describes.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use anyhow::{Context, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::containers::json::{entries, strings};
-use crate::containers::{Exec, exec};
+use super::CONFIG_MOUNT;
+use crate::containers::exec::{COMMAND_TIMEOUT, Exec, output};
+use crate::containers::json::{entries, strings, text};
+use crate::containers::workload::HOLD;
 
-/// The limit for a command that neither pulls an image nor waits for a node.
-pub(super) const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 const PULL_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// A Docker engine on this host.
@@ -89,13 +89,8 @@ impl Engine {
 
     /// Returns the prefix that runs a command in a container, as the arguments of `wrapper`.
     pub(super) fn exec(&self, container: &str, wrapper: &[&str]) -> Exec {
-        Exec::new(
-            [
-                &["docker", "--host", &self.host, "exec", "-i", container],
-                wrapper,
-            ]
-            .concat(),
-        )
+        let prefix = ["docker", "--host", &self.host, "exec", "-i", container];
+        Exec::new([&prefix[..], wrapper].concat())
     }
 
     /// Lists the containers of Compose services that have a label, given as `KEY` or `KEY=VALUE`.
@@ -186,9 +181,7 @@ impl Engine {
 impl Container {
     /// Returns one of Compose's labels; empty if it is absent.
     pub(super) fn label(&self, name: &str) -> &str {
-        self.config["Labels"][format!("com.docker.compose.{name}")]
-            .as_str()
-            .unwrap_or_default()
+        text(&self.config["Labels"][format!("com.docker.compose.{name}")])
     }
 
     pub(super) fn service(&self) -> &str {
@@ -197,6 +190,20 @@ impl Container {
 
     pub(super) fn is_running(&self) -> bool {
         self.state.status == "running"
+    }
+
+    /// Returns the mount with its properties file; `None` unless it is managed.
+    pub(super) fn config_mount(&self) -> Option<&Mount> {
+        let mut mounts = self.mounts.iter();
+        mounts.find(|mount| mount.destination == Path::new(CONFIG_MOUNT))
+    }
+
+    pub(super) fn is_managed(&self) -> bool {
+        self.config_mount().is_some()
+    }
+
+    pub(super) fn is_held(&self) -> bool {
+        strings(&self.config["Entrypoint"]).any(|word| word == HOLD)
     }
 
     /// Describes how its program has exited; `None` if it has not.
@@ -279,11 +286,4 @@ impl Mount {
             self.kind, !self.is_writable
         )
     }
-}
-
-/// Runs a command, and returns its trimmed output.
-pub(super) fn output(command: Command, timeout: Duration) -> anyhow::Result<String> {
-    Ok(String::from_utf8_lossy(&exec::run(command, &[], timeout)?)
-        .trim()
-        .to_owned())
 }

@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_files::private::FILE_MODE;
 use serde_json::Value;
 
-use super::engine::{COMMAND_TIMEOUT, output};
 use super::{Project, definition, text};
 use crate::containers::deployment::create_directories;
+use crate::containers::exec::{COMMAND_TIMEOUT, output};
 use crate::containers::json::entries;
 use crate::containers::yaml;
 
@@ -46,6 +47,10 @@ impl Project {
             .into_iter()
             .take_while(|path| path.exists());
         Ok(self.read_from(&paths.collect_vec())?.documents)
+    }
+
+    fn original_paths(&self) -> Vec<PathBuf> {
+        self.copies_in(&self.originals)
     }
 
     pub(super) fn last_written_paths(&self) -> Vec<PathBuf> {
@@ -136,6 +141,26 @@ impl ComposeFiles<'_> {
             .filter(move |document| document["services"][service].is_object())
     }
 
+    pub(super) fn parts_mut(&mut self, service: &str) -> impl Iterator<Item = &mut Value> {
+        self.defining(service)
+            .map(move |document| &mut document["services"][service])
+    }
+
+    /// Calls `edit` with each part of a service's definition, and the same part in the `saved` documents.
+    pub(super) fn edit_from(&mut self, saved: &[Value], service: &str, edit: impl Fn(&mut Value, &Value)) {
+        for (document, own) in self.documents.iter_mut().zip(saved) {
+            if document["services"][service].is_object() {
+                edit(&mut document["services"][service], &own["services"][service]);
+            }
+        }
+    }
+
+    pub(super) fn remove_services(&mut self, services: &[&str]) {
+        for document in &mut self.documents {
+            definition::remove_services(document, services);
+        }
+    }
+
     pub(super) fn is_managed(&self, service: &str) -> bool {
         self.parts(service).any(definition::is_managed)
     }
@@ -143,21 +168,14 @@ impl ComposeFiles<'_> {
     /// Saves the documents for [`Project::saved`].
     pub(super) fn save(&self, service: &str) -> anyhow::Result<()> {
         let content = serde_json::to_vec_pretty(&self.documents)?;
-        Ok(atomic_file::replace_with_mode(
-            &self.project.saved_path(service)?,
-            &content,
-            0o600,
-        )?)
+        let path = self.project.saved_path(service)?;
+        Ok(atomic_file::replace_with_mode(&path, &content, FILE_MODE)?)
     }
 
     /// Returns the new texts, if Compose accepts them and reads the services that were not edited as before.
     pub(super) fn render(&self) -> anyhow::Result<Vec<String>> {
         let (mut texts, mut drafts) = (self.texts.clone(), Vec::new());
-        for (index, (text, original)) in texts
-            .iter_mut()
-            .zip(self.project.copies_in(&self.project.originals))
-            .enumerate()
-        {
+        for (index, (text, original)) in texts.iter_mut().zip(self.project.original_paths()).enumerate() {
             if self.documents[index] != self.unedited[index] {
                 let earlier =
                     if_exists(fs::read_to_string(&original)).map_err(FileError::at(&original, "read"))?;
@@ -200,14 +218,9 @@ impl ComposeFiles<'_> {
         let texts = self.render()?;
         self.project.private_directory()?;
         create_directories(&self.project.originals.join(LAST_WRITTEN))?;
-        for (path, text) in self
-            .project
-            .copies_in(&self.project.originals)
-            .iter()
-            .zip(&self.texts)
-        {
+        for (path, text) in self.project.original_paths().iter().zip(&self.texts) {
             if !path.exists() {
-                atomic_file::replace_with_mode(path, text.as_bytes(), 0o600)?;
+                atomic_file::replace_with_mode(path, text.as_bytes(), FILE_MODE)?;
             }
         }
         ensure!(
@@ -224,7 +237,7 @@ impl ComposeFiles<'_> {
             atomic_file::replace(&self.project.files[index], texts[index].as_bytes())?;
         }
         for (path, text) in self.project.last_written_paths().iter().zip(&texts) {
-            atomic_file::replace_with_mode(path, text.as_bytes(), 0o600)?;
+            atomic_file::replace_with_mode(path, text.as_bytes(), FILE_MODE)?;
         }
         Ok(())
     }

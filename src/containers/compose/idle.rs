@@ -9,9 +9,11 @@ use anyhow::{Context, anyhow};
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 
-use super::engine::{COMMAND_TIMEOUT, Container, output};
+use super::engine::Container;
 use super::{BUNDLE_MOUNT, Project};
-use crate::containers::{TaskContainer, exec};
+use crate::containers::TaskContainer;
+use crate::containers::exec::{self, COMMAND_TIMEOUT, output};
+use crate::containers::transfer::random_name;
 
 /// Reports that it runs, and waits for the end of its input. `read` is built in, so the trap interrupts it.
 const IDLE: &str = "trap exit TERM; echo; read -r line";
@@ -50,10 +52,7 @@ pub(super) fn create(
     network: &Attachment,
     wrapper: &[&str],
 ) -> anyhow::Result<TaskContainer> {
-    let (engine, name) = (
-        &project.engine,
-        format!("kraft-bridge-{:016x}", getrandom::u64()?),
-    );
+    let (engine, name) = (&project.engine, format!("kraft-bridge-{}", random_name()?));
     let links = |links: &[String]| links.iter().map(|link| format!("--link={link}")).collect_vec();
     let mut command = engine.command(&[
         "run",

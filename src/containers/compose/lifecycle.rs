@@ -5,12 +5,12 @@ use itertools::Itertools;
 use kraft_bridge_plan::Stage;
 use kraft_bridge_protocol::NodeId;
 
-use super::engine::{Container, output};
+use super::engine::Container;
 use super::files::WriteOrder;
 use super::services::{manage, pin};
-use super::{Project, controller_services, definition, secrets, service_names};
-use crate::containers::json::strings;
-use crate::containers::workload::{FIND_KAFKA, HOLD};
+use super::{Project, controller_services, definition, service_names};
+use crate::containers::exec::output;
+use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Cluster, Workload, concurrently};
 
 /// The exit status after SIGKILL.
@@ -28,12 +28,10 @@ pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -
         if !files.parts(service).all(definition::is_managed) {
             manage(project, cluster, &mut files, &cluster.original_workload(*node)?)?;
         }
-        files
-            .defining(service)
-            .for_each(|document| definition::hold(&mut document["services"][service]));
+        files.parts_mut(service).for_each(definition::hold);
     }
     let mut containers = project.containers_of(&services)?;
-    containers.retain(|container| !is_held(container));
+    containers.retain(|container| !container.is_held());
     services.retain(|service| files.defines(service));
     files.write(WriteOrder::OverrideFirst)?;
     let results = concurrently(&containers, |container| shut_down(project, cluster, container));
@@ -53,7 +51,7 @@ fn shut_down(
     let (engine, id) = (&project.engine, container.id.as_str());
     engine.run(&["update", "--restart=no", id])?;
     if container.is_running()
-        && secrets::mounted_directory(container).is_none()
+        && !container.is_managed()
         && let Err(error) = output(
             engine.command(&["exec", id, "sh", "-c", &format!("{FIND_KAFKA}; {STOP_JVM}")]),
             cluster.timeout,
@@ -78,10 +76,6 @@ fn shut_down(
     }))
 }
 
-pub(super) fn is_held(container: &Container) -> bool {
-    strings(&container.config["Entrypoint"]).any(|word| word == HOLD)
-}
-
 pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
     let services = service_names(cluster, workloads.iter().map(|workload| workload.node))?;
     let mut files = project.read()?;
@@ -93,15 +87,9 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
         }
         match project.saved(service)? {
             Some(saved) if workload.is_original && !project.already_managed.contains(*service) => {
-                for (document, own) in files.documents.iter_mut().zip(&saved) {
-                    if document["services"][service].is_object() {
-                        definition::release(
-                            &mut document["services"][service],
-                            &own["services"][service],
-                            &workload.image,
-                        );
-                    }
-                }
+                files.edit_from(&saved, service, |part, own| {
+                    definition::release(part, own, &workload.image);
+                });
             }
             _ => manage(project, cluster, &mut files, workload)?,
         }
@@ -140,7 +128,7 @@ pub(super) fn remove_controllers(project: &Project, cluster: &Cluster<'_>) -> an
     }
     files.write(WriteOrder::OverrideFirst)?;
     for container in project.containers_of(&services)? {
-        if secrets::mounted_directory(&container).is_some() {
+        if container.is_managed() {
             project.engine.run(&["rm", "--force", &container.id])?;
         }
     }

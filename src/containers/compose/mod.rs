@@ -32,7 +32,8 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
 
-use self::engine::{Container, Engine, output};
+use self::engine::{Container, Engine};
+use super::exec::output;
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup};
 
 /// The directory of the secrets and saved definitions, in the project's directory.
@@ -222,7 +223,7 @@ impl Platform for Project {
     }
 
     fn held(&self) -> anyhow::Result<Vec<String>> {
-        let held = self.containers()?.into_iter().filter(lifecycle::is_held);
+        let held = self.containers()?.into_iter().filter(Container::is_held);
         Ok(held.map(|it| it.service().to_owned()).collect())
     }
 

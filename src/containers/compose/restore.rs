@@ -5,11 +5,11 @@ use itertools::Itertools;
 use kraft_bridge_plan::quoted;
 use serde_json::Value;
 
-use super::definition::{hold, is_managed};
-use super::engine::is_anonymous_volume;
+use super::Project;
+use super::definition::{hold, is_managed, volume_names};
+use super::engine::{Container, is_anonymous_volume};
 use super::files::WriteOrder;
 use super::services::pin;
-use super::{Project, secrets};
 use crate::containers::Cluster;
 use crate::containers::json::entries;
 
@@ -36,7 +36,7 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
         );
     }
     let mut containers = project.containers_of(&services)?;
-    containers.retain(|container| secrets::mounted_directory(container).is_some());
+    containers.retain(Container::is_managed);
     let (intact, others): (Vec<_>, Vec<_>) = services
         .into_iter()
         .partition(|service| containers.iter().any(|it| it.service() == *service));
@@ -51,9 +51,7 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
         restore_services(document, last, &[&intact[..], &removed].concat(), &replaced);
     }
     for service in &removed {
-        files
-            .defining(service)
-            .for_each(|document| hold(&mut document["services"][service]));
+        files.parts_mut(service).for_each(hold);
     }
     files.write(WriteOrder::BaseFirst)?;
     project.up(cluster, "--detach", &removed)
@@ -62,13 +60,6 @@ pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Resul
 /// Returns a volume that was pinned, and that nothing refers to now.
 fn detached_volume<'a>(current: &[Value], last: &'a [Value]) -> Option<&'a str> {
     volume_names(last).find(|name| is_anonymous_volume(name) && !volume_names(current).contains(name))
-}
-
-fn volume_names(documents: &[Value]) -> impl Iterator<Item = &str> {
-    let volumes = documents
-        .iter()
-        .flat_map(|document| entries(&document["volumes"]));
-    volumes.filter_map(|(_, volume)| volume["name"].as_str())
 }
 
 /// Copies the `whole` services from the `last` document, and only the host names of the `replaced` ones.

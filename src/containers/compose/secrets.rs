@@ -9,7 +9,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 
 use super::engine::Container;
@@ -44,23 +43,15 @@ impl Project {
             (PROPERTIES.to_owned(), &workload.config[..]),
             (ENVIRONMENT.to_owned(), script.as_bytes()),
         ];
-        let name = |(index, path): (usize, &PathBuf)| {
-            format!("{index}-{}", path.file_name().unwrap_or_default().display())
-        };
-        let names = workload.files.keys().enumerate().map(name).collect_vec();
-        files.extend(
-            names
-                .iter()
-                .cloned()
-                .zip(workload.files.values().map(Vec::as_slice)),
-        );
+        let mut names = Vec::new();
+        for (index, (path, content)) in workload.files.iter().enumerate() {
+            let name = format!("{index}-{}", path.file_name().unwrap_or_default().display());
+            files.push((name.clone(), content.as_slice()));
+            names.push((path.clone(), name));
+        }
         let directory = store_version(&self.private_directory()?.join("services").join(service), &files)?;
         let directory = directory.strip_prefix(&self.directory)?;
-        let mounts = workload
-            .files
-            .keys()
-            .cloned()
-            .zip(names.iter().map(|name| directory.join(name)));
+        let mounts = names.into_iter().map(|(path, name)| (path, directory.join(name)));
         Ok(mounts
             .chain([(CONFIG_MOUNT.into(), directory.to_owned())])
             .collect())
@@ -112,20 +103,12 @@ pub(super) fn with_variables() -> [String; 4] {
     .map(str::to_owned)
 }
 
-/// Returns the directory with a container's properties file; `None` unless it is managed.
-pub(super) fn mounted_directory(container: &Container) -> Option<&Path> {
-    let mount = container
-        .mounts
-        .iter()
-        .find(|mount| mount.destination == Path::new(CONFIG_MOUNT))?;
-    Some(Path::new(&mount.source))
-}
-
-/// Returns the variables that have moved from a container's definition to the private directory.
+/// Returns the names of a managed container's variables, including those that the operator has added to its file.
 pub(super) fn variable_names(container: &Container) -> anyhow::Result<Vec<String>> {
-    let Some(path) = mounted_directory(container).map(|directory| directory.join(ENVIRONMENT)) else {
+    let Some(mount) = container.config_mount() else {
         return Ok(Vec::new());
     };
+    let path = Path::new(&mount.source).join(ENVIRONMENT);
     let script = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
     let name = |line: &str| Some(line.strip_prefix("export ")?.split_once('=')?.0.to_owned());
     Ok(script.lines().filter_map(name).collect())

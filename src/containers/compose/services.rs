@@ -10,10 +10,9 @@ use serde_json::json;
 
 use super::definition::{self, DEPENDENCY_KEYS, Launch};
 use super::files::ComposeFiles;
-use super::{
-    BUNDLE_MOUNT, CONFIG_MOUNT, Project, broker_services, secrets, service_name, temporary, zookeeper,
-};
-use crate::containers::json::{entries, items};
+use super::{BUNDLE_MOUNT, Project, broker_services, secrets, service_name, temporary, zookeeper};
+use crate::containers::json::{items, push};
+use crate::containers::workload::CONFIG;
 use crate::containers::{Cluster, Workload};
 
 /// Records what a `down` would lose of any broker or ZooKeeper server. A service that would lose nothing is not
@@ -29,14 +28,8 @@ pub(super) fn pin(
     for container in project.containers_of(&services)? {
         let service = container.service();
         let mut mounts = project.engine.used_mounts(&container);
-        let declared = files
-            .documents
-            .iter()
-            .flat_map(|document| entries(&document["volumes"]))
-            .collect_vec();
-        mounts.retain(|mount| {
-            mount.is_anonymous() && !declared.iter().any(|(_, volume)| volume["name"] == mount.name)
-        });
+        let declared = definition::volume_names(&files.documents).collect_vec();
+        mounts.retain(|mount| mount.is_anonymous() && !declared.contains(&mount.name.as_str()));
         let mut hostname = None;
         if let Some((id, _)) = cluster
             .deployment
@@ -78,10 +71,7 @@ pub(super) fn manage(
     if needs_bundle {
         temporary::install_bundle(project, &workload.image)?;
     }
-    let command = workload.command(
-        &Path::new(CONFIG_MOUNT).join(secrets::PROPERTIES),
-        Path::new(BUNDLE_MOUNT),
-    );
+    let command = workload.command(Path::new(CONFIG), Path::new(BUNDLE_MOUNT));
     let has_check = files.parts(service).any(|part| part["healthcheck"].is_object());
     let launch = Launch {
         image: &workload.image,
@@ -95,15 +85,9 @@ pub(super) fn manage(
     if workload.stage != Stage::Final
         && let Some(saved) = project.saved(service)?
     {
-        for (document, own) in files.documents.iter_mut().zip(&saved) {
-            if document["services"][service].is_object() {
-                definition::copy_keys(
-                    &mut document["services"][service],
-                    &own["services"][service],
-                    &DEPENDENCY_KEYS,
-                );
-            }
-        }
+        files.edit_from(&saved, service, |part, own| {
+            definition::copy_keys(part, own, &DEPENDENCY_KEYS);
+        });
     }
     let (brokers, ensemble) = (
         broker_services(cluster),
@@ -139,13 +123,10 @@ fn take_over(
         "the Compose files no longer define service {}; restore it",
         broker.name
     );
-    if workload.node == workload.template {
+    if workload.is_broker {
         files.save(service)?;
         let container = project.broker_container(cluster, service)?;
-        for part in files
-            .defining(service)
-            .map(|document| &mut document["services"][service])
-        {
+        for part in files.parts_mut(service) {
             if let Some(hostname) = container
                 .generated_hostname()
                 .filter(|_| part["hostname"].is_null())
@@ -167,22 +148,13 @@ fn take_over(
         }
     }
     // Compose joins the lists of all files, and rejects duplicates.
-    for group in workload
-        .user
-        .groups
-        .iter()
-        .filter(|group| **group != workload.user.gid)
-    {
+    for group in workload.user.supplementary_groups() {
         let is_listed = files
             .parts(service)
             .flat_map(|part| items(&part["group_add"]))
-            .any(|it| it == group || it.as_str() == Some(&group.to_string()));
-        if !is_listed && let Some(document) = files.defining(service).next() {
-            definition::push(
-                &mut document["services"][service],
-                "group_add",
-                json!(group.to_string()),
-            );
+            .any(|it| *it == group || it.as_str() == Some(&group.to_string()));
+        if !is_listed && let Some(part) = files.parts_mut(service).next() {
+            push(&mut part["group_add"], json!(group.to_string()));
         }
     }
     Ok(())

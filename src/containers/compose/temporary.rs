@@ -10,10 +10,11 @@ use kraft_bridge_plan::{Program, Stage};
 use kraft_bridge_protocol::NodeId;
 
 use super::definition::{BUNDLE_VOLUME, controller_volume, holds_data, is_private};
-use super::engine::{COMMAND_TIMEOUT, Container, Mount, output};
+use super::engine::{Container, Mount};
 use super::idle::{Attachment, create};
-use super::{BUNDLE_MOUNT, Project, lifecycle, secrets, service_name};
-use crate::containers::json::entries;
+use super::{BUNDLE_MOUNT, Project, secrets, service_name};
+use crate::containers::exec::{COMMAND_TIMEOUT, output};
+use crate::containers::json::{entries, text};
 use crate::containers::{CONTROLLER_VOLUME, Cluster, TaskContainer, Workload, bundle};
 
 /// The volumes that this process has prepared.
@@ -41,7 +42,7 @@ pub(super) fn trial(
     let container = project.broker_container(cluster, &broker.name)?;
     let mounts = inherited_mounts(project, cluster, workload, &container)?;
     let mut options = Vec::new();
-    if workload.node == workload.template {
+    if workload.is_broker {
         for (path, _) in entries(&image["Config"]["Volumes"]) {
             ensure!(
                 !broker
@@ -60,9 +61,7 @@ pub(super) fn trial(
             container.host_config["ReadonlyRootfs"] == true
         ));
         let tmpfs = entries(&container.host_config["Tmpfs"]);
-        options.extend(
-            tmpfs.map(|(path, flags)| format!("--tmpfs={path}:{}", flags.as_str().unwrap_or_default())),
-        );
+        options.extend(tmpfs.map(|(path, flags)| format!("--tmpfs={path}:{}", text(flags))));
     }
     options.extend(node_options(project, cluster, workload, mounts)?);
     create_for_node(project, &workload.image, &options, &project.network)
@@ -99,7 +98,7 @@ pub(super) fn for_task(
     ]
     .concat();
     // A task ends with the container whose processes it shares, so one that writes must not depend on a held one.
-    if is_own && container.is_running() && !lifecycle::is_held(&container) {
+    if is_own && container.is_running() && !container.is_held() {
         let shared = ["pid", "network"].map(|namespace| format!("--{namespace}=container:{}", container.id));
         let result = create_for_node(
             project,
@@ -138,7 +137,7 @@ fn inherited_mounts(
 ) -> anyhow::Result<Vec<Mount>> {
     let mut mounts = project.engine.used_mounts(template);
     mounts.retain(|mount| !is_private(&mount.source));
-    if workload.node != workload.template {
+    if !workload.is_broker {
         mounts.retain(|mount| !holds_data(&mount.destination, &cluster.template(workload.node).log_dirs));
         mounts.push(controller_mount(
             project,
@@ -167,10 +166,7 @@ fn node_options(
         });
     }
     let user = &workload.user;
-    let mut options = vec![
-        bundle_option(project),
-        format!("--user={}:{}", user.uid, user.gid),
-    ];
+    let mut options = vec![bundle_option(project), format!("--user={}", user.owner())];
     options.extend(user.groups.iter().map(|group| format!("--group-add={group}")));
     options.extend(
         mounts
@@ -187,7 +183,7 @@ pub(super) fn controller_mount(
     service: &str,
     workload: &Workload,
 ) -> anyhow::Result<Mount> {
-    let owner = format!("{}:{}", workload.user.uid, workload.user.gid);
+    let owner = workload.user.owner();
     prepare_volume(
         project,
         &controller_volume(service),

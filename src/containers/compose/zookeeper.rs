@@ -5,10 +5,11 @@ use std::path::Path;
 use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::ZOOKEEPER_CONNECT;
 use kraft_bridge_diagnostics::{Code, Finding};
 use serde_json::{Value, json};
 
-use super::definition::{self, DEPENDENCY_KEYS, remove_services, services};
+use super::definition::{self, DEPENDENCY_KEYS, services};
 use super::files::{ComposeFiles, WriteOrder};
 use super::services::pin;
 use super::{Project, secrets};
@@ -33,7 +34,7 @@ pub(super) fn ensemble<'a>(
     for id in cluster.deployment.brokers.keys() {
         let config = cluster.original_workload(*id)?.config;
         let properties = Properties::decode(Path::new(secrets::PROPERTIES), &config)?.resolved();
-        text.extend([properties.get("zookeeper.connect").unwrap_or_default(), " "]);
+        text.extend([properties.get(ZOOKEEPER_CONNECT).unwrap_or_default(), " "]);
     }
     for service in named_in(&text) {
         text.extend(files.parts(service).map(|part| part["environment"].to_string()));
@@ -73,10 +74,7 @@ pub(super) fn remove(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result
                 .for_each(|document| ignore_health(document, name));
         }
     }
-    files
-        .documents
-        .iter_mut()
-        .for_each(|document| remove_services(document, &ensemble));
+    files.remove_services(&ensemble);
     files.write(WriteOrder::OverrideFirst)?;
     for container in project
         .containers()?
@@ -192,7 +190,7 @@ mod tests {
             "ui": {"depends_on": {"zk": {}, "db": {}}, "links": ["zk:alias"]},
         }});
         let mut document = json!({"services": saved["services"]});
-        remove_services(&mut document, &["zk"]);
+        definition::remove_services(&mut document, &["zk"]);
         assert_eq!(document["services"], json!({"ui": {"depends_on": {"db": {}}}}));
         restore_service(&mut document, &saved, "zk", &["zk"]);
         assert_eq!(document, saved);

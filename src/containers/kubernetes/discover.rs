@@ -8,15 +8,15 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde_json::Value;
 
-use super::kubectl::{CALL_TIMEOUT, Kubectl};
-use super::object::{name, named, pod_spec, reference, text};
+use super::kubectl::Kubectl;
+use super::object::{name, named, pod_spec, reference};
 use super::pods::is_running;
 use super::state::{Assignment, State};
 use super::template::FILES_VOLUME;
 use super::{Role, StatefulSet};
-use crate::containers::json::{entries, items};
+use crate::containers::json::{entries, items, text};
 use crate::containers::workload::FIND_KAFKA;
-use crate::containers::{Broker, Candidate, exec};
+use crate::containers::{Broker, Candidate};
 
 impl StatefulSet {
     /// Reads a set, by default in kubectl's current context and namespace.
@@ -75,11 +75,8 @@ impl StatefulSet {
         let mut errors = String::new();
         for pod in self.snapshot(Role::Broker)?.pods {
             for container in items(containers).map(|container| text(&container["name"])) {
-                let search = self
-                    .kubectl
-                    .exec(name(&pod), container, &[])
-                    .command(["sh", "-c", &script]);
-                match exec::run(search, &[], CALL_TIMEOUT) {
+                let exec = self.kubectl.exec(name(&pod), container, &[]);
+                match exec.run(&["sh", "-c", &script]) {
                     Ok(_) => return Ok(container.to_owned()),
                     Err(error) => errors += &format!("\n{}, {container}: {error:#}", name(&pod)),
                 }
@@ -159,15 +156,8 @@ impl StatefulSet {
     /// Returns the domain of the namespace's Services, such as `default.svc.cluster.local`.
     fn domain(&self) -> anyhow::Result<String> {
         let broker = self.running_brokers()?.pop().context("no broker is running")?;
-        let file = exec::run(
-            broker.exec.command(["cat", "/etc/resolv.conf"]),
-            &[],
-            CALL_TIMEOUT,
-        )?;
-        let (file, prefix) = (
-            String::from_utf8_lossy(&file),
-            format!("{}.svc.", self.kubectl.namespace),
-        );
+        let file = broker.exec.run(&["cat", "/etc/resolv.conf"])?;
+        let prefix = format!("{}.svc.", self.kubectl.namespace);
         let domain = file
             .split_whitespace()
             .find(|word| word.starts_with(&prefix))

@@ -8,10 +8,11 @@ use serde_json::{Value, json};
 
 use super::kubectl::Pending;
 use super::manifests::{dependencies, zookeeper_references};
-use super::object::{is_observed, is_terminating, manifest, name, pod_spec, reference, text};
+use super::object::{is_observed, is_terminating, manifest, name, pod_spec, reference};
 use super::pods::Snapshot;
 use super::state::State;
 use super::{CLUSTER_LABEL, ROLE_LABEL, Role, StatefulSet};
+use crate::containers::json::text;
 use crate::containers::{Cluster, Deliverables};
 
 pub(super) const REVISION_LABEL: &str = "controller-revision-hash";
@@ -146,12 +147,9 @@ impl StatefulSet {
         }
         self.kubectl
             .delete(&["statefulsets,services", &self.selector("controller")])?;
-        self.kubectl.wait(cluster.timeout, || {
-            let pod = self.kubectl.list(&["pods", &self.selector("controller")])?.pop();
-            Ok(pod.map_or(Break(()), |pod| {
-                Continue(Pending(reference(&pod), "has not shut down"))
-            }))
-        })
+        let find = || Ok(self.kubectl.list(&["pods", &self.selector("controller")])?.pop());
+        self.kubectl
+            .wait_until_none(cluster.timeout, "has not shut down", find)
     }
 
     fn remove_unused_secrets(&self, objects: &[Value]) -> anyhow::Result<()> {

@@ -9,7 +9,7 @@ use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
 use super::kubectl::Pending;
-use super::object::{name, push, reference, retain, text};
+use super::object::{name, reference, retain};
 use super::pods::is_running;
 use super::sets::CONTROLLER_CLAIM;
 use super::state::{Assignment, State};
@@ -17,6 +17,7 @@ use super::store::first_workload;
 use super::tasks::BUNDLE_NAME;
 use super::template::{release_requests, shell};
 use super::{Role, StatefulSet};
+use crate::containers::json::{push, text};
 use crate::containers::{Cluster, TaskContainer, Workload};
 
 /// The time for pulling the gateway's image and starting it.
@@ -113,7 +114,7 @@ impl StatefulSet {
     pub(super) fn start_beside(&self, cluster: &Cluster<'_>, node: NodeId) -> anyhow::Result<TaskContainer> {
         let (role, pod) = self.locate(cluster, node)?;
         let snapshot = self.snapshot(role)?;
-        let Some(assignment) = snapshot.state()?.and_then(|mut state| state.pods.remove(&pod)) else {
+        let Some(assignment) = snapshot.assignment(&pod)? else {
             return self.start_trial(cluster, &first_workload(cluster, role, node)?);
         };
         let host = snapshot

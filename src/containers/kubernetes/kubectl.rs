@@ -10,11 +10,10 @@ use kraft_bridge_network::clock::{Clock, pause};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::object::{name, reference, text};
-use crate::containers::json::items;
-use crate::containers::{Exec, exec};
+use super::object::{name, reference};
+use crate::containers::exec::{self, COMMAND_TIMEOUT, Exec};
+use crate::containers::json::{items, text};
 
-pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A namespace of one cluster. A later `kubectl config use-context` does not affect it.
@@ -48,15 +47,11 @@ impl Kubectl {
     /// Returns the prefix that runs commands in a container, as arguments of `wrapper`.
     pub(super) fn exec(&self, pod: &str, container: &str, wrapper: &[&str]) -> Exec {
         let arguments = [&["exec", "-i", pod, "-c", container, "--"], wrapper].concat();
-        Exec::new(
-            self.prefix()
-                .into_iter()
-                .chain(arguments.into_iter().map(str::to_owned)),
-        )
+        Exec::new(self.prefix().iter().map(String::as_str).chain(arguments))
     }
 
     pub(super) fn run(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        let output = exec::run(self.command(arguments), &[], CALL_TIMEOUT)?;
+        let output = exec::run(self.command(arguments), &[], COMMAND_TIMEOUT)?;
         Ok(String::from_utf8_lossy(&output).into_owned())
     }
 
@@ -76,7 +71,7 @@ impl Kubectl {
     /// Runs a command that reads `body`, and returns the API server's response.
     pub(super) fn send(&self, arguments: &[&str], body: &Value) -> anyhow::Result<Value> {
         let command = self.command(&[arguments, &["-f", "-"]].concat());
-        decode(&exec::run(command, body.to_string().as_bytes(), CALL_TIMEOUT)?)
+        decode(&exec::run(command, body.to_string().as_bytes(), COMMAND_TIMEOUT)?)
     }
 
     /// Runs `create` or `replace`, and returns the stored object.
@@ -140,6 +135,17 @@ impl Kubectl {
                 ),
             }
         }
+    }
+
+    /// Waits until `find` returns no object. `condition` describes one that remains.
+    pub(super) fn wait_until_none(
+        &self,
+        timeout: Duration,
+        condition: &'static str,
+        find: impl Fn() -> anyhow::Result<Option<Value>>,
+    ) -> anyhow::Result<()> {
+        let pending = |object: Value| ControlFlow::Continue(Pending(reference(&object), condition));
+        self.wait(timeout, || Ok(find()?.map_or(ControlFlow::Break(()), pending)))
     }
 
     /// Returns the warning events of an object, each after a line break.

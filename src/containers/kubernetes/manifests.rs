@@ -7,16 +7,16 @@ use std::path::{Path, PathBuf};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_files::atomic_file::{self, FileError};
+use kraft_bridge_files::private;
 use serde_json::{Value, json};
 
-use super::object::{manifest, mentions_zookeeper, pod_spec, reference, selects, text};
+use super::object::{manifest, mentions_zookeeper, pod_spec, reference, selects};
 use super::template::FILES_VOLUME;
 use super::{ROLES, StatefulSet};
-use crate::containers::json::{entries, items};
+use crate::containers::json::{entries, items, text};
 use crate::containers::{Cluster, yaml};
 
 pub(super) const ZOOKEEPER_PORT: u16 = 2181;
-const PRIVATE_MODE: u32 = 0o600;
 const PUBLIC_MODE: u32 = 0o644;
 const SECRETS_FILE: &str = "secrets.yaml";
 
@@ -27,7 +27,7 @@ impl StatefulSet {
         write(
             &directory.join("kafka.yaml"),
             self.service.iter().chain([&self.original]),
-            PRIVATE_MODE,
+            private::FILE_MODE,
         )?;
         Ok(directory)
     }
@@ -67,7 +67,7 @@ impl StatefulSet {
             &directory.join(".gitignore"),
             format!("{SECRETS_FILE}\n").as_bytes(),
         )?;
-        write(&private, data.iter().chain(private_sets), PRIVATE_MODE)?;
+        write(&private, data.iter().chain(private_sets), private::FILE_MODE)?;
         Ok((vec![public], vec![private]))
     }
 }

@@ -41,9 +41,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use self::kubectl::Kubectl;
-use self::object::{name, named, pod_spec, text};
+use self::object::{name, named, pod_spec};
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup, bundle};
-use crate::containers::json::items;
+use crate::containers::json::{items, text};
 
 const CLUSTER_LABEL: &str = "kraft-bridge/cluster";
 const ROLE_LABEL: &str = "kraft-bridge/role";
@@ -86,6 +86,11 @@ impl StatefulSet {
     /// Returns the labels of a new object. The brokers' Services and selectors do not match them.
     fn labels(&self, role: &str) -> Value {
         json!({CLUSTER_LABEL: name(&self.original), ROLE_LABEL: role})
+    }
+
+    fn secret(&self, name: &str, role: &str, data: &Value) -> Value {
+        let metadata = json!({"name": name, "labels": self.labels(role)});
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data})
     }
 
     fn original_container(&self) -> &Value {
@@ -170,12 +175,8 @@ impl Platform for StatefulSet {
     }
 
     fn write_backup(&self, content: &[u8]) -> anyhow::Result<()> {
-        let secret = json!({
-            "apiVersion": "v1",
-            "kind": "Secret",
-            "metadata": {"name": self.backup_name(), "labels": self.labels("backup")},
-            "data": {backup::FILE: BASE64_STANDARD.encode(content)},
-        });
+        let data = json!({backup::FILE: BASE64_STANDARD.encode(content)});
+        let secret = self.secret(&self.backup_name(), "backup", &data);
         self.kubectl.put(&secret).map(drop)
     }
 

@@ -1,13 +1,8 @@
 //! Accessors for Kubernetes objects. The objects stay JSON, so that fields of any release are preserved.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use crate::containers::json::{entries, items};
-
-/// Returns a string; it is empty if the field is absent.
-pub(super) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
+use crate::containers::json::{entries, items, remove, text};
 
 pub(super) fn name(object: &Value) -> &str {
     text(&object["metadata"]["name"])
@@ -38,21 +33,8 @@ pub(super) fn is_observed(set: &Value) -> bool {
     set["status"]["observedGeneration"] == set["metadata"]["generation"]
 }
 
-pub(super) fn push(list: &mut Value, item: Value) {
-    match list.as_array_mut() {
-        Some(list) => list.push(item),
-        None => *list = json!([item]),
-    }
-}
-
 pub(super) fn retain(list: &mut Value, keep: impl Fn(&Value) -> bool) {
     *list = items(list).filter(|item| keep(item)).cloned().collect();
-}
-
-pub(super) fn remove(map: &mut Value, keys: &[&str]) {
-    if let Some(map) = map.as_object_mut() {
-        map.retain(|key, _| !keys.contains(&key.as_str()));
-    }
 }
 
 /// Returns a copy of a map with only these `keys`.

@@ -5,8 +5,7 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use serde_json::{Value, json};
 
 use super::StatefulSet;
-use super::object::text;
-use crate::containers::json::items;
+use crate::containers::json::{items, text};
 use crate::containers::yaml;
 
 const ROLE: &str = include_str!("../../../packaging/kubernetes/role.yaml");

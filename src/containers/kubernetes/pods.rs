@@ -8,11 +8,11 @@ use kraft_bridge_network::clock::Clock;
 use serde_json::Value;
 
 use super::kubectl::Pending;
-use super::object::{is_observed, is_terminating, name, named, reference, text};
-use super::state::State;
+use super::object::{is_observed, is_terminating, name, named, reference};
+use super::state::{Assignment, State};
 use super::{Role, StatefulSet};
 use crate::containers::Cluster;
-use crate::containers::json::items;
+use crate::containers::json::{items, text};
 
 const SIGNAL_INTERVAL: Duration = Duration::from_secs(15);
 /// The reasons of a waiting container that show a failed attempt.
@@ -37,6 +37,11 @@ impl Snapshot {
 
     pub(super) fn pod(&self, wanted: &str) -> Option<&Value> {
         self.pods.iter().find(|pod| name(pod) == wanted)
+    }
+
+    /// Returns the assignment that the template has for a pod.
+    pub(super) fn assignment(&self, pod: &str) -> anyhow::Result<Option<Assignment>> {
+        Ok(self.state()?.and_then(|mut state| state.pods.remove(pod)))
     }
 
     pub(super) fn state(&self) -> anyhow::Result<Option<State>> {
@@ -153,11 +158,8 @@ impl StatefulSet {
 }
 
 pub(super) fn is_running(pod: &Value, container: &str) -> bool {
-    !is_terminating(pod) && container_state(pod, container)["running"].is_object()
-}
-
-fn container_state<'a>(pod: &'a Value, container: &str) -> &'a Value {
-    &named(&pod["status"]["containerStatuses"], container)["state"]
+    !is_terminating(pod)
+        && named(&pod["status"]["containerStatuses"], container)["state"]["running"].is_object()
 }
 
 /// Returns the status of `container`, or of an init container, if it has failed. An eviction or a reboot is no failure.

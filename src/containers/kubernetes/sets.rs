@@ -4,12 +4,12 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding};
 use serde_json::{Value, json};
 
-use super::object::{manifest, pick, pod_spec, push, reference, retain, text};
+use super::object::{manifest, pick, pod_spec, reference, retain};
 use super::state::{ANNOTATION, State};
 use super::template::Base;
 use super::{Role, StatefulSet};
 use crate::containers::CONTROLLER_VOLUME;
-use crate::containers::json::items;
+use crate::containers::json::{items, push, text};
 
 pub(super) const RETENTION: &str = "persistentVolumeClaimRetentionPolicy";
 pub(super) const CONTROLLER_CLAIM: &str = "kraft-metadata";

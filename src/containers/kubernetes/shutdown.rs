@@ -3,12 +3,12 @@
 use serde_json::Value;
 
 use super::StatefulSet;
-use super::kubectl::CALL_TIMEOUT;
-use super::object::{name, named, text};
+use super::object::{name, named};
 use super::state::Assignment;
-use crate::containers::json::items;
+use crate::containers::Cluster;
+use crate::containers::exec::COMMAND_TIMEOUT;
+use crate::containers::json::{items, text};
 use crate::containers::workload::FIND_KAFKA;
-use crate::containers::{Cluster, exec};
 
 /// The shortest grace period. With 0, the API server would not wait for the containers.
 const IDLE_GRACE_SECONDS: u64 = 1;
@@ -19,7 +19,7 @@ impl StatefulSet {
         let grace = match Assignment::of(pod)? {
             Some(own) if own.is_held => IDLE_GRACE_SECONDS,
             // The wait ends first, so the step fails before the broker is killed.
-            _ => cluster.timeout.saturating_add(CALL_TIMEOUT).as_secs(),
+            _ => cluster.timeout.saturating_add(COMMAND_TIMEOUT).as_secs(),
         };
         self.kubectl.delete_pod(pod, grace)
     }
@@ -35,11 +35,8 @@ impl StatefulSet {
             "grep -q {uid} /proc/self/mountinfo || exit; {}",
             signal_script(pod, container)?
         );
-        let signal = self
-            .kubectl
-            .exec(name(pod), container, &[])
-            .command(["sh", "-c", &script]);
-        match exec::run(signal, &[], CALL_TIMEOUT) {
+        let exec = self.kubectl.exec(name(pod), container, &[]);
+        match exec.run(&["sh", "-c", &script]) {
             Ok(_) => {}
             // The kubelet does not shorten a grace period, and reports no status until the last container has exited.
             Err(error) if has_only_sidecars_left(pod, container, &events, &error.to_string()) => {

@@ -13,7 +13,8 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::StatefulSet;
-use super::object::{name, text};
+use super::object::name;
+use crate::containers::json::text;
 use crate::containers::workload::CONFIG;
 use crate::containers::{CONTROLLER_VOLUME, Cluster, User, Workload};
 
@@ -145,12 +146,7 @@ impl StatefulSet {
             files,
             variables: workload.environment.keys().cloned().collect(),
         };
-        let secret = json!({
-            "apiVersion": "v1",
-            "kind": "Secret",
-            "metadata": {"name": assignment.secret, "labels": self.labels("files")},
-            "data": data,
-        });
+        let secret = self.secret(&assignment.secret, "files", &data);
         Ok((assignment, secret))
     }
 }

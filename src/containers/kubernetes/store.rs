@@ -1,6 +1,5 @@
 //! Reads and writes the state of the sets.
 
-use std::ops::ControlFlow::{Break, Continue};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::ensure;
@@ -8,13 +7,12 @@ use kraft_bridge_plan::{Program, Stage};
 use kraft_bridge_protocol::NodeId;
 use serde_json::Value;
 
-use super::kubectl::Pending;
-use super::object::{is_terminating, manifest, name, pod_spec, reference, text};
+use super::object::{is_terminating, manifest, name, pod_spec, reference};
 use super::pods::Snapshot;
 use super::sets::{RETENTION, with_immutable_fields};
 use super::state::{Assignment, State};
 use super::{Role, StatefulSet};
-use crate::containers::json::items;
+use crate::containers::json::{items, text};
 use crate::containers::{Cluster, Workload};
 
 /// Orders the updates of concurrent tasks.
@@ -62,11 +60,7 @@ impl StatefulSet {
         self.require_set(role, snapshot)?;
         let mut state = snapshot.state()?.unwrap_or_default();
         // An earlier plan may have written the original template.
-        if snapshot
-            .set
-            .as_ref()
-            .is_some_and(|set| pod_spec(set) == pod_spec(&self.original))
-        {
+        if self.has_original_template(snapshot) {
             state.pods.values_mut().for_each(|pod| pod.is_original = true);
         }
         // If the template was overwritten, the pods still have their assignments.
@@ -91,8 +85,7 @@ impl StatefulSet {
     /// Returns the pods that an eviction would return to the original template. Any other template is a blocker.
     pub(super) fn overwritten_pods(&self, brokers: &Snapshot) -> anyhow::Result<Vec<String>> {
         let mut pods = Vec::new();
-        if brokers.state()?.is_none() && brokers.set.as_ref().map(pod_spec) == Some(pod_spec(&self.original))
-        {
+        if brokers.state()?.is_none() && self.has_original_template(brokers) {
             for pod in &brokers.pods {
                 if Assignment::of(pod)?.is_some_and(|own| own.is_held || !own.is_original) {
                     pods.push(name(pod).to_owned());
@@ -100,6 +93,10 @@ impl StatefulSet {
             }
         }
         Ok(pods)
+    }
+
+    fn has_original_template(&self, snapshot: &Snapshot) -> bool {
+        snapshot.set.as_ref().map(pod_spec) == Some(pod_spec(&self.original))
     }
 
     /// Fails if the brokers' set is gone, unless its pods remain, as after an interruption of [`Self::write_set`].
@@ -143,12 +140,9 @@ impl StatefulSet {
                 self.release_claims(cluster, live)?;
                 self.kubectl.delete(&[&reference(live), "--cascade=orphan"])?;
             }
-            self.kubectl.wait(cluster.timeout, || {
-                let remaining = self.kubectl.get(&reference(live))?;
-                Ok(remaining.map_or(Break(()), |set| {
-                    Continue(Pending(reference(&set), "still exists"))
-                }))
-            })?;
+            let find = || self.kubectl.get(&reference(live));
+            self.kubectl
+                .wait_until_none(cluster.timeout, "still exists", find)?;
         }
         self.kubectl.write(&["create", "--save-config"], set)
     }
@@ -160,24 +154,13 @@ impl StatefulSet {
             retaining["spec"][RETENTION]["whenDeleted"] = "Retain".into();
             self.kubectl.write(&["replace"], &retaining)?;
         }
-        let is_owned = |claim: &&Value| {
+        let is_owned = |claim: &Value| {
             items(&claim["metadata"]["ownerReferences"]).any(|owner| owner["uid"] == set["metadata"]["uid"])
         };
-        self.kubectl.wait(cluster.timeout, || {
-            Ok(
-                match self
-                    .kubectl
-                    .list(&["persistentvolumeclaims"])?
-                    .iter()
-                    .find(is_owned)
-                {
-                    Some(claim) => Continue(Pending(
-                        reference(claim),
-                        "still has the set in its ownerReferences",
-                    )),
-                    None => Break(()),
-                },
-            )
+        let condition = "still has the set in its ownerReferences";
+        self.kubectl.wait_until_none(cluster.timeout, condition, || {
+            let claims = self.kubectl.list(&["persistentvolumeclaims"])?;
+            Ok(claims.into_iter().find(is_owned))
         })
     }
 

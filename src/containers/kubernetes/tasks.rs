@@ -8,13 +8,13 @@ use kraft_bridge_protocol::NodeId;
 use serde_json::{Value, json};
 
 use super::kubectl::Pending;
-use super::object::{name, named, reference, text};
+use super::object::{name, named, reference};
 use super::pods::{failed_container, is_running};
 use super::sets::CONTROLLER_CLAIM;
 use super::state::{Assignment, ENVIRONMENT, controller_bundle};
 use super::{Role, StatefulSet};
-use crate::containers::json::items;
-use crate::containers::{Cluster, Exec, TaskContainer, bundle};
+use crate::containers::json::{items, text};
+use crate::containers::{Cluster, Exec, TaskContainer};
 
 pub(super) const BUNDLE_NAME: &str = "kraft-bridge-bundle";
 
@@ -67,11 +67,7 @@ impl StatefulSet {
 
     /// Ensures that a dedicated controller has a pod. A new one is held.
     pub(super) fn create_controller(&self, cluster: &Cluster<'_>, pod: &str) -> anyhow::Result<()> {
-        if !self
-            .snapshot(Role::Controller)?
-            .state()?
-            .is_some_and(|state| state.pods.contains_key(pod))
-        {
+        if self.snapshot(Role::Controller)?.assignment(pod)?.is_none() {
             self.update(cluster, Role::Controller, |_| Ok(()))?;
         }
         Ok(())
@@ -106,16 +102,16 @@ impl StatefulSet {
             return Ok(None);
         };
         let exec = self.task_exec(name(pod), &active, scratch);
-        let directory = match role {
+        let bundle = match role {
             Role::Broker => Path::new(scratch).join(BUNDLE_NAME),
             Role::Controller => controller_bundle(),
         };
-        bundle::install(&exec, &directory)?;
-        Ok(Some(TaskContainer {
+        let task = TaskContainer {
             exec,
-            bundle: directory,
+            bundle,
             removal: None,
-        }))
+        };
+        task.with_bundle().map(Some)
     }
 
     /// Returns the prefix that runs a command with the node's variables, which config providers may read.

@@ -3,15 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use itertools::Itertools;
-use kraft_bridge_protocol::text::shell_quoted;
 use serde_json::{Value, json};
 
 use super::StatefulSet;
-use super::object::{mentions_zookeeper, named, pick, pod_spec, push, remove, retain, text};
+use super::object::{mentions_zookeeper, named, pick, pod_spec, retain};
 use super::state::{Assignment, EMPTY_KEY, ENVIRONMENT, State};
-use crate::containers::json::{entries, items};
-use crate::containers::workload::{CONFIG, HOLD};
+use crate::containers::json::{entries, items, push, remove, text};
+use crate::containers::workload::{CONFIG, HOLD, command_line};
 
 pub(super) const FILES_VOLUME: &str = "kraft-bridge-files";
 const TMP_VOLUME: &str = "kraft-bridge-tmp";
@@ -183,7 +181,7 @@ impl Base {
     /// Adds the groups that the old image's `/etc/group` gave to the user.
     fn add_groups(&mut self, state: &State) {
         for Assignment { user, .. } in state.pods.values() {
-            for &group in user.groups.iter().filter(|&&group| group != user.gid) {
+            for group in user.supplementary_groups() {
                 let context = &self.spec["securityContext"];
                 if !items(&context["supplementalGroups"])
                     .chain([&context["fsGroup"]])
@@ -222,7 +220,7 @@ fn selector(state: &State, image: &str) -> String {
         .iter()
         .filter(|(_, pod)| pod.image == image && !pod.is_held)
     {
-        let command = assignment.command.iter().map(|word| shell_quoted(word)).join(" ");
+        let command = command_line(&assignment.command);
         programs
             .entry(format!(". {ENVIRONMENT}\nexec {command}"))
             .or_default()

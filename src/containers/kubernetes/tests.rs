@@ -4,7 +4,7 @@ use std::process::Command;
 
 use kraft_bridge_diagnostics::Code;
 
-use super::object::{mentions_zookeeper, text};
+use super::object::mentions_zookeeper;
 use super::state::{Assignment, ENVIRONMENT, State};
 use super::*;
 use crate::containers::workload::CONFIG;

@@ -7,8 +7,8 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use serde_json::Value;
 
 use super::{at, unsupported};
+use crate::containers::compose::definition;
 use crate::containers::compose::engine::Container;
-use crate::containers::compose::{definition, secrets};
 use crate::containers::json::{entries, items, strings};
 
 /// Reports how a container differs from the resolved files, without the values of variables.
@@ -43,7 +43,7 @@ pub(super) fn differences(container: &Container, resolved: &Value) -> Vec<Findin
             }
         }
     }
-    if secrets::mounted_directory(container).is_none() {
+    if !container.is_managed() {
         for (key, value) in
             entries(&service["environment"]).filter_map(|(key, value)| Some((key, text(value)?)))
         {

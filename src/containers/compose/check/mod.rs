@@ -95,15 +95,10 @@ fn try_edit(
         }
     }
     for service in broker_services(cluster) {
-        files
-            .defining(service)
-            .for_each(|document| definition::hold(&mut document["services"][service]));
+        files.parts_mut(service).for_each(definition::hold);
     }
     let ensemble = zookeeper::ensemble(project, cluster, &files)?;
-    files
-        .documents
-        .iter_mut()
-        .for_each(|document| definition::remove_services(document, &ensemble));
+    files.remove_services(&ensemble);
     if let Err(error) = files.render() {
         let problem = format!("cannot edit the brokers and remove ZooKeeper: {error:#}");
         findings.push(Code::ComposeUnsupported.at(format!("project {}", project.name), problem));

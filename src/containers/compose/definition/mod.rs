@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::engine::Mount;
 use super::{BUNDLE_MOUNT, CONFIG_MOUNT, PRIVATE_DIRECTORY};
-use crate::containers::json::{entries, items};
+use crate::containers::json::{entries, items, push, remove};
 use crate::containers::workload::HOLD;
 use crate::containers::{CONTROLLER_VOLUME, User};
 
@@ -61,9 +61,9 @@ pub(super) struct Launch<'a> {
 /// Makes a service start its program directly.
 pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
     let service = &mut document["services"][name];
-    copy_keys(service, &Value::Null, &REMOVED_KEYS);
+    remove(service, &REMOVED_KEYS);
     service["image"] = json!(launch.image);
-    service["user"] = json!(format!("{}:{}", launch.user.uid, launch.user.gid));
+    service["user"] = json!(launch.user.owner());
     service["entrypoint"] = launch.command.iter().map(|word| escape(word)).collect();
     // The default of 10 s is too short for a clean shutdown. A much longer one would delay a restart of the engine,
     // which stops the controllers while the brokers wait for them.
@@ -80,15 +80,13 @@ pub(super) fn manage(document: &mut Value, name: &str, launch: &Launch<'_>) {
         let (source, target) = (format!("./{}", source.display()), target.to_string_lossy());
         // The short syntax would create a missing source as an empty directory.
         push(
-            service,
-            "volumes",
+            &mut service["volumes"],
             json!({"type": "bind", "source": escape(&source), "target": escape(&target), "read_only": true}),
         );
     }
     if launch.needs_bundle {
         push(
-            service,
-            "volumes",
+            &mut service["volumes"],
             json!(format!("{BUNDLE_VOLUME}:{BUNDLE_MOUNT}:ro")),
         );
     }
@@ -113,7 +111,7 @@ pub(super) fn release(service: &mut Value, own: &Value, image: &str) {
     remove_private_mounts(service);
     service["image"] = json!(image);
     if image.starts_with("sha256:") {
-        copy_keys(service, &Value::Null, &["build", "pull_policy"]);
+        remove(service, &["build", "pull_policy"]);
     }
 }
 
@@ -125,7 +123,7 @@ pub(super) fn pin_volume(document: &mut Value, name: &str, mount: &Mount) {
     retain(service, "volumes", |entry| {
         Path::new(target(entry)) != mount.destination
     });
-    push(service, "volumes", json!(format!("{key}:{}", escape(&path))));
+    push(&mut service["volumes"], json!(format!("{key}:{}", escape(&path))));
     document["volumes"][key] = json!({"external": true, "name": mount.name});
 }
 
@@ -142,8 +140,7 @@ pub(super) fn add_controller(document: &mut Value, name: &str, broker: &str, log
         !holds_data(Path::new(target(entry)), log_dirs)
     });
     push(
-        &mut service,
-        "volumes",
+        &mut service["volumes"],
         json!(format!("{}:{CONTROLLER_VOLUME}", controller_volume(name))),
     );
     document["volumes"][controller_volume(name)] = json!({});
@@ -159,7 +156,7 @@ pub(super) fn depend_on(document: &mut Value, broker: &str, controllers: &[&str]
             if service["depends_on"].is_object() {
                 service["depends_on"][controller] = json!({"condition": "service_started"});
             } else {
-                push(service, "depends_on", json!(controller));
+                push(&mut service["depends_on"], json!(controller));
             }
         }
     }
@@ -179,7 +176,7 @@ pub(super) fn controller_volume(service: &str) -> String {
 /// Removes services, and the dependencies on them. Their volumes stay declared.
 pub(super) fn remove_services(document: &mut Value, names: &[&str]) {
     if let Some(services) = document.get_mut("services") {
-        copy_keys(services, &Value::Null, names);
+        remove(services, names);
     }
     services(document).for_each(|(_, service)| detach(service, names));
 }
@@ -259,12 +256,14 @@ pub(super) fn retain(parent: &mut Value, key: &str, keep: impl Fn(&Value) -> boo
         _ => false,
     };
     if is_emptied {
-        copy_keys(parent, &Value::Null, &[key]);
+        remove(parent, &[key]);
     }
 }
 
-pub(super) fn push(service: &mut Value, key: &str, item: Value) {
-    service[key] = items(&service[key]).cloned().chain([item]).collect();
+/// Returns the names in the engine of the volumes that are declared with one.
+pub(super) fn volume_names(documents: &[Value]) -> impl Iterator<Item = &str> {
+    let volumes = documents.iter().flat_map(|it| entries(&it["volumes"]));
+    volumes.filter_map(|(_, volume)| volume["name"].as_str())
 }
 
 fn remove_private_mounts(service: &mut Value) {

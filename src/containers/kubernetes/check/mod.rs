@@ -11,13 +11,13 @@ use serde_json::{Value, json};
 use super::finish::REVISION_LABEL;
 use super::manifests::{ZOOKEEPER_PORT, runs_zookeeper};
 use super::network_policy::Connection;
-use super::object::{is_terminating, name, pod_spec, reference, text};
+use super::object::{is_terminating, name, pod_spec, reference};
 use super::pods::Snapshot;
 use super::sets::with_immutable_fields;
 use super::state::State;
 use super::{CLUSTER_LABEL, Role, StatefulSet};
 use crate::containers::Cluster;
-use crate::containers::json::{entries, items};
+use crate::containers::json::{entries, items, text};
 
 /// The labels and annotations with which Argo CD, Flux, Fleet and Config Sync mark their objects.
 const GITOPS_MARKS: [&str; 6] = [
