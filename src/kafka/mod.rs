@@ -4,6 +4,8 @@ pub(crate) mod classes;
 pub(crate) mod command_line;
 
 use std::collections::BTreeMap;
+use std::env;
+use std::path::PathBuf;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION};
@@ -35,6 +37,12 @@ pub(crate) fn encode(settings: &Settings) -> String {
         format!("{key}={}\n", escape(value))
     };
     settings.iter().map(line).collect()
+}
+
+/// Returns the Java launcher that Kafka's scripts use.
+pub(crate) fn java() -> PathBuf {
+    let home = env::var_os("JAVA_HOME").filter(|home| !home.is_empty());
+    home.map_or_else(|| "java".into(), |home| PathBuf::from(home).join("bin/java"))
 }
 
 /// Returns `4.4.0` for `kafka_2.13-4.4.0.jar`.

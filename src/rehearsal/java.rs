@@ -11,6 +11,7 @@ use kraft_bridge_metadata::version::release_line;
 
 use super::inspector;
 use super::process::Process;
+use super::scratch::Scratch;
 use crate::kafka::jar_version;
 
 /// Options for fast startup and low memory use. Without perf data, the JVM writes nothing to `/tmp`.
@@ -88,14 +89,14 @@ impl Installation {
         Ok(Installation { version, libs, java })
     }
 
-    /// Writes the JVM's own files to `work`. `options` precede the options that isolate the JVM, which therefore win.
+    /// Writes the JVM's own files to `scratch`. `options` precede the options that isolate the JVM, which therefore win.
     ///
     /// # Errors
     ///
     /// Fails if a file cannot be written.
     pub(super) fn launcher(
         &self,
-        work: &Path,
+        scratch: &Scratch,
         hosts: &str,
         options: Vec<String>,
     ) -> anyhow::Result<Launcher> {
@@ -112,22 +113,18 @@ impl Installation {
             ("-Dlog4j.configuration=file:", "log4j.properties", LOG4J_1),
             ("-Dlog4j2.configurationFile=", "log4j2.properties", LOG4J_2),
         ] {
-            let file = work.join(name);
-            fs::write(&file, content).with_context(|| format!("cannot write {}", file.display()))?;
-            push(option, &file);
+            push(option, &scratch.write(name, content)?);
         }
-        push("-Djava.io.tmpdir=", work);
-        push("-XX:ErrorFile=", &work.join("crash-%p.log"));
+        push("-Djava.io.tmpdir=", &scratch.work());
+        push("-XX:ErrorFile=", &scratch.work().join("crash-%p.log"));
         // As in Kafka's scripts, CLASSPATH comes first.
         let mut class_path = env::var_os("CLASSPATH").unwrap_or_default();
         if !class_path.is_empty() {
             class_path.push(":");
         }
         class_path.push(self.libs.join("*"));
-        let jar = work.join("inspector.jar");
-        fs::write(&jar, inspector::JAR).with_context(|| format!("cannot write {}", jar.display()))?;
         class_path.push(":");
-        class_path.push(jar);
+        class_path.push(scratch.write("inspector.jar", inspector::JAR)?);
         arguments.extend(["-cp".into(), class_path]);
         Ok(Launcher {
             java: self.java.clone(),
@@ -149,8 +146,7 @@ impl Launcher {
 }
 
 fn find_java(required: u32) -> anyhow::Result<PathBuf> {
-    let home = env::var_os("JAVA_HOME").filter(|home| !home.is_empty());
-    let java = home.map_or_else(|| "java".into(), |home| Path::new(&home).join("bin/java"));
+    let java = crate::kafka::java();
     let (name, fix) = (
         java.display(),
         format!("set JAVA_HOME to Java {required} or later"),

@@ -70,7 +70,7 @@ pub(crate) fn rehearse(
     let nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
     sandbox.guard(&nodes, &captured.cluster, &options)?;
     write_nodes(plan, &scratch, &nodes, &captured)?;
-    let launcher = kafka.launcher(&scratch.work(), &sandbox.hosts_file(), options)?;
+    let launcher = kafka.launcher(&scratch, &sandbox.hosts_file(), options)?;
 
     let running = Cluster {
         plan,

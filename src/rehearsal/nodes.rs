@@ -7,7 +7,6 @@ use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_config::{KafkaConfig, Properties};
-use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::NodeId;
@@ -69,13 +68,7 @@ impl PlannedNode {
         let listeners = &self.config.listeners;
         let opened = listeners.listeners.iter().map(|listener| &listener.name);
         let names = opened.chain(listeners.controller_names.first()).unique();
-        let is_sasl = |name: &&String| {
-            matches!(
-                listeners.security.get(*name),
-                Some(SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl)
-            )
-        };
-        names.filter(is_sasl).cloned().collect()
+        names.filter(|name| listeners.uses_sasl(name)).cloned().collect()
     }
 
     /// Fails unless the node's key stores and trust stores are on this host.

@@ -56,6 +56,13 @@ impl Scratch {
         self.path.join("work")
     }
 
+    /// Writes a file in [`Scratch::work`], and returns its path.
+    pub(super) fn write(&self, name: impl AsRef<Path>, content: impl AsRef<[u8]>) -> anyhow::Result<PathBuf> {
+        let path = self.work().join(name);
+        fs::write(&path, content).with_context(|| format!("cannot write {}", path.display()))?;
+        Ok(path)
+    }
+
     /// Returns the path of a node's rewritten configuration file.
     pub(super) fn config(&self, node: NodeId) -> PathBuf {
         self.work().join(format!("{node}.properties"))

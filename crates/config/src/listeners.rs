@@ -69,6 +69,11 @@ impl Listeners {
         self.controller_names.iter().any(|controller| controller == name)
     }
 
+    /// Returns whether the listener `name` uses SASL.
+    pub fn uses_sasl(&self, name: &str) -> bool {
+        self.security.get(name).is_some_and(|it| uses_tls_and_sasl(*it).1)
+    }
+
     /// Returns the listeners that are in `controller.listener.names`.
     pub(crate) fn controller_listeners(&self) -> impl Iterator<Item = &Listener> + Clone {
         let listeners = self.listeners.iter();

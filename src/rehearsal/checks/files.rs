@@ -63,12 +63,8 @@ impl Cluster<'_> {
         } else {
             return Ok(file.to_owned());
         }
-        let copy = self
-            .scratch
-            .work()
-            .join(format!("final-{}.properties", node.id()));
-        fs::write(&copy, encode(&values)).with_context(|| format!("cannot write {}", copy.display()))?;
-        Ok(copy)
+        let name = format!("final-{}.properties", node.id());
+        self.scratch.write(name, encode(&values))
     }
 }
 

@@ -59,7 +59,7 @@ impl Cluster<'_> {
                 );
             }
         };
-        let is_sasl = is_sasl(config, listener);
+        let is_sasl = config.listeners.uses_sasl(listener);
         match self.handshake(node, listener, &client).await {
             Ok((Status::Passed, text)) if is_sasl && client.credentials.is_none() => (
                 Status::NotChecked,
@@ -172,7 +172,7 @@ pub(super) fn client_for(config: &KafkaConfig, listener: &str) -> Result<ClientC
     let credentials = credentials.filter(|credentials| {
         let mechanism = credentials.mechanism();
         let is_scram = matches!(mechanism, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512);
-        is_sasl(config, listener) && is_scram && enabled.contains(mechanism.name())
+        config.listeners.uses_sasl(listener) && is_scram && enabled.contains(mechanism.name())
     });
     let is_tls = matches!(
         config.listeners.security[listener],
@@ -194,13 +194,6 @@ fn node_client(config: &KafkaConfig, listener: &str) -> Option<Result<ClientConf
         .inter_broker_listener()
         .is_ok_and(|found| found.name == listener);
     is_inter_broker.then(|| config.broker_client().map(|(_, client)| client))
-}
-
-fn is_sasl(config: &KafkaConfig, listener: &str) -> bool {
-    matches!(
-        config.listeners.security[listener],
-        SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl
-    )
 }
 
 fn failed(error: anyhow::Error) -> Outcome {

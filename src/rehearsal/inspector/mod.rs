@@ -3,7 +3,6 @@
 //! The program's source is in this directory. It is embedded in compiled form, because an operator may have only a
 //! JRE. Run `make` in this directory after a change.
 
-use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -84,13 +83,13 @@ pub(super) async fn inspect(
     name: &str,
     inspections: &[Inspection],
 ) -> anyhow::Result<Vec<Inspected>> {
-    let [input, output] = ["in", "out"].map(|extension| scratch.work().join(name).with_extension(extension));
     let mut requests = Settings::new();
     for (index, inspection) in inspections.iter().enumerate() {
         let fields = inspection.fields().into_iter();
         requests.extend(fields.map(|(field, value)| (format!("{index}.{field}"), value)));
     }
-    fs::write(&input, encode(&requests)).with_context(|| format!("cannot write {}", input.display()))?;
+    let input = scratch.write(format!("{name}.in"), encode(&requests))?;
+    let output = input.with_extension("out");
     let command = launcher.command(MAIN_CLASS, &[&input, &output]);
     let process = Process::spawn(command, &scratch.log(name)).context("cannot start java")?;
     wait(process)

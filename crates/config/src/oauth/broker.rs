@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use super::listener::{has_built_in_jwt_validator, missing_expectations};
 use super::{Handler, JWKS_URL, LOGIN, OLD_SUBPACKAGE, PACKAGE, TOKEN_URL, VALIDATOR};
 use crate::keys::{SASL_ENABLED_MECHANISMS, SASL_MECHANISM_CONTROLLER_PROTOCOL};
-use crate::listeners::uses_tls_and_sasl;
 use crate::{KafkaConfig, Properties, SaslMechanism, listener_prefix};
 
 /// The OAUTHBEARER settings that can keep Kafka 4 from starting. Keys include their prefixes.
@@ -24,10 +23,7 @@ impl KafkaConfig {
     /// Inspects the listeners that accept OAUTHBEARER, and the connection to the controllers if it uses it.
     pub fn broker_oauth(&self) -> BrokerOAuth {
         let name = SaslMechanism::OAuthBearer.name();
-        let uses_sasl = |listener: &&String| {
-            let protocol = self.listeners.security.get(*listener);
-            protocol.is_some_and(|protocol| uses_tls_and_sasl(*protocol).1)
-        };
+        let uses_sasl = |listener: &&String| self.listeners.uses_sasl(listener);
         let mut found = BrokerOAuth::default();
         let names = self.listeners.listeners.iter().map(|listener| &listener.name);
         for listener in names.filter(uses_sasl) {
