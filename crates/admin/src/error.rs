@@ -5,10 +5,12 @@ use std::io;
 use kraft_bridge_config::{ClientConfig, SaslCredentials};
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::tls::TlsError;
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 
-/// An error reading from a live quorum.
+/// A failure to read or change a live quorum.
 #[derive(Debug, thiserror::Error)]
 pub enum QuorumError {
     /// A key store or trust store is invalid.
@@ -38,6 +40,15 @@ pub enum QuorumError {
     /// The client has no ticket or token. Holds the last failure of each server.
     #[error("cannot authenticate: {0}")]
     NoCredentials(String),
+    /// A request to the leader at this address failed.
+    #[error("{0}: {1}")]
+    Leader(Endpoint, #[source] ConnectionError),
+    /// The leader rejected a feature level with this message.
+    #[error("{0} rejected the upgrade: {1}")]
+    UpgradeRejected(Endpoint, String),
+    /// The leader rejected the unregistration of this broker.
+    #[error("{0} did not unregister broker {1}: {2}")]
+    UnregisterRejected(Endpoint, NodeId, ErrorCode),
     /// Any other error response, or no response.
     #[error(transparent)]
     Observer(ObserverError),

@@ -5,26 +5,10 @@ use std::collections::BTreeMap;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_metadata::image::METADATA_VERSION;
 use kraft_bridge_metadata::release::MetadataVersion;
-use kraft_bridge_network::ConnectionError;
-use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, FeatureUpdate, UpdateFeaturesRequest};
 
 use super::migration::{call, leader_endpoint};
 use super::{QuorumError, QuorumUri, describe_quorum};
-
-/// An error upgrading feature levels.
-#[derive(Debug, thiserror::Error)]
-pub enum UpgradeError {
-    /// The leader was not found.
-    #[error(transparent)]
-    Quorum(#[from] QuorumError),
-    /// The request to the leader failed.
-    #[error("{0}: {1}")]
-    Leader(Endpoint, #[source] ConnectionError),
-    /// The leader rejected a level with this message.
-    #[error("{0} rejected the upgrade: {1}")]
-    Rejected(Endpoint, String),
-}
 
 /// Raises `metadata.version` and the other features in one request. Levels that are already set stay unchanged.
 ///
@@ -36,7 +20,7 @@ pub fn upgrade_features(
     config: &ClientConfig,
     metadata_version: MetadataVersion,
     features: BTreeMap<&str, i16>,
-) -> Result<(), UpgradeError> {
+) -> Result<(), QuorumError> {
     let levels = [(METADATA_VERSION, metadata_version.0)]
         .into_iter()
         .chain(features);
@@ -51,13 +35,13 @@ pub fn upgrade_features(
     };
     let leader = leader_endpoint(&describe_quorum(uri, config)?, uri);
     let response =
-        call(&leader, config, &request)?.map_err(|error| UpgradeError::Leader(leader.clone(), error))?;
+        call(&leader, config, &request)?.map_err(|error| QuorumError::Leader(leader.clone(), error))?;
     let results = response.results.into_iter();
     let mut results = results
         .map(|result| (result.error_code, result.error_message))
         .chain([(response.error_code, response.error_message)]);
     match results.find(|(code, _)| *code != ErrorCode::None) {
-        Some((code, message)) => Err(UpgradeError::Rejected(
+        Some((code, message)) => Err(QuorumError::UpgradeRejected(
             leader,
             message.unwrap_or(code.to_string()),
         )),

@@ -1,27 +1,11 @@
 //! Removes the registrations of brokers, like `kafka-cluster.sh unregister`.
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_network::ConnectionError;
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, UnregisterBrokerRequest};
 
 use super::migration::{call, leader_endpoint};
 use super::{AclPrincipal, QuorumError, QuorumUri, describe_quorum};
-
-/// An error unregistering a broker.
-#[derive(Debug, thiserror::Error)]
-pub enum UnregisterError {
-    /// The leader was not found, or authorization failed.
-    #[error(transparent)]
-    Quorum(#[from] QuorumError),
-    /// The request to the leader failed.
-    #[error("{0}: {1}")]
-    Leader(Endpoint, #[source] ConnectionError),
-    /// The leader rejected the request for this broker.
-    #[error("{0} did not unregister broker {1}: {2}")]
-    Rejected(Endpoint, NodeId, ErrorCode),
-}
 
 /// Unregisters those of the `brokers` that are registered. Their replicas stay assigned to them.
 ///
@@ -32,26 +16,26 @@ pub fn unregister_brokers(
     uri: &QuorumUri,
     config: &ClientConfig,
     brokers: &[NodeId],
-) -> Result<(), UnregisterError> {
+) -> Result<(), QuorumError> {
     let leader = leader_endpoint(&describe_quorum(uri, config)?, uri);
     for &broker_id in brokers {
         let request = UnregisterBrokerRequest {
             broker_id,
             ..Default::default()
         };
-        let response = call(&leader, config, &request)?
-            .map_err(|error| UnregisterError::Leader(leader.clone(), error))?;
+        let response =
+            call(&leader, config, &request)?.map_err(|error| QuorumError::Leader(leader.clone(), error))?;
         match response.error_code {
             ErrorCode::None | ErrorCode::BrokerIdNotRegistered => {}
             ErrorCode::ClusterAuthorizationFailed => {
-                return Err(UnregisterError::Quorum(QuorumError::NotAuthorized {
+                return Err(QuorumError::NotAuthorized {
                     server: leader,
                     principal: AclPrincipal::new(config),
                     action: "unregister brokers",
                     operation: "Alter",
-                }));
+                });
             }
-            code => return Err(UnregisterError::Rejected(leader, broker_id, code)),
+            code => return Err(QuorumError::UnregisterRejected(leader, broker_id, code)),
         }
     }
     Ok(())
