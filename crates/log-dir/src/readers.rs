@@ -16,7 +16,7 @@ static POOL: LazyLock<Option<ThreadPool>> =
 ///
 /// # Errors
 ///
-/// The error of the first item, whichever thread fails first.
+/// The first error in the order of `items`.
 pub(super) fn read_all<I: IntoParallelIterator + Send, T: Send, E: Send>(
     items: I,
     read: impl Fn(I::Item) -> Result<T, E> + Send + Sync,

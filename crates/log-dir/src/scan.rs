@@ -240,7 +240,7 @@ impl LogDir {
     }
 
     /// Returns true if an `--apply` has begun to restore strays since the broker last stopped.
-    pub fn is_restoring(&self) -> bool {
+    pub(crate) fn is_restoring(&self) -> bool {
         let state = self.journal.as_ref();
         state.is_some_and(|state| state.journal.restored_after_epoch == Some(self.broker_epoch()))
     }
@@ -248,7 +248,7 @@ impl LogDir {
     /// Returns the high watermarks that the broker last checkpointed, by replica directory name.
     ///
     /// Only partitions that the controller had assigned to the broker have one; leftover directories do not.
-    pub fn checkpointed_high_watermarks(&self) -> BTreeMap<String, Offset> {
+    pub(crate) fn checkpointed_high_watermarks(&self) -> BTreeMap<String, Offset> {
         let text = String::from_utf8_lossy(self.high_watermarks.as_deref().unwrap_or_default());
         let entries = text.lines().filter_map(checkpoint_entry);
         entries

@@ -88,7 +88,7 @@ impl Segments {
     }
 
     /// Returns true if the last batch carries no leader epoch.
-    pub fn ends_in_old_format(&self) -> bool {
+    pub(crate) fn ends_in_old_format(&self) -> bool {
         self.last_format.is_some_and(|format| format < Format::V2)
     }
 

@@ -59,7 +59,7 @@ pub enum UndoStep {
         /// The original content.
         content: FileContent,
     },
-    /// Removes a file that `--apply` created, or a start that reached no controller.
+    /// Removes a file that was created by `--apply`, or by a start that reached no controller.
     Remove {
         /// Path of the file, relative to the log directory.
         file: String,

@@ -31,8 +31,7 @@ use std::path::Path;
 use std::time::Duration;
 
 pub(crate) use compression::unsupported_compression;
-pub(crate) use inspection::inspect_replicas;
-pub(super) use inspection::read_transactions;
+pub(crate) use inspection::{inspect_replicas, read_transactions};
 use kraft_bridge_config::ConfigError;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;

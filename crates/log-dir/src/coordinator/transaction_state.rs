@@ -62,7 +62,7 @@ impl TransactionState {
 
     /// Returns the state of each transactional id. One that was updated after `active_after` is active.
     pub(crate) fn transactions(self, active_after: Timestamp) -> BTreeMap<String, Transaction> {
-        let transaction = |TransactionalId { latest, used, .. }| Transaction {
+        let transaction = |TransactionalId { latest, used }| Transaction {
             producer_id: latest.producer_id,
             pending: pending(&latest).collect(),
             used,
