@@ -62,6 +62,23 @@ fn serve(config: &Path) -> Command {
     command
 }
 
+/// Lists the files below `dir` recursively, or none if it is not a directory.
+fn files_below(dir: &Path) -> Vec<PathBuf> {
+    if !dir.is_dir() {
+        return Vec::new();
+    }
+    let paths = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
+    paths
+        .flat_map(|path| {
+            if path.is_dir() {
+                files_below(&path)
+            } else {
+                vec![path]
+            }
+        })
+        .collect()
+}
+
 /// Returns a path in the target directory, after removing anything that exists there.
 ///
 /// Tests that can run at the same time must use different names.

@@ -36,6 +36,17 @@ pub fn libs(product: Product, version: &str) -> anyhow::Result<PathBuf> {
     install(&product.to_string(), version)
 }
 
+/// Returns the value of `--kafka-home` for a version.
+///
+/// # Errors
+///
+/// See [`libs`].
+pub fn kafka_home(version: &str) -> anyhow::Result<PathBuf> {
+    let mut home = libs(Product::Kafka, version)?;
+    home.pop();
+    Ok(home)
+}
+
 /// Returns the `java` binary of Java 8, which Kafka 2.1 and releases before 0.11 need, installing it if it is not cached.
 ///
 /// # Errors

@@ -56,7 +56,7 @@ pub use describe::{Description, describe};
 pub use dual_write::{DualWrite, Migrator};
 pub use fill::fill;
 pub use hooked::{HookedCluster, HookedOptions};
-pub use install::{Product, libs};
+pub use install::{Product, kafka_home, libs};
 pub use kdc::{Kdc, Keytab};
 pub use kraft::KraftCluster;
 pub use legacy::{LegacyCluster, Shutdown};

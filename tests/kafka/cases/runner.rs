@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::rpc::connection::Connection;
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
-use kraft_bridge_harness::{Process, Product, free_port, libs, wait_for};
+use kraft_bridge_harness::{Process, free_port, kafka_home, wait_for};
 use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, BrokerRegistrationRequest, ErrorCode, RegisteredListener, SupportedFeature,
 };
@@ -20,6 +20,7 @@ use tempfile::TempDir;
 use super::broker;
 use super::expect::{Actual, Case, Step};
 use super::zookeeper::Chroot;
+use crate::files_below;
 
 pub(crate) const CASES_DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/cases");
 const START_TIMEOUT: Duration = Duration::from_secs(120);
@@ -128,12 +129,11 @@ impl Fixture {
         if !text.contains("@KAFKA@") {
             return text;
         }
-        let libs = libs(Product::Kafka, KAFKA_NEWEST).unwrap();
-        text.replace("@KAFKA@", libs.parent().unwrap().to_str().unwrap())
+        text.replace("@KAFKA@", kafka_home(KAFKA_NEWEST).unwrap().to_str().unwrap())
     }
 
     fn program(&self) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+        let mut command = Command::new(crate::PROGRAM);
         command.current_dir(self.dir.path());
         command
     }
@@ -209,21 +209,4 @@ fn register_broker(port: u16, broker_id: NodeId, cluster_id: &str) {
 fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
     path.exists()
         .then(|| serde_json::from_slice(&fs::read(path).unwrap()).unwrap())
-}
-
-/// Lists the files below `dir` recursively, or none if it is not a directory.
-fn files_below(dir: &Path) -> Vec<PathBuf> {
-    if !dir.is_dir() {
-        return Vec::new();
-    }
-    let paths = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
-    paths
-        .flat_map(|path| {
-            if path.is_dir() {
-                files_below(&path)
-            } else {
-                vec![path]
-            }
-        })
-        .collect()
 }

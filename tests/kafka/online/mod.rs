@@ -185,7 +185,7 @@ fn assert_preflight_rejects_wrong_chroot(cluster: &mut DualWrite) {
 /// Runs `prepare-broker` as in step 4 of the runbook, checks that its exit code matches its blockers, and
 /// returns their codes.
 fn prepare_broker_blockers(cluster: &DualWrite, broker: &Broker) -> Vec<String> {
-    let output = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"))
+    let output = Command::new(crate::PROGRAM)
         .args([
             "prepare-broker",
             "--json",

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Stdio;
 
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
-use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, free_port, timed};
+use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, free_port, hooked, timed};
 
 use crate::{PROGRAM, fresh_dir};
 
@@ -47,6 +47,11 @@ impl Migration {
             assert!(!text.contains(secret), "the output contains {secret}");
         }
         (output.status.code(), text)
+    }
+
+    /// Writes an executable file to the cluster's directory.
+    pub(crate) fn write_script(&self, name: &str, text: &str) {
+        hooked::write_script(&self.cluster.dir.join(name), text).unwrap();
     }
 
     /// Writes the plan, with additional `options`.

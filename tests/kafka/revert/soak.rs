@@ -1,7 +1,6 @@
 //! The slow tests of reverts: `./test soak revert`.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{HookedOptions, Tools};
@@ -38,17 +37,17 @@ fn interrupted_revert_to_1_1_is_undone_and_repeated() {
     let scenario = Scenario::start("revert-1.1", options, "offline", &[3000]);
     let before = checks::describe(&scenario.migration.cluster, KAFKA_NEWEST);
 
-    let hook = scenario.migration.cluster.dir.join("failing-node-hook");
-    fs::write(&hook, FAILING_NODE_HOOK.replace("@PROGRAM@", PROGRAM)).unwrap();
-    fs::set_permissions(&hook, fs::Permissions::from_mode(0o755)).unwrap();
+    let migration = &scenario.migration;
+    migration.write_script(
+        "failing-node-hook",
+        &FAILING_NODE_HOOK.replace("@PROGRAM@", PROGRAM),
+    );
     scenario.run("--apply --yes --node-hook ./failing-node-hook", 1);
-    assert!(hook.with_extension("failed").exists());
-    scenario.migration.assert_running(&[1, 2, 3000], None);
+    assert!(migration.cluster.dir.join("failing-node-hook.failed").exists());
+    migration.assert_running(&[1, 2, 3000], None);
 
     scenario.run("--undo --yes", 0);
-    scenario
-        .migration
-        .assert_running(&[1, 2, 3000], Some("kafka-new"));
+    migration.assert_running(&[1, 2, 3000], Some("kafka-new"));
     scenario.assert_unchanged(&before, KAFKA_NEWEST);
 
     scenario.revert_and_migrate_again();

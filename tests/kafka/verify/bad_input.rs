@@ -166,7 +166,7 @@ fn verify_through(cluster: &DualWrite, proxy: &Proxy) -> Command {
         format!("{text}zookeeper.session.timeout.ms={milliseconds}\n"),
     )
     .unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    let mut command = Command::new(crate::PROGRAM);
     command
         .args(["verify", "--json", "--settle", "2s", "--from"])
         .arg(format!("zk://{}/kafka", proxy.address))

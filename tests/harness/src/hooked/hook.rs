@@ -230,7 +230,12 @@ fn run(command: &mut Command) -> anyhow::Result<String> {
     Ok(String::from_utf8(output.stdout)?)
 }
 
-fn write_script(path: &Path, text: &str) -> anyhow::Result<()> {
+/// Writes an executable file.
+///
+/// # Errors
+///
+/// Fails if the file cannot be written.
+pub fn write_script(path: &Path, text: &str) -> anyhow::Result<()> {
     fs::write(path, text).with_context(|| format!("{}", path.display()))?;
     Ok(fs::set_permissions(path, fs::Permissions::from_mode(0o755))?)
 }

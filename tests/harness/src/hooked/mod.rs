@@ -18,11 +18,11 @@ use std::process::Command;
 
 pub use clients::{Clients, has_quota_api};
 pub use config::BrokerConfig;
-pub use hook::Hook;
+pub use hook::{Hook, write_script};
 pub use traffic::Traffic;
 
 use crate::brokers::scram_jaas_entry;
-use crate::install::{Product, libs};
+use crate::install::{Product, kafka_home};
 use crate::process::free_port;
 use crate::properties::Properties;
 use crate::versions::KAFKA_NEWEST;
@@ -238,8 +238,7 @@ impl HookedCluster {
     ///
     /// Fails if that release cannot be installed.
     pub fn rehearse_arguments(&self) -> anyhow::Result<String> {
-        let mut home = libs(Product::Kafka, KAFKA_NEWEST)?;
-        home.pop();
+        let home = kafka_home(KAFKA_NEWEST)?;
         Ok(format!("rehearse plan --kafka-home {}", home.display()))
     }
 }

@@ -8,7 +8,7 @@ use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_harness::agents::Agents;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{Product, Tool, Tools, libs};
+use kraft_bridge_harness::{Tool, Tools, kafka_home};
 use serde::Deserialize;
 
 use super::libraries::{FAILING, Failing, WORKING, run, topics};
@@ -138,8 +138,7 @@ impl Broker {
         }
         self.assert_reports(&format!("{} --request-log {LOG}", agents.jolokia_url()), expected);
         // The arguments of JmxTool depend on its release.
-        let mut home = libs(Product::Kafka, self.migration.cluster.options.version).unwrap();
-        home.pop();
+        let home = kafka_home(self.migration.cluster.options.version).unwrap();
         self.assert_reports(
             &format!("{} --kafka-home {}", agents.jmx_url(), home.display()),
             expected,

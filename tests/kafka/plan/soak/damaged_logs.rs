@@ -135,13 +135,8 @@ fn verify(migration: &Migration, status: i32) -> Value {
 
 /// Returns the sorted files with an extension, at any depth below `path`.
 fn files(path: &Path, extension: &str) -> Vec<PathBuf> {
-    let entries = fs::read_dir(path).into_iter().flatten();
-    let mut found = Vec::from_iter(entries.flat_map(|entry| files(&entry.unwrap().path(), extension)));
-    found.extend(
-        path.extension()
-            .filter(|it| *it == extension)
-            .map(|_| path.to_owned()),
-    );
+    let mut found = crate::files_below(path);
+    found.retain(|file| file.extension().is_some_and(|it| it == extension));
     found.sort();
     found
 }

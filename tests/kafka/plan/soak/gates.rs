@@ -1,7 +1,6 @@
 //! Dry runs and confirmations on a cluster that has changed since the first checks.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use kraft_bridge_harness::HookedOptions;
@@ -43,9 +42,7 @@ fn assert_required(migration: &Migration, file: &str, commands: &[&str]) {
 #[ignore = "soak test"]
 fn offline_dry_runs_and_confirmations_cover_the_next_steps() {
     let migration = Migration::start("plan-gates-offline", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
-    let old_hook = migration.cluster.dir.join("old-hook");
-    fs::write(&old_hook, OLD_HOOK).unwrap();
-    fs::set_permissions(&old_hook, fs::Permissions::from_mode(0o755)).unwrap();
+    migration.write_script("old-hook", OLD_HOOK);
     migration.plan("offline", "");
 
     assert_prints(

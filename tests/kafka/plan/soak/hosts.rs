@@ -1,7 +1,6 @@
 //! The node tasks of an offline migration: the secrets that they receive, and the processes that they find.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -25,9 +24,7 @@ fn planned(name: &str, mut options: HookedOptions, script: &str) -> Migration {
     options.is_populated = false;
     let migration = Migration::start(name, options, &[1, 3000]);
     migration.plan("offline", "--dynamic-quorum");
-    let path = migration.cluster.dir.join("script");
-    fs::write(&path, format!("#!/bin/sh\ncd \"${{0%/*}}\"\n{script}\n")).unwrap();
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    migration.write_script("script", &format!("#!/bin/sh\ncd \"${{0%/*}}\"\n{script}\n"));
     migration
 }
 

@@ -1,7 +1,6 @@
 //! Changes to the plan, to ZooKeeper and to a disk while an offline `apply` is paused.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
 
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{HookedOptions, Znodes};
@@ -14,10 +13,7 @@ use crate::plan::migration::{APPLY, Migration};
 fn changes_during_a_pause_are_detected_before_a_broker_starts() {
     let migration = Migration::start("plan-interference", HookedOptions::new(KAFKA_3_9, 1), &[3000]);
     let cluster = &migration.cluster;
-    let script = |name: &str, text: &str| {
-        fs::write(cluster.dir.join(name), format!("#!/bin/sh\n{text}\n")).unwrap();
-        fs::set_permissions(cluster.dir.join(name), fs::Permissions::from_mode(0o755)).unwrap();
-    };
+    let script = |name: &str, text: &str| migration.write_script(name, &format!("#!/bin/sh\n{text}\n"));
     let assert_fails = |arguments: &str, status, expected: &str| {
         assert!(
             migration.run(arguments, status).contains(expected),

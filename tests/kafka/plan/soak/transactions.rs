@@ -1,6 +1,5 @@
 //! Transactions whose partition has no leader when they end. Kafka 4.3 and 4.4 skip their markers (KAFKA-20734).
 
-use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -71,9 +70,7 @@ fn exposed_transaction_blocks_both_methods() {
 fn committed_records_survive_a_late_broker() {
     let migration = start("plan-transactions", "2.8.2", &COORDINATOR.to_string());
     let (cluster, tools) = (&migration.cluster, Tools::new(WITNESS).unwrap());
-    let hook = cluster.dir.join("late-hook");
-    fs::write(&hook, LATE_HOOK).unwrap();
-    fs::set_permissions(&hook, fs::Permissions::from_mode(0o755)).unwrap();
+    migration.write_script("late-hook", LATE_HOOK);
     migration.plan("offline", "");
 
     let output = during_transaction(&migration, WITNESS, "ledger", || {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use kraft_bridge_harness::churn::{acknowledged, contradictions};
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::{
-    Churn, KraftCluster, Load, StoppedCluster, Tool, Tools, kcat, now, pause, replica_directories, witness,
+    Churn, KraftCluster, Load, StoppedCluster, Tool, Tools, kcat, now, pause, witness,
 };
 
 use crate::fencing::assert_no_spurious_fencing;
@@ -24,7 +24,6 @@ const FAULT_INTERVAL: Duration = Duration::from_secs(5);
 /// Migrates a cluster, applies load and faults, and checks that no acknowledged data is lost.
 pub(crate) fn run_soak(case: &Case, duration: Duration) {
     let stopped = stopped_cluster(case.from, case.shutdown);
-    drop(replica_directories(&stopped.brokers).unwrap());
     let mut cluster = migrate(case, &stopped);
     case.start_controllers(&mut cluster);
     cluster.start_brokers(&[1, 2, 3]).unwrap();

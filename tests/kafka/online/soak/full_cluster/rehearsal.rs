@@ -109,7 +109,7 @@ pub(crate) fn tree(cluster: &DualWrite) -> Tree {
 }
 
 fn run(arguments: &[&str], file: &Path) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    let mut command = Command::new(crate::PROGRAM);
     let output = command.args(arguments).arg(file).output().unwrap();
     assert!(
         output.status.success(),

@@ -188,7 +188,7 @@ fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
     // A blocker that is still present when ZooKeeper pauses would prevent the rollback from starting.
     wait_until(cluster, |json| json["blockers"] == json!([]));
     cluster.legacy.zookeeper.pause().unwrap();
-    let mut rollback = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    let mut rollback = Command::new(crate::PROGRAM);
     rollback.args(["rollback", "--apply", &quorum(cluster)]);
     let mut rollback = rollback.spawn().unwrap();
     wait_until(cluster, |json| json["state"] == "RollingBack");
@@ -206,7 +206,7 @@ fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
 
 /// Waits until the output of `rollback` satisfies `is_reached`.
 fn wait_until(cluster: &DualWrite, is_reached: impl Fn(&Value) -> bool) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kraft-bridge"));
+    let mut command = Command::new(crate::PROGRAM);
     command.args(["rollback", "--json", &quorum(cluster)]);
     let reached = wait_for(TIMEOUT, || {
         let output = command.output().unwrap();

@@ -11,10 +11,13 @@ use itertools::Itertools;
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::hooked::{BrokerConfig, Clients, write_jaas};
 use kraft_bridge_harness::versions::KAFKA_NEWEST;
-use kraft_bridge_harness::{Load, Product, Properties, Zookeeper, ZookeeperOptions, kafka, keystore, libs};
+use kraft_bridge_harness::{
+    Load, Product, Properties, Zookeeper, ZookeeperOptions, kafka, kafka_home, keystore,
+};
 
 use super::hosts::Hosts;
 use super::repository;
+use crate::plan::migration::assert_no_loss;
 use crate::{PROGRAM, fresh_dir};
 
 const BINARY: &str = "kraft-bridge";
@@ -38,8 +41,8 @@ impl Cluster {
     pub(super) fn start(name: &str, version: &str) -> Cluster {
         let dir = fresh_dir(name);
         let shared = [
-            kafka_home(version),
-            kafka_home(KAFKA_NEWEST),
+            kafka_home(version).unwrap(),
+            kafka_home(KAFKA_NEWEST).unwrap(),
             repository("tests/harness/java"),
         ];
         let names = BROKERS
@@ -136,7 +139,7 @@ impl Cluster {
         copy.args(["-a", BINARY, "plan"])
             .arg(self.hosts.file(name, "root"));
         assert!(copy.current_dir(&self.dir).status().unwrap().success());
-        let home = kafka_home(KAFKA_NEWEST);
+        let home = kafka_home(KAFKA_NEWEST).unwrap();
         let rehearse = format!("./{BINARY} rehearse plan --kafka-home {}", home.display());
         println!("{}", self.hosts.run(name, &rehearse));
     }
@@ -177,27 +180,12 @@ impl Cluster {
 
     /// Asserts that every host runs the newest Apache Kafka, that the cluster is unchanged for its clients, and that
     /// no acknowledged record is lost.
-    pub(super) fn assert_migrated(&self, mut load: Load) {
+    pub(super) fn assert_migrated(&self, load: Load) {
         self.assert_units("kafka-new", Some("kafka-new"));
-        load.wait_for_acknowledgement().unwrap();
-        let result = load.finish().unwrap();
-        result.assert_no_loss();
-        println!(
-            "{} records were acknowledged; the longest gap was {:?}",
-            result.acknowledged.len(),
-            result.longest_pause
-        );
+        assert_no_loss(load);
         self.clients.check_unchanged().unwrap();
         self.clients.check_upgraded().unwrap();
     }
-}
-
-fn kafka_home(version: &str) -> PathBuf {
-    libs(Product::Kafka, version)
-        .unwrap()
-        .parent()
-        .unwrap()
-        .to_owned()
 }
 
 /// Starts a server that the hosts can reach, with SASL, and writes the clients' `jaas.conf`.

@@ -2,9 +2,10 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
+use kraft_bridge_harness::hooked::write_script;
 use serde_json::{Value, json};
 
 use super::hosts::Hosts;
@@ -25,7 +26,7 @@ impl Fixture {
         let dir = fresh_dir(name);
         let hosts = Hosts::boot(&dir.join("hosts"), &["a", "b"], &[]);
         fs::write(dir.join("secret"), SECRET).unwrap();
-        write_script(&dir.join("binary"), "#!/bin/sh\n[ $1 = run-task ] && exec cat\n");
+        write_script(&dir.join("binary"), "#!/bin/sh\n[ $1 = run-task ] && exec cat\n").unwrap();
         hosts.install_unit("a", "kafka", "tail -f /etc/kafka/server.properties");
         let files = "/etc/kafka/controller.properties /etc/kafka/zookeeper-jaas.conf";
         hosts.install_unit("a", "kraft-bridge", &format!("tail -f {files}"));
@@ -89,11 +90,6 @@ impl Fixture {
         self.assert_copied("a", "controller.properties");
         self.assert_copied("a", "zookeeper-jaas.conf");
     }
-}
-
-fn write_script(path: &Path, text: &str) {
-    fs::write(path, text).unwrap();
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
 }
 
 #[test]
@@ -238,11 +234,12 @@ fn documented_hooks_work_over_ssh() {
         "#!/bin/sh\nexec /usr/bin/ssh -F {} \"$@\"\n",
         fixture.hosts.ssh_config().display()
     );
-    write_script(&fixture.dir.join("ssh"), &ssh);
+    write_script(&fixture.dir.join("ssh"), &ssh).unwrap();
     write_script(
         &fixture.hosts.file("a", "local/bin/sudo"),
         "#!/bin/sh\nexec \"$@\"\n",
-    );
+    )
+    .unwrap();
     let run = |script: &str, arguments: [&str; 2], program: &str| {
         let output = Command::new("bash")
             .args(["-c", script, "hook"])

@@ -11,6 +11,8 @@ use super::{
 };
 
 const PROJECT: &str = "--compose compose.yaml";
+const PLAN_ONLINE: &str =
+    "plan --compose compose.yaml --method online --accept controller-not-in-certificate --output plan";
 const UP: &str = "docker compose up --detach";
 const VOLUMES: &str = "docker volume ls --quiet";
 
@@ -68,11 +70,7 @@ fn tls_brokers_migrate_online_after_a_rollback() {
     );
     let (volumes, others) = (host.run(VOLUMES), other_containers(&host));
     let traffic = Traffic::start(&host, "first-attempt", &writers);
-    let accept = "--accept controller-not-in-certificate";
-    host.kraft_bridge(
-        &format!("plan {PROJECT} --method online {accept} --output plan"),
-        0,
-    );
+    host.kraft_bridge(PLAN_ONLINE, 0);
 
     // One broker then runs the new release in KRaft mode, and two run the old one.
     assert_contains(
@@ -184,11 +182,7 @@ fn outage_is_rolled_back_after_the_file_was_overwritten() {
 fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
     let host = Host::start("compose-dual-write", "cp-kafka");
     host.run("cp compose.yaml committed.yaml");
-    let accept = "--accept controller-not-in-certificate";
-    host.kraft_bridge(
-        &format!("plan {PROJECT} --method online {accept} --output plan"),
-        0,
-    );
+    host.kraft_bridge(PLAN_ONLINE, 0);
     host.kraft_bridge(&format!("{APPLY} --limit 3"), 1);
 
     host.run("cp committed.yaml compose.yaml");
