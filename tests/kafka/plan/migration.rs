@@ -27,11 +27,31 @@ impl Migration {
     }
 
     /// Runs kraft-bridge with an empty stdin and returns its stdout and stderr. It must exit with `status`, and
-    /// print no secret.
+    /// print no secret. A rollback that a stalled leader ends is resumed once, with the printed remedy.
     pub(crate) fn run(&self, arguments: &str, status: i32) -> String {
-        let (actual, text) = self.try_run(arguments);
+        let (mut actual, mut text) = self.try_run(arguments);
+        if (status, actual) == (0, Some(1))
+            && arguments.starts_with("rollback")
+            && let Some(id) = self.stalled_leader(&text)
+        {
+            println!("# The AlterPartition thread of broker {id} has died\n");
+            self.cluster.hook.stop(&[id]).unwrap();
+            (actual, text) = self.try_run(&format!("{arguments} --accept settings-not-checked"));
+        }
         assert_eq!(actual, Some(status), "kraft-bridge {arguments}");
         text
+    }
+
+    /// Returns a broker that the remedies in `output` name, if its log confirms that its AlterPartition thread has
+    /// died. That happens to Kafka 3.9.2 at times, after the kind of controller has changed.
+    fn stalled_leader(&self, output: &str) -> Option<i32> {
+        self.cluster.broker_ids().into_iter().find(|&id| {
+            let log = self.cluster.hook.output(id).unwrap();
+            let has_logged = |event| log.contains(&format!("alter-partition-channel-manager]: {event}"));
+            output.contains(&format!("if the log of broker {id} "))
+                && has_logged("Stopped")
+                && !has_logged("Shutting down")
+        })
     }
 
     /// Like [`Migration::run`], but also returns the exit status, which may be any.
