@@ -122,11 +122,13 @@ impl Process {
     ) -> anyhow::Result<()> {
         let deadline = now() + timeout;
         loop {
+            // In this order, the output of an exited process is complete.
+            let exited = self.child.try_wait()?;
             let output = self.output()?;
             if ready(&output)? {
                 return Ok(());
             }
-            if let Some(status) = self.child.try_wait()? {
+            if let Some(status) = exited {
                 bail!("{} exited with {status}:\n{}", self.name, tail(&output));
             }
             if now() > deadline {
