@@ -56,7 +56,7 @@ const CASES: &[(Series, Option<&str>)] = &[
 fn rules(method: &str, keeps_controllers: bool) -> String {
     let manifest = json!({
         "format": 1, "clusterId": "c", "method": method, "release": "4.4", "sourceRelease": "3.9",
-        "upgradesBrokers": false, "keepsControllers": keeps_controllers, "hasDynamicQuorum": false, "accepted": [],
+        "upgrade": "none", "keepsControllers": keeps_controllers, "hasDynamicQuorum": false, "accepted": [],
         "nodes": [
             {"id": 1, "host": "b1", "form": "properties", "broker": "b1:9092"},
             {"id": 3000, "host": "::1", "form": "properties", "controller": "[::1]:9093"},
