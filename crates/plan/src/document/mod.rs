@@ -16,15 +16,9 @@ use self::syntax::Syntax;
 use crate::Form;
 
 /// Parts of the names of keys and variables whose values may be secret.
-const SECRET_NAMES: [&str; 7] = [
-    "credential",
-    "jaas",
-    "keystore.key",
-    "master.key",
-    "param",
-    "password",
-    "secret",
-];
+const SECRET_NAMES: [&str; 5] = ["credential", "jaas", "param", "password", "secret"];
+/// Endings of such names. `plan` also prints the keys of plugins.
+const SECRET_ENDINGS: [&str; 4] = ["connection.string", "key", "token", "user.info"];
 
 /// A configuration file that is being edited.
 #[derive(Clone)]
@@ -283,7 +277,12 @@ impl Line {
             return String::from_utf8_lossy(&self.bytes).trim().to_owned();
         };
         let dotted = name.to_lowercase().replace('_', ".");
-        if SECRET_NAMES.iter().any(|part| dotted.contains(part)) && !dotted.ends_with(".class") {
+        let has_secret_name = SECRET_NAMES.iter().any(|part| dotted.contains(part))
+            || SECRET_ENDINGS.iter().any(|end| dotted.ends_with(end));
+        // A URL and the JVM's options can contain a password.
+        let has_password =
+            value.contains("://") && value.contains('@') || value.to_lowercase().contains("password=");
+        if has_password || has_secret_name && !dotted.ends_with(".class") {
             format!("{name}=[redacted]")
         } else {
             format!("{name}={value}")

@@ -78,6 +78,21 @@ fn secrets_are_redacted() {
     );
 }
 
+#[test]
+fn secrets_of_plugins_and_of_the_jvm_are_redacted() {
+    for text in [
+        "plugin.api.key=hush",
+        "plugin.token=hush",
+        "plugin.url=https://a:hush@b",
+        "KAFKA_OPTS=-Djavax.net.ssl.keyStorePassword=hush",
+    ] {
+        assert!(
+            parse(text).lines()[0].redacted().ends_with("=[redacted]"),
+            "{text}"
+        );
+    }
+}
+
 fn any_file() -> impl Strategy<Value = String> {
     prop_oneof![
         "(([ab]\\.[ab])?[ =:#!\\\\é]{0,3}[x\\\\]{0,2}(\n|\r|\r\n)?){0,8}",
