@@ -6,7 +6,10 @@ use kraft_bridge_protocol::Secret;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use crate::kerberos::static_section;
-use crate::keys::{ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS};
+use crate::keys::{
+    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP,
+    LISTENERS,
+};
 use crate::listeners::listener_list;
 use crate::{ConfigError, Properties, SaslMechanism, protocol_for_listener_name};
 
@@ -30,6 +33,37 @@ pub fn advertised_endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoi
             (listener.name, Endpoint { host, port })
         });
     Ok(endpoints.collect())
+}
+
+/// Returns the keys and values that replace `host.name`, `port` and their `advertised.` variants.
+pub fn listeners_for_old_keys(file: &Properties) -> Vec<(&'static str, String)> {
+    let bound = (file.non_empty(HOST_NAME), file.non_empty("port"));
+    let advertised = (
+        file.non_empty(ADVERTISED_HOST_NAME),
+        file.non_empty(ADVERTISED_PORT),
+    );
+    let replacement = |(key, (host, port)): (&'static str, (Option<&str>, Option<&str>))| {
+        if file.non_empty(key).is_some() || (host, port) == (None, None) {
+            return None;
+        }
+        let (host, port) = (
+            host.or(bound.0).unwrap_or_default(),
+            port.or(bound.1).unwrap_or("9092"),
+        );
+        let is_ipv6 = host.contains(':') && !host.contains("${");
+        let host = if is_ipv6 { &format!("[{host}]") } else { host };
+        Some((key, format!("PLAINTEXT://{host}:{port}")))
+    };
+    [(LISTENERS, bound), (ADVERTISED_LISTENERS, advertised)]
+        .into_iter()
+        .filter_map(replacement)
+        .collect()
+}
+
+/// Returns a file with the listeners that it has before Kafka 3.0, which removed `host.name` and `port`.
+pub fn with_old_addresses(file: &Properties) -> Properties {
+    let listeners = listeners_for_old_keys(file);
+    file.with_overrides(listeners.iter().map(|(key, value)| (*key, value.as_str())))
 }
 
 /// Returns the name of the security protocol of each listener that a broker opens or maps, by listener name.

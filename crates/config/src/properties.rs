@@ -106,7 +106,7 @@ impl Properties {
     }
 
     /// Returns a view of a listener's keys in which `listener.name.<name>.<mechanism>.KEY` overrides the others.
-    pub fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
+    pub(crate) fn for_mechanism(&self, mechanism: SaslMechanism) -> Properties {
         Properties {
             mechanism_prefix: Some(format!("{}{}", self.prefix, mechanism.key_prefix())),
             ..self.clone()

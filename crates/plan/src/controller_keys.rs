@@ -26,5 +26,5 @@ pub(crate) const TIERED_LIMITS: [&str; 5] = [
     "log.cleanup.policy", "log.local.retention.bytes", "log.local.retention.ms", "log.retention.bytes",
     "log.retention.ms",
 ];
-/// The counterpart of [`SESSION_TIMEOUT`] in ZooKeeper mode.
+/// The counterpart of `broker.session.timeout.ms` in ZooKeeper mode.
 pub(crate) const ZOOKEEPER_SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";

@@ -188,6 +188,11 @@ impl Manifest {
         self.nodes.iter().filter(|node| node.broker.is_some())
     }
 
+    /// Returns the addresses of all brokers.
+    pub fn bootstrap_servers(&self) -> Vec<Endpoint> {
+        self.nodes.iter().filter_map(|node| node.broker.clone()).collect()
+    }
+
     /// Returns the controllers, including combined nodes.
     pub fn controllers(&self) -> impl Iterator<Item = &Node> {
         self.nodes.iter().filter(|node| node.controller.is_some())
@@ -199,6 +204,12 @@ impl Manifest {
         nodes
             .filter_map(|node| Some((node.id, node.controller.clone()?)))
             .collect()
+    }
+
+    /// Returns the value of `controller.quorum.voters`.
+    pub(crate) fn voter_list(&self) -> String {
+        let voters = self.voters().into_iter();
+        itertools::join(voters.map(|(id, endpoint)| format!("{id}@{endpoint}")), ",")
     }
 
     /// Returns true if a node starts with the file of `stage` while `kraft.version` is 0. An online migration raises

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use kraft_bridge_config::keys::{
-    INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIR, LOG_DIRS,
+    BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIR, LOG_DIRS, NODE_ID,
 };
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
@@ -14,13 +14,13 @@ use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV
 use serde::{Deserialize, Serialize};
 
 use crate::check::definitions::{Key, history, normalized};
-use crate::check::{Mode, entry, is_critical, is_retention, key_finding};
+use crate::check::{Mode, entry, is_critical, is_retention};
 use crate::document::Document;
 
 /// Stands for a value that a node does not reveal. Like a config provider reference, it cannot be compared.
 const HIDDEN: &str = "${hidden}";
 /// Kafka reports both keys if either is set.
-const IDS: [&str; 2] = ["broker.id", "node.id"];
+const IDS: [&str; 2] = [BROKER_ID, NODE_ID];
 
 /// Keys with their values.
 type Settings = BTreeMap<String, String>;
@@ -142,11 +142,10 @@ impl RunningConfig {
     pub fn apply_edits(&mut self, before: &RunningConfig, after: &RunningConfig) {
         self.references.clone_from(&after.references);
         for key in before.statics.keys().chain(after.statics.keys()) {
-            match after.statics.get(key) {
-                value if value == before.statics.get(key) => None,
-                Some(value) => self.statics.insert(key.clone(), value.clone()),
-                None => self.statics.remove(key),
-            };
+            let value = after.statics.get(key);
+            if value != before.statics.get(key) {
+                self.assign(key, value.map(String::as_str));
+            }
         }
     }
 
@@ -274,8 +273,8 @@ impl RunningConfig {
         let changed = self.differing_keys(file).into_iter();
         let lost = changed.filter(|key| planned.is_none_or(|planned| file.get(key) != planned.get(key)));
         let finding = |key| {
-            let problem = format!("node {id} {}", self.describe(key, file));
-            key_finding(Code::FileNotInEffect, name, key, problem).with_advice(
+            let problem = self.describe(id, key, file);
+            Code::FileNotInEffect.at_key(name.display(), key, problem).with_advice(
                 "the plan keeps the running value, and its next restart replaces the file",
                 "to keep a broker's edit, run `kraft-bridge plan --refresh PLAN --broker-config FILE` with a copy of the file",
             )
@@ -300,26 +299,29 @@ impl RunningConfig {
     }
 
     /// Describes a key's running value and its value in `file`, without secrets.
-    pub(crate) fn describe(&self, key: &str, file: &Properties) -> String {
+    fn describe(&self, id: NodeId, key: &str, file: &Properties) -> String {
         let [running, written] = [self.statics.get(key).map(String::as_str), file.get(key)]
             .map(|value| value.map_or_else(|| format!("no {key}"), |value| entry(key, value)));
-        format!("runs with {running}, but the file has {written}")
+        format!("node {id} runs with {running}, but the file has {written}")
+    }
+
+    /// Reports each key whose value on node `id` is known to differ in `file`.
+    pub(crate) fn differences(&self, code: Code, id: NodeId, file: &Properties) -> Vec<Finding> {
+        let finding = |key| code.at_key(file.path().display(), key, self.describe(id, key, file));
+        self.differing_keys(file).into_iter().map(finding).collect()
     }
 
     /// Writes the known running values into the file of node `id`, and reports each that differed.
     pub fn update(&self, document: &mut Document, id: NodeId) -> Vec<Finding> {
         let file = document.values().clone();
-        let mut findings = Vec::new();
         document.heading("Settings of the running node that its file did not have");
         for key in self.differing_keys(&file) {
             match self.statics.get(key) {
                 Some(value) => document.set(key, value),
                 None => document.remove(|other| other == key),
             }
-            let problem = format!("node {id} {}", self.describe(key, &file));
-            findings.push(key_finding(Code::RunningValueUsed, file.path(), key, problem));
         }
-        findings
+        self.differences(Code::RunningValueUsed, id, &file)
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kraft_bridge_config::{protocol_for_listener_name, protocol_name};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::records::SecurityProtocol;
-use kraft_bridge_protocol::BrokerEpoch;
+use kraft_bridge_protocol::{BrokerEpoch, endpoint};
 use serde_json::{Map, Value};
 
 use super::finding_sink::FindingSink;
@@ -21,6 +21,14 @@ pub struct Endpoint {
     pub port: u16,
     /// Security protocol of the listener.
     pub security_protocol: SecurityProtocol,
+}
+
+impl Endpoint {
+    /// Returns the host and the port.
+    pub fn address(&self) -> endpoint::Endpoint {
+        let (host, port) = (self.host.clone(), self.port);
+        endpoint::Endpoint { host, port }
+    }
 }
 
 /// A broker that was registered at the time of the capture.

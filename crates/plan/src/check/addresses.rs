@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, CONTROL_PLANE_LISTENER_NAME,
-    CONTROLLER_LISTENER_NAMES, HOST_NAME, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
+    ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER_NAME, CONTROLLER_LISTENER_NAMES,
+    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
+use kraft_bridge_config::legacy::{DEFAULT_LISTENER, with_old_addresses};
 use kraft_bridge_config::{Properties, inter_broker_name, log_dirs, protocol_for_listener_name};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -66,7 +67,7 @@ pub(crate) fn protocol(file: &Properties, listener: &str) -> &'static str {
 
 /// Returns the names of the listeners that a node opens.
 fn bound_names(file: &Properties) -> BTreeSet<String> {
-    let bound = parse(file.non_empty(LISTENERS).unwrap_or("PLAINTEXT://:9092"));
+    let bound = parse(file.non_empty(LISTENERS).unwrap_or(DEFAULT_LISTENER));
     bound.into_iter().map(|(name, _)| name).collect()
 }
 
@@ -172,25 +173,10 @@ pub(super) fn changes(file: &File<'_>, old: &Properties, context: &Context<'_>) 
 
 /// Returns the addresses that a node may have for `key`. Since Kafka 3.0, the second applies.
 pub(super) fn configured(old: &Properties, key: &str) -> [Addresses; 2] {
-    let first = |keys: &[&str]| keys.iter().find_map(|key| old.non_empty(key));
-    let (hosts, ports): (&[&str], &[&str]) = match key {
-        LISTENERS => (&[HOST_NAME], &["port"]),
-        _ => (&[ADVERTISED_HOST_NAME, HOST_NAME], &[ADVERTISED_PORT, "port"]),
-    };
-    let endpoint = Endpoint {
-        host: first(hosts).unwrap_or_default().to_owned(),
-        port: first(ports).and_then(|port| port.parse().ok()).unwrap_or(9092),
-    };
-    let legacy = format!("PLAINTEXT://{endpoint}");
-    let is_advertised =
-        key == ADVERTISED_LISTENERS && first(&[ADVERTISED_HOST_NAME, ADVERTISED_PORT]).is_some();
-    let listeners = old.non_empty(LISTENERS);
-    let before_3 = old
-        .non_empty(key)
-        .or(listeners.filter(|_| !is_advertised))
-        .unwrap_or(&legacy);
-    let since_3 = old.non_empty(key).or(listeners).unwrap_or("PLAINTEXT://:9092");
-    [before_3, since_3].map(parse)
+    [&with_old_addresses(old), old].map(|file| {
+        let value = file.non_empty(key).or(file.non_empty(LISTENERS));
+        parse(value.unwrap_or(DEFAULT_LISTENER))
+    })
 }
 
 /// Returns the listeners for controllers that come or go with a mode.
@@ -275,6 +261,16 @@ fn undefined_listeners(file: &File<'_>) -> Vec<Finding> {
 #[cfg(test)]
 mod tests {
     use super::super::testing::broker_findings;
+    use super::*;
+
+    #[test]
+    fn old_address_keys_keep_their_references() {
+        let old = Properties::default().with_overrides([("host.name", "${env:H}"), ("port", "${env:P}")]);
+        assert_eq!(
+            text(&configured(&old, LISTENERS)[0]),
+            "PLAINTEXT://${env:H}:${env:P}"
+        );
+    }
 
     #[test]
     fn changed_address_is_reported_with_both_values() {

@@ -25,7 +25,7 @@ pub(super) fn findings(plan: &Plan, cluster: &LegacyCluster, is_started: bool) -
         let (id, path) = (node.id, format!("/brokers/ids/{}", node.id));
         if let Some((registered, planned)) = cluster.brokers.get(&id).zip(node.broker.as_ref()) {
             let mut endpoints = registered.endpoints.values();
-            if !endpoints.any(|endpoint| endpoint.host == planned.host && endpoint.port == planned.port) {
+            if !endpoints.any(|endpoint| endpoint.address() == *planned) {
                 findings.push(
                     Code::PlanOutOfDate.at(path, format!("broker {id} no longer advertises {planned}")),
                 );

@@ -128,13 +128,8 @@ impl<'a> File<'a> {
 
     /// Returns a finding about one key of this file.
     pub(super) fn at(&self, code: Code, key: &str, problem: impl Into<String>) -> Finding {
-        key_finding(code, self.properties.path(), key, problem)
+        code.at_key(self.properties.path().display(), key, problem)
     }
-}
-
-/// Returns a finding about one key of a file.
-pub(crate) fn key_finding(code: Code, path: &Path, key: &str, problem: impl Into<String>) -> Finding {
-    code.at_key(path.display(), key, problem)
 }
 
 /// Returns a finding about a whole file.
@@ -157,7 +152,7 @@ pub(super) fn error_finding(code: Code, path: &Path, error: &ConfigError) -> Fin
     let problem = message.strip_prefix(&format!("{file}: ")).unwrap_or(&message);
     match error {
         ConfigError::Missing { prefix, key, .. } | ConfigError::Invalid { prefix, key, .. } => {
-            key_finding(code, path, &format!("{prefix}{key}"), problem)
+            code.at_key(path.display(), &format!("{prefix}{key}"), problem)
         }
         _ => code.at(file, problem),
     }

@@ -51,7 +51,7 @@ pub use self::classes::named as named_classes;
 use self::context::{Context, Scope};
 pub use self::controllers::known_brokers;
 use self::file::{File, config_finding, error_finding};
-pub(crate) use self::file::{Mode, key_finding, warning_if};
+pub(crate) use self::file::{Mode, warning_if};
 pub(crate) use self::keys::entry;
 pub use self::running::{RunningNode, reverted_broker};
 pub use self::security::access_control_evidence;
@@ -100,21 +100,15 @@ pub fn plan(
             }
         }
     }
-    findings.extend(files.iter().flat_map(|file| file_findings(file, &context)));
-    findings.extend(
-        files
-            .iter()
-            .flat_map(|file| hazards::findings(plan, file, &context)),
-    );
+    for file in &files {
+        findings.extend(file_findings(file, &context));
+        findings.extend(hazards::findings(plan, file, &context));
+        findings.extend(combined::finding(manifest, file, cluster));
+    }
     findings.extend(settings::changed_defaults(&files, &context));
     findings.extend(settings::disagreements(&originals, cluster));
     findings.extend(topology::differing_controllers(&files, &context));
     findings.extend(topology::findings(manifest, &files, local_hosts));
-    findings.extend(
-        files
-            .iter()
-            .filter_map(|file| combined::finding(manifest, file, cluster)),
-    );
     findings.extend(behaviour::findings(&files, &context));
     // `connections` reports only the added super users that are not the principal of a node.
     findings.retain(|finding| finding.code != Code::SuperUsersAdded);

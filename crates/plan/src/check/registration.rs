@@ -1,14 +1,12 @@
 //! Whether a broker's file has the listeners and the rack that the broker has registered in ZooKeeper.
 
-use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENER_SECURITY_PROTOCOL_MAP};
+use kraft_bridge_config::{Properties, protocol_name};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::addresses::{Addresses, configured, dynamic_listeners, protocol, text};
-use super::file::key_finding;
 use crate::running::is_opaque;
 
 const RACK: &str = "broker.rack";
@@ -24,8 +22,8 @@ pub(super) fn findings(id: NodeId, file: &Properties, cluster: &LegacyCluster) -
         differences.push((ADVERTISED_LISTENERS, text(&registered), text(&candidates[0])));
     } else {
         for (name, endpoint) in &broker.endpoints {
-            let (registered, own) = (endpoint.security_protocol.name(), protocol(&file, name));
-            if !registered.eq_ignore_ascii_case(&own.replace('_', "")) {
+            let own = protocol(&file, name);
+            if own != protocol_name(endpoint.security_protocol) {
                 differences.push((
                     LISTENER_SECURITY_PROTOCOL_MAP,
                     format!("another protocol for {name}"),
@@ -35,32 +33,27 @@ pub(super) fn findings(id: NodeId, file: &Properties, cluster: &LegacyCluster) -
         }
     }
     // Brokers with an old inter.broker.protocol.version register no rack.
-    if let Some(rack) = broker
-        .rack
-        .as_deref()
-        .filter(|rack| file.get(RACK) != Some(*rack))
+    if let Some(rack) = broker.rack.as_deref()
+        && file.get(RACK) != Some(rack)
     {
-        differences.push((
-            RACK,
-            format!("rack {rack}"),
-            file.get(RACK).unwrap_or("none").to_owned(),
-        ));
+        let own = file.get(RACK).unwrap_or("none");
+        differences.push((RACK, format!("rack {rack}"), own.to_owned()));
     }
     differences.retain(|(key, _, own)| !is_opaque(own) && !file.get(key).is_some_and(is_opaque));
     let finding = |(key, registered, own)| {
         let problem = format!("broker {id} has registered {registered}, but the file has {own}");
-        key_finding(Code::RegistrationDiffers, file.path(), key, problem)
+        Code::RegistrationDiffers.at_key(file.path().display(), key, problem)
     };
     differences.into_iter().map(finding).collect()
 }
 
 /// Returns the advertised listeners in a registration.
 pub(super) fn addresses(broker: &Broker) -> Addresses {
-    let endpoints = broker.endpoints.iter().map(|(name, endpoint)| {
-        let (host, port) = (endpoint.host.clone(), endpoint.port);
-        (name.clone(), Endpoint { host, port }.to_string())
-    });
-    endpoints.collect()
+    broker
+        .endpoints
+        .iter()
+        .map(|(name, endpoint)| (name.clone(), endpoint.address().to_string()))
+        .collect()
 }
 
 /// A listener without a host is registered with the name of the machine.

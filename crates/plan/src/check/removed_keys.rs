@@ -1,15 +1,12 @@
 //! Keys of old configuration files that Kafka ignores since 3.0, without an error.
 
-use kraft_bridge_config::keys::{
-    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, HOST_NAME, LISTENERS,
-};
+use kraft_bridge_config::keys::LISTENERS;
+use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listeners_for_old_keys};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, QuotaEntity, QuotaName};
 
 use super::config_finding;
-
-const DEFAULT_PORT: &str = "9092";
 
 /// The static default quotas, each with the dynamic quota that replaces it.
 const QUOTAS: [(&str, &str); 2] = [
@@ -38,32 +35,13 @@ pub(super) fn findings(
 
 /// Returns the lines that `new` needs to keep the addresses that `old` sets with a host name and a port.
 fn missing_listeners(old: &Properties, new: &Properties) -> Vec<String> {
-    let is_unset = |key| old.non_empty(key).or(new.non_empty(key)).is_none();
-    let line = |key, host: Option<&str>, port: Option<&str>| {
-        let (host, port) = (host.unwrap_or_default(), port.unwrap_or(DEFAULT_PORT));
-        if host.contains(':') {
-            format!("{key}=PLAINTEXT://[{host}]:{port}")
-        } else {
-            format!("{key}=PLAINTEXT://{host}:{port}")
-        }
-    };
-    let (host, port) = (old.non_empty(HOST_NAME), old.non_empty("port"));
-    let advertised = (
-        old.non_empty(ADVERTISED_HOST_NAME),
-        old.non_empty(ADVERTISED_PORT),
-    );
-    let mut lines = Vec::new();
-    if is_unset(LISTENERS) && (host.is_some() || port.is_some_and(|port| port != DEFAULT_PORT)) {
-        lines.push(line(LISTENERS, host, port));
-    }
-    if is_unset(ADVERTISED_LISTENERS) && advertised != (None, None) {
-        lines.push(line(
-            ADVERTISED_LISTENERS,
-            advertised.0.or(host),
-            advertised.1.or(port),
-        ));
-    }
-    lines
+    listeners_for_old_keys(old)
+        .into_iter()
+        .filter(|(key, value)| {
+            new.non_empty(key).is_none() && (*key != LISTENERS || value != DEFAULT_LISTENER)
+        })
+        .map(|(key, value)| format!("{key}={value}"))
+        .collect()
 }
 
 /// Describes each static default quota that no dynamic default overrides.

@@ -17,7 +17,7 @@ use kraft_bridge_protocol::properties::list_elements;
 
 use super::addresses;
 use super::context::{Context, Scope};
-use super::file::{File, error_finding, key_finding};
+use super::file::{File, error_finding};
 
 /// The kind of a store.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -134,7 +134,8 @@ impl Stores<'_> {
             self.properties.path(),
             self.properties.non_empty(store.keys()[0])?,
         );
-        let at = |code, problem: String| key_finding(code, path, &self.location_key(store), problem);
+        let at =
+            |code: Code, problem: String| code.at_key(path.display(), &self.location_key(store), problem);
         let has_factory = self.properties.non_empty("ssl.engine.factory.class").is_some();
         // `references` reports these.
         if store
@@ -231,7 +232,7 @@ pub(super) fn references(properties: &Properties, context: &Context<'_>) -> Vec<
             };
             let problem =
                 format!("config provider {provider} does not resolve a reference in {key} on this host");
-            findings.push(key_finding(code, properties.path(), key, problem));
+            findings.push(code.at_key(properties.path().display(), key, problem));
         }
     }
     findings

@@ -175,11 +175,7 @@ fn quorum(manifest: &Manifest, file: &File<'_>, config: &KafkaConfig) -> Option<
     let voters = manifest.voters();
     let (quorum, addresses) = (&config.quorum, BTreeSet::from_iter(voters.values()));
     if manifest.needs_static_voters(file.id, file.stage) {
-        let expected = voters
-            .iter()
-            .map(|(id, endpoint)| format!("{id}@{endpoint}"))
-            .join(",");
-        (quorum.voters != voters).then(|| must_be(CONTROLLER_QUORUM_VOTERS, &expected))
+        (quorum.voters != voters).then(|| must_be(CONTROLLER_QUORUM_VOTERS, &manifest.voter_list()))
     } else if quorum.is_dynamic() {
         let expected = addresses.iter().join(",");
         (BTreeSet::from_iter(&quorum.bootstrap_servers) != addresses)
@@ -234,13 +230,11 @@ fn moved_log(file: &File<'_>, config: &KafkaConfig, files: &[File<'_>]) -> Optio
         &earlier.config.as_ref()?.metadata_log_dir,
         &config.metadata_log_dir,
     );
-    let (earlier, shown) = (
-        earlier.properties.path().display(),
-        (now.display(), was.display()),
-    );
     let problem = format!(
-        "the metadata log is in {}, but in {} with {earlier}",
-        shown.0, shown.1
+        "the metadata log is in {}, but in {} with {}",
+        now.display(),
+        was.display(),
+        earlier.properties.path().display()
     );
     (was != now).then(|| (directory_key(config), problem))
 }

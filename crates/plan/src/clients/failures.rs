@@ -1,9 +1,11 @@
 //! Findings about the known failures that request versions do not show.
 
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::SASL_ENABLED_MECHANISMS;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::short_list;
 
 use super::assess::brokers;
@@ -11,6 +13,7 @@ use super::evidence::{ALTER_CONFIGS, ZERO_TIMEOUT};
 use super::metrics::Software;
 use super::{Evidence, FAILURES, Failure, PATH, Sign};
 use crate::Manifest;
+use crate::check::addresses::protocol;
 
 /// Reports the clients that the names of a cluster's topics show.
 pub fn topic_findings<'a>(
@@ -79,20 +82,10 @@ fn applicable(release: Release) -> impl Iterator<Item = &'static Failure> {
 
 /// Returns the SASL mechanisms that a broker's file enables on a listener.
 fn mechanisms(file: &Properties, listener: &str) -> Vec<String> {
-    let map = file.get("listener.security.protocol.map").unwrap_or_default();
-    let mut entries = map.split(',').filter_map(|entry| entry.split_once(':'));
-    let protocol = entries
-        .find(|(name, _)| name.trim().eq_ignore_ascii_case(listener))
-        .map_or(listener, |it| it.1);
+    let uses_sasl = protocol(file, listener).starts_with("SASL");
     let own = file.for_listener(listener);
-    let enabled = own
-        .get("sasl.enabled.mechanisms")
-        .filter(|_| protocol.to_uppercase().contains("SASL_"));
-    enabled
-        .iter()
-        .flat_map(|list| list.split(','))
-        .map(|it| it.trim().to_owned())
-        .collect()
+    let enabled = own.get(SASL_ENABLED_MECHANISMS).filter(|_| uses_sasl);
+    Vec::from_iter(list_elements(enabled.unwrap_or_default()).map(str::to_owned))
 }
 
 impl Failure {

@@ -16,13 +16,13 @@ use kraft_bridge_protocol::properties::list_elements;
 
 use super::broker::Broker;
 use super::quorum::{Listener, Quorum, USER_PREFIX};
-use super::releases::{MIGRATION_MIN, Releases, lowest_protocol};
+use super::releases::{MIGRATION_MIN, Releases, configured_protocol, lowest_protocol};
 use super::translate::ZOOKEEPER_ONLY;
 use super::{BrokerFile, GenerateError, Generated, Generator, Options, clients, invalid, original};
+use crate::RunningConfig;
 use crate::check::Mode;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
-use crate::{Cost, RunningConfig};
 
 /// The brokers' current files, and the quorum that they belong to.
 #[derive(Debug)]
@@ -199,9 +199,7 @@ impl<'a> Adoption<'a> {
         let releases = Releases::decided(&generator.brokers, origin.release, origin.is_exact, protocol)
             .with_upgrade(options.method);
         let quorum = Quorum::new(&generator, options, self.listener.clone(), &principals);
-        let mut generated = generator.build(options, releases, quorum)?;
-        generated.cost = Cost::new(&generated.manifest, || generator.health(&generated.manifest));
-        Ok(generated)
+        Ok(generator.with_cost(generator.build(options, releases, quorum)?))
     }
 
     /// Returns the `inter.broker.protocol.version` in the files for migration mode, if there are any.
@@ -210,8 +208,7 @@ impl<'a> Adoption<'a> {
             .files
             .iter()
             .filter(|file| file.resolved.is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));
-        let protocols =
-            migrating.filter_map(|file| file.resolved.get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
+        let protocols = migrating.filter_map(|file| configured_protocol(&file.resolved));
         protocols.max().map(KafkaVersion::first_of_line)
     }
 
@@ -226,17 +223,10 @@ impl<'a> Adoption<'a> {
 
     /// Returns the super users that the lost plan has added: its own user, and those that an old file lacks.
     fn added_principals(&self) -> Vec<String> {
-        let users = |file: &Properties| super_users(file.get(SUPER_USERS).unwrap_or_default());
-        let old = self
-            .files
-            .iter()
-            .find(|file| !file.uses_controllers())
-            .map(|file| users(file.values()));
-        let new = self
-            .files
-            .iter()
-            .find(|file| file.uses_controllers())
-            .map(|file| users(file.values()));
+        let [old, new] = [false, true].map(|is_new| {
+            let file = self.files.iter().find(|file| file.uses_controllers() == is_new)?;
+            Some(super_users(file.values().get(SUPER_USERS).unwrap_or_default()))
+        });
         let is_added =
             |user: &String| user.contains(USER_PREFIX) || old.as_ref().is_some_and(|old| !old.contains(user));
         new.into_iter().flatten().filter(is_added).collect()

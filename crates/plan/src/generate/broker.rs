@@ -8,7 +8,9 @@ use kraft_bridge_config::keys::{
     ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, BROKER_ID, NODE_ID,
     SASL_MECHANISM_INTER_BROKER_PROTOCOL,
 };
-use kraft_bridge_config::legacy::{advertised_endpoints, jaas_file_credentials, listener_protocols};
+use kraft_bridge_config::legacy::{
+    advertised_endpoints, jaas_file_credentials, listener_protocols, with_old_addresses,
+};
 use kraft_bridge_config::{
     ConfigError, Properties, SaslMechanism, inter_broker_name, legacy_control_listener,
 };
@@ -21,7 +23,7 @@ use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{GenerateError, translate};
 use crate::RunningConfig;
-use crate::check::{Mode, is_critical, key_finding, warning_if};
+use crate::check::{Mode, is_critical, warning_if};
 use crate::document::Document;
 
 /// The configuration file of a broker.
@@ -179,7 +181,7 @@ impl BrokerFile {
 
     fn missing_value(&self, id: NodeId, key: &str) -> Finding {
         let problem = format!("broker {id} runs with a hidden value for {key}, which the file does not set");
-        let finding = key_finding(Code::RestartChangesSetting, self.path(), key, problem).with_advice(
+        let finding = Code::RestartChangesSetting.at_key(self.path().display(), key, problem).with_advice(
             "the broker would restart without it",
             "copy the value from the broker's command line or its own file into this file, and plan again",
         );
@@ -196,6 +198,13 @@ impl BrokerFile {
     pub(super) fn error(&self, problem: String) -> GenerateError {
         let path = self.path().to_owned();
         GenerateError::File { path, problem }
+    }
+
+    pub(super) fn duplicate_error(&self, other: &BrokerFile, id: NodeId) -> GenerateError {
+        let other = other.path().display();
+        self.error(format!(
+            "{other} also belongs to broker {id}; pass each broker's file once"
+        ))
     }
 
     /// Returns `broker.id`; `None` if the broker generated an id that is not known.
@@ -261,10 +270,7 @@ impl Broker {
                 .or(all.clone().find(is_plain))
                 .or(all.next())
         });
-        let registered = registered.map(|endpoint| Endpoint {
-            host: endpoint.host.clone(),
-            port: endpoint.port,
-        });
+        let registered = registered.map(legacy::Endpoint::address);
         let configured = endpoints(&resolved)?.remove(&listener);
         let protocols = listener_protocols(&resolved)?;
         let endpoint = registered
@@ -330,10 +336,7 @@ pub(super) fn identify(
     for (file, id) in files.into_iter().zip(&configured) {
         let id = id.map_or_else(|| file.registered_id(&candidates), Ok)?;
         if let Some(other) = brokers.get(&id) {
-            return Err(file.error(format!(
-                "{} also belongs to broker {id}; pass each broker's file once",
-                other.file.path().display()
-            )));
+            return Err(file.duplicate_error(&other.file, id));
         }
         brokers.insert(id, Broker::new(id, file, cluster)?);
     }
@@ -342,11 +345,11 @@ pub(super) fn identify(
 
 /// Returns the advertised addresses, including those that `host.name` and `port` set.
 pub(super) fn endpoints(file: &Properties) -> Result<BTreeMap<String, Endpoint>, ConfigError> {
-    if !translate::may_use_old_addresses(file) {
-        return advertised_endpoints(file);
+    if translate::may_use_old_addresses(file) {
+        advertised_endpoints(&with_old_addresses(file))
+    } else {
+        advertised_endpoints(file)
     }
-    let replacements = translate::listeners_for_old_keys(file);
-    advertised_endpoints(&file.with_overrides(replacements.iter().map(|(key, value)| (*key, value.as_str()))))
 }
 
 fn mechanism(file: &Properties) -> &str {

@@ -78,8 +78,7 @@ fn custom_principal_builder(broker: &Broker) -> Option<Finding> {
     let mut settings = broker.written.with_prefix("");
     let (key, class) =
         settings.find(|(key, class)| key.ends_with(PRINCIPAL_BUILDER_CLASS) && is_custom(class))?;
-    let path = broker.file.path().display().to_string();
-    Some(Code::PrincipalBuilderNotCopied.at(path, format!("{key} is {class}")))
+    Some(Code::PrincipalBuilderNotCopied.at_file(broker.file.path(), format!("{key} is {class}")))
 }
 
 /// Reports the keys that refer to files on the host of `broker`, if the controller runs on another host.

@@ -5,7 +5,7 @@
 //!                                    Options, random ┴─▶ Generated           manifest, files, findings
 //! ```
 //!
-//! Only [`BrokerFile::load`] and [`Draft::load`] read files. `docs/convert-configuration.md` lists the changes.
+//! `docs/convert-configuration.md` lists the changes.
 
 mod adopt;
 mod broker;
@@ -33,7 +33,7 @@ use kraft_bridge_config::environment::USE_CONTAINER;
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_health::{ClusterHealth, StaticConfig};
+use kraft_bridge_health::StaticConfig;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
@@ -203,9 +203,7 @@ impl<'a> Generator<'a> {
     ) -> Result<Generated, GenerateError> {
         let releases = Releases::new(&self.brokers, self.cluster, reported, options)?;
         let quorum = Quorum::new(self, options, Listener::new(&self.brokers, random), &[]);
-        let mut generated = self.build(options, releases, quorum)?;
-        generated.cost = Cost::new(&generated.manifest, || self.health(&generated.manifest));
-        Ok(generated)
+        Ok(self.with_cost(self.build(options, releases, quorum)?))
     }
 
     /// Generates everything but the cost, which takes a pass over all partitions.
@@ -266,15 +264,13 @@ impl<'a> Generator<'a> {
         })
     }
 
-    fn health(&self, manifest: &Manifest) -> ClusterHealth {
-        let files: Vec<_> = self
-            .brokers
-            .iter()
-            .map(|broker| broker.resolved.clone())
-            .collect();
+    fn with_cost(&self, mut generated: Generated) -> Generated {
+        let manifest = &generated.manifest;
+        let files = Vec::from_iter(self.brokers.iter().map(|broker| broker.resolved.clone()));
         // The checks of the plan report a value that is invalid or unresolved.
         let config = StaticConfig::decode(&files, &manifest.source_release).unwrap_or_default();
-        self.cluster.health(config)
+        generated.cost = Cost::new(manifest, || self.cluster.health(config));
+        generated
     }
 
     fn broker(&self, id: NodeId) -> Option<&Broker> {

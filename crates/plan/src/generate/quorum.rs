@@ -13,8 +13,7 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::{Properties, SaslMechanism, listener_prefix, login_module_option, super_users};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::legacy::{Acl, AclOperation, AclPermission, LegacyCluster, ResourceType};
-use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::Secret;
+use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::broker::Broker;
 use super::original::controller_listeners;
@@ -162,19 +161,15 @@ impl Quorum {
         node: NodeId,
         stage: Stage,
     ) {
-        let controllers = manifest.voters();
         if manifest.has_dynamic_quorum && stage == Stage::Final {
             document.remove(|key| key == CONTROLLER_QUORUM_VOTERS);
             document.set(
                 CONTROLLER_QUORUM_BOOTSTRAP_SERVERS,
-                &controllers.values().join(","),
+                &manifest.voters().values().join(","),
             );
         }
         if manifest.needs_static_voters(node, stage) {
-            let mut voters = controllers
-                .iter()
-                .map(|(id, endpoint)| format!("{id}@{endpoint}"));
-            document.set(CONTROLLER_QUORUM_VOTERS, &voters.join(","));
+            document.set(CONTROLLER_QUORUM_VOTERS, &manifest.voter_list());
         }
         document.set(CONTROLLER_LISTENER_NAMES, &self.listener.name);
     }

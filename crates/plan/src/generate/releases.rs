@@ -100,20 +100,13 @@ impl Releases {
         is_known: bool,
         migration: KafkaVersion,
     ) -> Releases {
-        let release = |broker: &Broker| {
-            let protocol = broker.resolved.get(INTER_BROKER_PROTOCOL_VERSION);
-            let protocol = protocol.and_then(|text| text.parse().ok()).unwrap_or(source);
-            (
-                broker.id,
-                BrokerRelease {
-                    earliest: source,
-                    is_known,
-                    protocol,
-                },
-            )
+        let release = |broker: &Broker| BrokerRelease {
+            earliest: source,
+            is_known,
+            protocol: configured_protocol(&broker.resolved).unwrap_or(source),
         };
         Releases {
-            brokers: brokers.iter().map(release).collect(),
+            brokers: brokers.iter().map(|it| (it.id, release(it))).collect(),
             upgrade: Upgrade::None,
             raises_protocol: false,
             migration,
@@ -161,9 +154,7 @@ impl Releases {
 
 impl BrokerRelease {
     fn new(broker: &Broker, cluster: &LegacyCluster, reported: ReportedVersions) -> BrokerRelease {
-        let protocol = reported
-            .protocol
-            .or_else(|| broker.resolved.get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
+        let protocol = reported.protocol.or(configured_protocol(&broker.resolved));
         let payload = cluster
             .brokers
             .get(&broker.id)
@@ -189,6 +180,11 @@ impl BrokerRelease {
             protocol: protocol.unwrap_or(earliest),
         }
     }
+}
+
+/// Returns a file's `inter.broker.protocol.version`; `None` if it is absent or invalid.
+pub(super) fn configured_protocol(file: &Properties) -> Option<KafkaVersion> {
+    file.get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok()
 }
 
 /// Returns a protocol version that migration mode accepts, and that every broker's release supports. Prefers the

@@ -16,7 +16,7 @@ use crate::document::Document;
 
 /// The keys that `log.retention.ms` overrides.
 const RETENTION_SYNONYMS: [&str; 2] = ["log.retention.minutes", "log.retention.hours"];
-/// Kafka's default of [`SESSION_TIMEOUT`].
+/// Kafka's default of `broker.session.timeout.ms`.
 const SESSION_MILLIS_DEFAULT: u32 = 9000;
 /// The longest session that ZooKeeper grants with the usual `tickTime`, whatever a broker requests.
 const SESSION_MILLIS_MAX: u32 = 40_000;
@@ -37,7 +37,7 @@ fn keys() -> Vec<&'static str> {
 /// Each broker's effective values of [`keys`], which may be config provider references.
 pub(super) struct SharedSettings {
     brokers: BTreeMap<NodeId, BTreeMap<&'static str, String>>,
-    /// The value of [`SESSION_TIMEOUT`]; `None` for the default.
+    /// The value of `broker.session.timeout.ms`; `None` for the default.
     session_millis: Option<u32>,
 }
 

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    ADVERTISED_HOST_NAME, ADVERTISED_LISTENERS, ADVERTISED_PORT, AUTHORIZER_CLASS_NAME,
-    CONTROL_PLANE_LISTENER_NAME, HOST_NAME, INTER_BROKER_LISTENER_NAME, INTER_BROKER_PROTOCOL_VERSION,
-    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIR, LOG_DIRS, PRINCIPAL_BUILDER_CLASS,
-    PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL, TRANSACTIONAL_ID_EXPIRATION_MS,
+    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME,
+    INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIR, LOG_DIRS,
+    PRINCIPAL_BUILDER_CLASS, PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL,
+    TRANSACTIONAL_ID_EXPIRATION_MS,
 };
-use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols};
+use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols, listeners_for_old_keys};
 use kraft_bridge_config::{Properties, inter_broker_name, protocol_for_listener_name};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
 use kraft_bridge_metadata::release::Release;
@@ -191,7 +191,7 @@ pub(super) fn add_dynamic_configs(document: &mut Document, broker: &Broker) {
     }
 }
 
-/// Removes the settings of ZooKeeper mode, and makes the broker's id its `node.id`.
+/// Removes the settings of ZooKeeper mode, replaces its authorizer, and makes the log directory explicit.
 pub(super) fn leave_zookeeper_mode(document: &mut Document, broker: &Broker) {
     document.remove(|key| is_listed(&ZOOKEEPER_ONLY, key));
     let authorizer = broker.resolved.get(AUTHORIZER_CLASS_NAME);
@@ -276,31 +276,6 @@ pub(super) fn static_dynamic_configs(
         (is_listener_setting || is_needed) && file.get(key) != Some(value)
     });
     configs
-}
-
-/// Returns the keys and values that replace `host.name`, `port` and their `advertised.` variants.
-pub(super) fn listeners_for_old_keys(file: &Properties) -> Vec<(&'static str, String)> {
-    let bound = (file.non_empty(HOST_NAME), file.non_empty("port"));
-    let advertised = (
-        file.non_empty(ADVERTISED_HOST_NAME),
-        file.non_empty(ADVERTISED_PORT),
-    );
-    let replacement = |(key, (host, port)): (&'static str, (Option<&str>, Option<&str>))| {
-        if file.non_empty(key).is_some() || (host, port) == (None, None) {
-            return None;
-        }
-        let (host, port) = (
-            host.or(bound.0).unwrap_or_default(),
-            port.or(bound.1).unwrap_or("9092"),
-        );
-        let is_ipv6 = host.contains(':') && !host.contains("${");
-        let host = if is_ipv6 { &format!("[{host}]") } else { host };
-        Some((key, format!("PLAINTEXT://{host}:{port}")))
-    };
-    [(LISTENERS, bound), (ADVERTISED_LISTENERS, advertised)]
-        .into_iter()
-        .filter_map(replacement)
-        .collect()
 }
 
 pub(super) fn has_log_dirs(file: &Properties) -> bool {

@@ -3,7 +3,6 @@
 use kraft_bridge_config::keystore::{covers_host, distrust_reason, pem_certificates, system_ca_certificates};
 use kraft_bridge_diagnostics::{Code, Finding};
 
-use crate::check::file::key_finding;
 use crate::check::stores::{Store, Stores};
 
 /// Returns why `verifier` would reject the certificate of `presenter`, which should name `host`.
@@ -17,7 +16,7 @@ pub(super) fn certificate_problem(
     let leaf = chain.first()?;
     if let Some(host) = host.filter(|host| !covers_host(leaf, host)) {
         let problem = format!("the certificate does not name {host}, which the other nodes connect to");
-        return Some(key_finding(Code::CertificateRejected, path, &key, problem));
+        return Some(Code::CertificateRejected.at_key(path.display(), &key, problem));
     }
     let (other, trust_key) = (verifier.properties.path(), verifier.location_key(Store::Trust));
     let trusted = match verifier.properties.non_empty(Store::Trust.keys()[0]) {
@@ -31,5 +30,5 @@ pub(super) fn certificate_problem(
         "the certificate is rejected with {trust_key} of {}: {reason}",
         other.display()
     );
-    Some(key_finding(Code::CertificateRejected, path, &key, problem))
+    Some(Code::CertificateRejected.at_key(path.display(), &key, problem))
 }

@@ -24,7 +24,7 @@ use self::migration::serve_errors;
 use self::principals::unused_logins;
 use super::addresses::protocol;
 use super::context::{Context, Scope};
-use super::file::{File, error_finding, key_finding};
+use super::file::{File, error_finding};
 use super::stores::{self, Store, Stores};
 use crate::Plan;
 
@@ -332,7 +332,7 @@ impl Client<'_> {
     }
 
     fn at(&self, code: Code, key: &str, problem: impl Into<String>) -> Finding {
-        key_finding(code, self.stores.properties.path(), key, problem)
+        code.at_key(self.stores.properties.path().display(), key, problem)
     }
 
     /// Compares the protocol and the mechanism with those of a listener of `server`, which has `enabled` mechanisms.

@@ -16,7 +16,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::context::{Context, Scope};
 use super::definitions::{self, LAST_SOURCE};
-use super::file::{File, Mode, key_finding};
+use super::file::{File, Mode};
 use super::{addresses, security, settings, sorted};
 use crate::sequencer::Launch;
 use crate::{Manifest, Program, RunningConfig, Stage};
@@ -128,7 +128,7 @@ impl<'a> RunningNode<'a> {
             release.0, release.1
         );
         Mode::new(&running).uses_zookeeper.then(|| {
-            key_finding(Code::TopologyMismatch, next.path(), key, problem).with_advice(
+            Code::TopologyMismatch.at_key(next.path().display(), key, problem).with_advice(
                 "that release may not load the group offsets that newer ones have written",
                 "keep the running release: run `kraft-bridge plan` with the brokers' current files and a new --output, \
                  and continue with that plan",
@@ -140,23 +140,18 @@ impl<'a> RunningNode<'a> {
     pub fn overrides(&self, file: &Properties) -> Vec<Finding> {
         let running = self.config.properties_for(file);
         let changes = self.changes(file, &running, self.release);
-        let finding = |key: &str| {
-            let change = changes
-                .iter()
-                .find(|change| change.path.ends_with(&format!(": {key}")))?;
-            let problem = format!("node {} {}", self.id, self.config.describe(key, file));
-            let finding = key_finding(Code::RestartChangesSetting, file.path(), key, problem);
+        let with_effect = |finding: Finding| {
+            let change = changes.iter().find(|change| change.key() == finding.key())?;
             Some(finding.with_severity(change.severity).with_advice(
                 "the node has started with this value. With a shorter retention, it begins to delete messages \
                  30 seconds after its start",
                 "stop the node now, and remove the value from its start command or image",
             ))
         };
-        self.config
-            .differing_keys(file)
-            .into_iter()
-            .filter_map(finding)
-            .collect()
+        let differences = self
+            .config
+            .differences(Code::RestartChangesSetting, self.id, file);
+        differences.into_iter().filter_map(with_effect).collect()
     }
 
     /// Reports each `--override` in the start `command` that would shorten the retention in `file`.
@@ -194,15 +189,7 @@ impl<'a> RunningNode<'a> {
 
     /// Reports the keys of the node's `file` in the plan whose value it does not run with.
     pub fn ineffective_edits(&self, file: &Properties) -> Vec<Finding> {
-        let finding = |key| {
-            let problem = format!("node {} {}", self.id, self.config.describe(key, file));
-            key_finding(Code::FileNotInEffect, file.path(), key, problem)
-        };
-        self.config
-            .differing_keys(file)
-            .into_iter()
-            .map(finding)
-            .collect()
+        self.config.differences(Code::FileNotInEffect, self.id, file)
     }
 
     fn changes(&self, old: &Properties, next: &Properties, release: ReleaseLine) -> Vec<Finding> {

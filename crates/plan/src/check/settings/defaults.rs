@@ -5,13 +5,13 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_diagnostics::{Code, Finding};
 
-use super::CONTROLLERS_ONLY;
 use super::compared::{KRAFT_ONLY, NOT_COMPARED, ZOOKEEPER_ONLY, scopes};
 use super::value::{Setting, settings_of};
 use crate::Stage;
 use crate::check::context::{Context, Scope};
 use crate::check::definitions::{self, LAST_SOURCE, is_listed};
 use crate::check::file::File;
+use crate::controller_keys::CONTROLLERS_ONLY;
 
 /// Summarizes the settings that no file sets, and whose default differs between the source and the target release.
 pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'_>) -> Option<Finding> {
@@ -19,16 +19,13 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
         .iter()
         .find(|file| file.is_broker && (file.stage == Stage::Final || context.scope == Scope::Restart))?;
     let source = definitions::nearest(context.source);
+    let dynamic = |key: &str| context.cluster.broker_config(file.id, key);
     let describe = |name| {
-        let setting = Setting::new(name, vec![String::new()]);
+        let setting = Setting::new(name);
         let is_set = |properties: &Properties| {
-            let get = |key: &str| {
-                context
-                    .cluster
-                    .broker_config(file.id, key)
-                    .or(properties.get(key))
-            };
-            setting.lookup(LAST_SOURCE, get).is_some()
+            setting
+                .lookup(LAST_SOURCE, |key| dynamic(key).or(properties.get(key)))
+                .is_some()
         };
         let mut deciders = files.iter().filter(|other| {
             other.stage == file.stage
@@ -76,7 +73,7 @@ pub(super) fn rejected_timestamps(
     context: &Context<'_>,
 ) -> Option<Finding> {
     let key = "log.message.timestamp.after.max.ms";
-    let setting = Setting::new(key, vec![String::new()]);
+    let setting = Setting::new(key);
     let get = |key: &str| {
         context
             .cluster

@@ -38,7 +38,7 @@ fn disagreement(
     brokers: &[(NodeId, ZkBrokerConfig)],
     cluster: &LegacyCluster,
 ) -> Option<Finding> {
-    let setting = Setting::new(name, vec![String::new()]);
+    let setting = Setting::new(name);
     let defaults = cluster.broker_configs.get(&None);
     let mut groups = BTreeMap::<String, (String, Vec<NodeId>)>::new();
     for (id, old) in brokers {

@@ -87,15 +87,10 @@ pub(super) fn of_node(file: &File<'_>, old: &Properties, context: &Context<'_>) 
             .or(is_encrypted.then_some("[encrypted]"))
     };
     let keys = old.keys().chain(file.properties.keys()).chain(RETENTION);
-    let keys = keys.chain(
-        cluster
-            .broker_configs
-            .get(&Some(file.id))
-            .into_iter()
-            .flatten()
-            .map(|(key, _)| key.as_str())
-            .filter(|_| file.line < context.source),
-    );
+    // An older release may lack a dynamic config.
+    let own = cluster.broker_configs.get(&Some(file.id));
+    let own = own.filter(|_| file.line < context.source).into_iter().flatten();
+    let keys = keys.chain(own.map(|(key, _)| key.as_str()));
     let names = keys.map(|key| {
         Some(Key::parse(key).name)
             .filter(|name| is_per_listener(name))
@@ -107,7 +102,7 @@ pub(super) fn of_node(file: &File<'_>, old: &Properties, context: &Context<'_>) 
         .collect();
     let settings = names.into_iter().flat_map(|name| {
         let scopes = scopes(file, old, name).into_iter();
-        scopes.map(move |prefixes| Setting::new(name, prefixes))
+        scopes.map(move |prefixes| Setting::with_prefixes(name, prefixes))
     });
     let compare = |setting: Setting<'_>| {
         let was = setting.lookup_any(|key| dynamic(key).or(old.get(key)));
@@ -128,7 +123,7 @@ fn unsupported(
     context: &Context<'_>,
 ) -> Option<Finding> {
     // Before Kafka 3.4, one setting covered both expirations (KIP-854).
-    let shared = Setting::new(TRANSACTIONAL_ID_EXPIRATION_MS, vec![String::new()]);
+    let shared = Setting::new(TRANSACTIONAL_ID_EXPIRATION_MS);
     let shared = shared
         .lookup(file.line, |key| file.properties.get(key))
         .unwrap_or_else(|| shared.default(file.line));
@@ -174,7 +169,7 @@ pub(super) fn returning_to_broker(
         .filter(|_| !Mode::new(controller).uses_zookeeper);
     let dynamic = |key: &str| context.cluster.broker_config(file.id, key);
     let compare = |name: &str| {
-        let setting = Some(Setting::new(name, vec![String::new()])).filter(|it| it.exists(file.line))?;
+        let setting = Some(Setting::new(name)).filter(|it| it.exists(file.line))?;
         let was = setting.lookup_any(|key| dynamic(key).or(controller.get(key)));
         let now = setting.lookup(file.line, |key| dynamic(key).or(file.properties.get(key)));
         let finding = change(file, context, &setting, was, now)?;
@@ -204,7 +199,7 @@ fn of_controller(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let defaults = context.cluster.broker_configs.get(&None);
     let dynamic = |key: &str| Some(defaults?.get(key)?.as_str());
     let compare = |name: &str| {
-        let setting = Setting::new(name, vec![String::new()]);
+        let setting = Setting::new(name);
         let applied = |key: &str| dynamic(key).filter(|_| !TIERED_LIMITS.contains(&name));
         let changes = context.originals.iter().map(|old| {
             let was = setting.lookup(LAST_SOURCE, |key| dynamic(key).or(old.properties.get(key)));

@@ -49,7 +49,12 @@ pub(super) fn settings_of(name: &str) -> Vec<&str> {
 
 impl<'a> Setting<'a> {
     /// Returns the setting whose first config is `name`.
-    pub(super) fn new(name: &'a str, prefixes: Vec<String>) -> Setting<'a> {
+    pub(super) fn new(name: &'a str) -> Setting<'a> {
+        Setting::with_prefixes(name, vec![String::new()])
+    }
+
+    /// Returns a setting whose keys have one of `prefixes`.
+    pub(super) fn with_prefixes(name: &'a str, prefixes: Vec<String>) -> Setting<'a> {
         let mut names: Vec<(&str, i64)> = broker_synonyms(name);
         if names.is_empty() {
             names.push((name, 1));

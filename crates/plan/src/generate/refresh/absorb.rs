@@ -10,7 +10,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::{Draft, NodeFiles};
 use crate::check::definitions::is_listed;
-use crate::check::{Mode, RunningNode, key_finding};
+use crate::check::{Mode, RunningNode};
 use crate::document::Document;
 use crate::generate::original::{STAGE_KEYS, is_quorum_key, reconstruct};
 use crate::generate::translate::ZOOKEEPER_ONLY;
@@ -77,9 +77,9 @@ impl Draft {
             let Some(file) = file.map(Document::values) else {
                 continue;
             };
-            findings.extend(config.differing_keys(file).into_iter().map(|key| {
-                let problem = format!("node {id} {}", config.describe(key, file));
-                key_finding(Code::FileNotInEffect, file.path(), key, problem).with_advice(
+            let differences = config.differences(Code::FileNotInEffect, *id, file);
+            findings.extend(differences.into_iter().map(|finding| {
+                finding.with_advice(
                     "the node runs with an earlier value until its next restart",
                     "to keep a broker's running value instead, pass its file as --broker-config",
                 )

@@ -7,7 +7,6 @@ use kraft_bridge_config::super_users;
 use kraft_bridge_diagnostics::{Code, Finding};
 
 use super::Draft;
-use crate::check::key_finding;
 use crate::document::Document;
 use crate::generate::Generated;
 use crate::generate::original::{STAGE_KEYS, is_quorum_key};
@@ -87,7 +86,7 @@ pub(super) fn merge(file: &mut Document, before: &Document, after: &Document) ->
         match edited.filter(|_| !STAGE_KEYS.contains(&key)) {
             Some(edited) => {
                 let problem = format!("{key} has changed, but this file has its own value for {edited}");
-                findings.push(key_finding(Code::EditKept, file.values().path(), key, problem));
+                findings.push(Code::EditKept.at_key(file.values().path().display(), key, problem));
             }
             None => file.assign(key, after.values().get(key)),
         }

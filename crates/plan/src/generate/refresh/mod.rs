@@ -16,9 +16,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use itertools::Itertools;
-use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_diagnostics::{Acceptance, Finding};
-use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -27,7 +25,7 @@ use self::merge::merge;
 pub use self::nodes::log_dir_pattern;
 use super::broker::Broker;
 use super::quorum::{Listener, Quorum};
-use super::releases::Releases;
+use super::releases::{BRIDGE, Releases, configured_protocol};
 use super::{
     BrokerFile, DEFAULT_METRICS, GenerateError, Generated, Generator, Options, invalid, revert_config,
 };
@@ -171,8 +169,7 @@ impl Draft {
         let source = source
             .map_err(|expected| invalid(format!("sourceRelease in plan.json is invalid: {expected}")))?;
         let protocol = first.get(&Stage::Migration);
-        let protocol =
-            protocol.and_then(|file| file.values().get(INTER_BROKER_PROTOCOL_VERSION)?.parse().ok());
+        let protocol = protocol.and_then(|file| configured_protocol(file.values()));
         let releases = Releases {
             upgrade: manifest.upgrade,
             raises_protocol: manifest.raises_protocol,
@@ -180,7 +177,7 @@ impl Draft {
                 &brokers,
                 source,
                 manifest.is_source_release_exact,
-                protocol.unwrap_or(Release::V3_9.into()),
+                protocol.unwrap_or(BRIDGE.into()),
             )
         };
         let generator = Generator { cluster, brokers };

@@ -28,16 +28,11 @@ pub fn log_dir_pattern(id: NodeId, file: &Properties) -> Option<String> {
 impl Draft {
     /// Returns the inter-broker listener of each broker that is in the plan or registered.
     pub fn broker_endpoints(&self, cluster: &LegacyCluster) -> BTreeMap<NodeId, Endpoint> {
-        let name = inter_broker_name(
-            &self.first_broker().stages[&Stage::Final]
-                .values()
-                .clone()
-                .resolved(),
-        );
+        let file = self.first_broker().stages[&Stage::Final].values();
+        let name = inter_broker_name(&file.clone().resolved());
         let registered = cluster.brokers.iter().filter_map(|(id, broker)| {
             let listener = broker.endpoints.get(&name).or(broker.endpoints.values().next())?;
-            let (host, port) = (listener.host.clone(), listener.port);
-            Some((*id, Endpoint { host, port }))
+            Some((*id, listener.address()))
         });
         let planned = self
             .manifest
@@ -72,10 +67,7 @@ impl Draft {
             } else if changes.removed.contains(&id) {
                 format!("this file belongs to broker {id}; to replace that broker, omit --remove-broker {id}")
             } else if let Some(other) = files.insert(id, file) {
-                format!(
-                    "{} also belongs to broker {id}; pass each broker's file once",
-                    other.path().display()
-                )
+                return Err(file.duplicate_error(other, id));
             } else {
                 continue;
             };
@@ -176,21 +168,12 @@ impl Draft {
 
     /// Gives each new or moved controller a log directory and a metrics port that no other one on its host has.
     pub(super) fn place_controllers(&mut self, old: &Draft, pattern: Option<&str>) {
-        let dedicated = |draft: &Draft| {
-            draft
-                .manifest
-                .nodes
-                .iter()
-                .filter(|node| node.broker.is_none())
-                .cloned()
-                .collect_vec()
-        };
-        let of_peer = dedicated(old)
-            .into_iter()
-            .find_map(|node| log_dir_pattern(node.id, old.first_file(node.id)?));
-        let (mut placed, moved): (Vec<Node>, Vec<Node>) = dedicated(self)
-            .into_iter()
-            .partition(|node| old.manifest.nodes.contains(node));
+        let is_dedicated = |node: &&Node| node.broker.is_none();
+        let mut peers = old.manifest.nodes.iter().filter(is_dedicated);
+        let of_peer = peers.find_map(|node| log_dir_pattern(node.id, old.first_file(node.id)?));
+        let dedicated = self.manifest.nodes.iter().filter(is_dedicated).cloned();
+        let (mut placed, moved): (Vec<Node>, Vec<_>) =
+            dedicated.partition(|node| old.manifest.nodes.contains(node));
         for node in moved {
             let neighbors = placed
                 .iter()
