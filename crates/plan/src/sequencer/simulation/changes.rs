@@ -7,8 +7,7 @@ use super::Scenario;
 use super::change::Change;
 use super::cluster::Topic;
 use super::driver::{Driver, Fault, RUNS_MAX};
-use super::dry_runs::REVERT;
-use super::procedures::migrated;
+use super::runs::{GOALS, METHODS, REVERT, migrated, seeds};
 use crate::sequencer::testing::manifest;
 use crate::sequencer::{Action, Effect, Ending, Goal, Pace, Rejection, Remedy};
 use crate::{Method, Stage};
@@ -122,7 +121,7 @@ impl Driver {
 
 #[test]
 fn each_change_during_dual_write_allows_each_goal() {
-    for (change, goal) in iproduct!(CHANGES, [Goal::Migrate, Goal::RollBack]) {
+    for (change, goal) in iproduct!(CHANGES, GOALS) {
         let mut driver = Driver::paused(&scenario(Method::Online));
         driver.changes.push((0, change));
         driver.maybe_change_cluster();
@@ -144,7 +143,7 @@ fn each_change_during_dual_write_allows_each_goal() {
 
 #[test]
 fn original_files_on_all_brokers_allow_each_goal() {
-    for goal in [Goal::Migrate, Goal::RollBack] {
+    for goal in GOALS {
         let mut driver = Driver::paused(&scenario(Method::Online));
         driver.changes = vec![(0, Change::FileRestored); 4];
         driver.maybe_change_cluster();
@@ -154,10 +153,8 @@ fn original_files_on_all_brokers_allow_each_goal() {
     }
 }
 
-/// Set `SEQUENCER_SEEDS` for a longer run.
 #[test]
 fn printed_commands_reach_the_goal_after_several_changes() {
-    let seeds = std::env::var("SEQUENCER_SEEDS").map_or(300, |seeds| seeds.parse().unwrap());
     let run = |seed: u64| {
         let mut rng = fastrand::Rng::with_seed(seed);
         let (method, actions) = if seed.is_multiple_of(4) {
@@ -181,7 +178,7 @@ fn printed_commands_reach_the_goal_after_several_changes() {
             .map_err(|error| format!("seed {seed}, {method}, {changes:?}: {error}"))
     };
 
-    let (endings, errors): (Vec<_>, Vec<_>) = (0..seeds).chain(RARE_SEEDS).map(run).partition_result();
+    let (endings, errors): (Vec<_>, Vec<_>) = seeds(300).chain(RARE_SEEDS).map(run).partition_result();
 
     assert!(
         errors.is_empty(),
@@ -194,7 +191,7 @@ fn printed_commands_reach_the_goal_after_several_changes() {
 
 #[test]
 fn controllers_that_are_all_down_are_started_first() {
-    let [offline, online] = [Method::Offline, Method::Online].map(scenario);
+    let [offline, online] = METHODS.map(scenario);
     for (mut driver, goal) in [
         (Driver::paused(&online), Goal::Migrate),
         (Driver::paused(&online), Goal::RollBack),
@@ -226,7 +223,7 @@ fn progress_is_not_guessed_without_a_journal_and_a_quorum() {
         driver.cluster.kill(NodeId(id));
     }
     driver.advance(0);
-    for goal in [Goal::Migrate, Goal::RollBack] {
+    for goal in GOALS {
         assert!(
             matches!(driver.finish(goal), Ending::Failed { remedies, .. } if remedies == [Remedy::StartControllers])
         );
@@ -241,7 +238,7 @@ fn repair_first_starts_the_broker_that_failed_last() {
         driver.advance(10_000);
     }
     driver.effects.clear();
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
     assert!(driver.transcript().starts_with("stop 3, Join, start 3"));
 }
 
@@ -255,7 +252,7 @@ fn rollback_that_has_changed_nothing_can_be_abandoned() {
         let mut driver = Driver::paused(&Scenario::standard(method));
         driver.faults.insert(driver.actions, fault);
         driver.fail(Goal::RollBack);
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
     }
 }
 

@@ -179,6 +179,12 @@ impl Cluster {
         self.voters().len() > self.manifest.controllers().count() / 2
     }
 
+    /// Takes a broker out of the first partition's ISR until its next start.
+    pub(super) fn leave_isr(&mut self, broker: NodeId) {
+        self.processes.get_mut(&broker).unwrap().catches_up_at = i64::MAX;
+        self.partitions[0].isr.retain(|&id| id != broker);
+    }
+
     /// Lets `millis` pass.
     pub(super) fn advance(&mut self, millis: i64) {
         self.now += millis;

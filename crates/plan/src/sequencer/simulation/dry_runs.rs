@@ -1,32 +1,12 @@
 //! Dry runs: they change nothing, run the checks of the real run, and predict its gates.
 
-use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use super::procedures::migrated;
+use super::runs::{GOALS, METHODS, REVERT, migrated};
 use crate::Method;
 use crate::sequencer::{Action, Effect, Ending, Goal};
-
-const METHODS: [Method; 2] = [Method::Offline, Method::Online];
-pub(super) const REVERT: Goal = Goal::Revert(ZkRelease::NEWEST);
-
-impl Driver {
-    /// Returns a copy whose runs are dry runs.
-    pub(super) fn dry(&self) -> Driver {
-        let mut driver = self.clone();
-        driver.is_dry_run = true;
-        driver
-    }
-
-    pub(super) fn executed(&self) -> impl Iterator<Item = &Action> {
-        self.effects.iter().filter_map(|effect| match effect {
-            Effect::Execute(action) => Some(action),
-            _ => None,
-        })
-    }
-}
 
 /// Kills a run of `goal` before and after each action, and compares the dry run of each recovery with its real run.
 fn compare_everywhere(base: &Driver, goal: Goal, recoveries: &[Goal]) {
@@ -62,11 +42,7 @@ fn compare_everywhere(base: &Driver, goal: Goal, recoveries: &[Goal]) {
 #[test]
 fn dry_run_agrees_with_the_real_run_from_every_point() {
     for scenario in METHODS.map(Scenario::standard) {
-        compare_everywhere(
-            &Driver::new(&scenario, 1),
-            Goal::Migrate,
-            &[Goal::Migrate, Goal::RollBack],
-        );
+        compare_everywhere(&Driver::new(&scenario, 1), Goal::Migrate, &GOALS);
         compare_everywhere(&Driver::paused(&scenario), Goal::RollBack, &[Goal::RollBack]);
         compare_everywhere(&migrated(&scenario), REVERT, &[REVERT]);
     }
@@ -82,7 +58,7 @@ fn dead_node_fails_the_dry_run_and_is_started_before_the_confirmation() {
         let mut driver = Driver::paused(&Scenario::standard(method));
         driver.cluster.kill(NodeId(node));
         assert!(driver.dry().fail(Goal::Migrate).1);
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
         let transcript = driver.transcript();
         assert!(
             transcript
@@ -98,14 +74,8 @@ fn dead_node_fails_the_dry_run_and_is_started_before_the_confirmation() {
 #[test]
 fn dry_run_evaluates_the_gates_of_later_stops() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Online));
-    driver
-        .cluster
-        .processes
-        .get_mut(&NodeId(1))
-        .unwrap()
-        .catches_up_at = i64::MAX;
-    driver.cluster.partitions[0].isr.retain(|&id| id != NodeId(1));
-    for goal in [Goal::Migrate, Goal::RollBack] {
+    driver.cluster.leave_isr(NodeId(1));
+    for goal in GOALS {
         let (problem, _) = driver.dry().fail(goal);
         assert!(problem.contains("stopping broker 2 would take"), "{problem}");
     }

@@ -5,11 +5,10 @@ use std::num::NonZeroUsize;
 use kraft_bridge_health::Parallel;
 
 use super::driver::{Driver, Fault};
+use super::runs::{GOALS, seeds};
 use super::{CONTROLLERS, Scenario};
 use crate::Method;
 use crate::sequencer::{Ending, Goal};
-
-pub(super) const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];
 
 pub(super) fn assert_completes(mut driver: Driver, recovery: Goal, case: &str) -> (Driver, Ending) {
     let (kills, faults) = (driver.kills.clone(), driver.faults.clone());
@@ -83,11 +82,9 @@ fn online_rollback_survives_every_interruption() {
     interrupt_rollback(&Scenario::standard(Method::Online));
 }
 
-/// Set `SEQUENCER_SEEDS` for a longer run.
 #[test]
 fn random_clusters_survive_several_faults_and_another_attempt() {
-    let seeds = std::env::var("SEQUENCER_SEEDS").map_or(200, |seeds| seeds.parse().unwrap());
-    for seed in 0..seeds {
+    for seed in seeds(200) {
         let mut rng = fastrand::Rng::with_seed(seed);
         let scenario = Scenario::random(&mut rng);
         let mut driver = Driver::new(&scenario, seed);

@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 
 use super::Scenario;
 use super::driver::Driver;
-use super::dry_runs::REVERT;
-use super::procedures::migrated;
+use super::runs::{METHODS, REVERT, migrated};
 use crate::sequencer::{Ending, Entry, Goal, Options, Sequencer, position};
 use crate::{Manifest, Method};
 
@@ -65,7 +64,7 @@ fn real_journals_of_earlier_builds_allow_a_revert() {
 
 #[test]
 fn run_of_a_build_with_fewer_checks_resumes_with_all_checks() {
-    for (method, records_steps) in iproduct!([Method::Offline, Method::Online], [true, false]) {
+    for (method, records_steps) in iproduct!(METHODS, [true, false]) {
         let mut driver = migrated(&Scenario::standard(method));
         let migration = driver.journal.len();
         driver.finish(REVERT);
@@ -90,7 +89,7 @@ fn run_that_has_made_other_changes_keeps_its_steps() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
     driver.journal = without(&driver.journal, &["capture"], true);
 
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
     assert!(driver.transcript().starts_with("VerifyMetadata"));
     assert!(matches!(driver.finish(REVERT), Ending::Reverted { .. }));
 }
@@ -105,7 +104,7 @@ fn run_that_prepared_all_nodes_together_is_resumed() {
         let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
         driver.journal = without(&journal, &[], records_steps);
 
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
         assert!(driver.transcript().starts_with("VerifyMetadata"));
     }
 }

@@ -5,11 +5,10 @@ use kraft_bridge_protocol::NodeId;
 
 use super::cluster::Session;
 use super::driver::{Driver, Fault};
-use super::dry_runs::REVERT;
-use super::procedures::migrated;
+use super::runs::{METHODS, REVERT, migrated};
 use super::{CONTROLLERS, Scenario};
 use crate::sequencer::step::Setup;
-use crate::sequencer::{Effect, Ending, Goal, Launch, Rejection, position};
+use crate::sequencer::{Ending, Goal, Launch, Rejection, position};
 use crate::{Method, Program, Stage};
 
 /// Asserts that a run fails with `expected` before any action. Returns whether a rollback is possible.
@@ -17,18 +16,13 @@ fn assert_rejected(driver: &mut Driver, goal: Goal, expected: &str) -> bool {
     driver.effects.clear();
     let (problem, can_roll_back) = driver.fail(goal);
     assert!(problem.contains(expected), "{problem}");
-    assert!(
-        !driver
-            .effects
-            .iter()
-            .any(|effect| matches!(effect, Effect::Execute(_)))
-    );
+    assert_eq!(driver.executed().next(), None);
     can_roll_back
 }
 
 #[test]
 fn other_clusters_are_rejected() {
-    let driver = Driver::new(&Scenario::standard(Method::Online), 1);
+    let driver = Driver::standard(Method::Online);
 
     let mut other = driver.clone();
     other.mutant.observations = Some(|observation| observation.cluster_id = Some("cluster-b".to_owned()));
@@ -53,7 +47,7 @@ fn manual_finalization_can_only_be_completed() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Online));
     driver.cluster.phase = Phase::Finalized;
     assert_eq!(driver.run(Goal::RollBack), Err(Rejection::PastRollback));
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
 }
 
 #[test]
@@ -89,7 +83,7 @@ fn broker_in_zookeeper_mode_invalidates_the_capture_permanently() {
     ));
 
     assert_eq!(driver.finish(Goal::RollBack), Ending::RolledBack);
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
 }
 
 #[test]
@@ -144,7 +138,7 @@ fn broker_with_a_lost_replica_is_not_started_automatically() {
 
 #[test]
 fn rollback_without_a_journal_reverts_what_the_cluster_shows() {
-    for scenario in [Method::Offline, Method::Online].map(Scenario::standard) {
+    for scenario in METHODS.map(Scenario::standard) {
         assert_eq!(
             Driver::new(&scenario, 1).finish(Goal::RollBack),
             Ending::RolledBack

@@ -2,7 +2,7 @@
 //!
 //! `cluster` is the model, `actions` applies actions to it and checks the invariants, and `driver` plays
 //! `apply` and its operator, and injects the faults. `revert` adds the model of a revert, and `change`
-//! that of a cluster that changes.
+//! that of a cluster that changes. `runs` has the functions that the tests share.
 
 mod actions;
 mod activity;
@@ -23,6 +23,7 @@ mod processes;
 mod programs;
 mod revert;
 mod reverts;
+mod runs;
 mod settings;
 mod upgrades;
 

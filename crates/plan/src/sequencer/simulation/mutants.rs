@@ -5,15 +5,16 @@ use kraft_bridge_health::PartitionHealth;
 use super::actions::Violation;
 use super::cluster::Topic;
 use super::driver::{Driver, Mutant};
+use super::runs::METHODS;
 use super::{CONTROLLERS, Scenario};
 use crate::Method;
 use crate::sequencer::step::Group;
 use crate::sequencer::{Action, Effect, Ending, Goal, Observation, Operation, Progress, Task};
 
-fn assert_detected(scenario: &Scenario, mutant: Mutant, expected: &Violation) {
+fn assert_detected(scenario: &Scenario, mutate: impl Fn(&mut Mutant), expected: &Violation) {
     let violations = (0..20).map(|seed| {
         let mut driver = Driver::new(scenario, seed);
-        driver.mutant = mutant;
+        mutate(&mut driver.mutant);
         driver.complete(Goal::Migrate).err()
     });
     let violations: Vec<Violation> = violations.flatten().collect();
@@ -31,17 +32,10 @@ fn partitions(observation: &mut Observation) -> impl Iterator<Item = &mut Partit
 #[test]
 fn wrong_effects_violate_the_invariants() {
     let check = |method, expected, mutate: fn(Effect) -> Vec<Effect>| {
-        let (effects, observations) = (Some(mutate), None);
-        assert_detected(
-            &Scenario::standard(method),
-            Mutant {
-                effects,
-                observations,
-            },
-            &expected,
-        );
+        let scenario = Scenario::standard(method);
+        assert_detected(&scenario, |it| it.effects = Some(mutate), &expected);
     };
-    for method in [Method::Offline, Method::Online] {
+    for method in METHODS {
         check(method, Violation::MissingWarning, |effect| match effect {
             Effect::Report(Progress::Warning(_)) => vec![],
             other => vec![other],
@@ -95,15 +89,7 @@ fn wrong_effects_violate_the_invariants() {
 #[test]
 fn wrong_observations_violate_the_invariants() {
     let check = |scenario: &Scenario, expected, mutate: fn(&mut Observation)| {
-        let (effects, observations) = (None, Some(mutate));
-        assert_detected(
-            scenario,
-            Mutant {
-                effects,
-                observations,
-            },
-            &expected,
-        );
+        assert_detected(scenario, |it| it.observations = Some(mutate), &expected);
     };
     let online = Scenario::standard(Method::Online);
     check(&online, Violation::AvoidableOutage, |observation| {

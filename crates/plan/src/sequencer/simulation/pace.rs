@@ -8,21 +8,12 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use super::dry_runs::REVERT;
-use super::procedures::migrated;
+use super::runs::{METHODS, REVERT, migrated};
 use crate::Method;
 use crate::sequencer::journal::Event;
-use crate::sequencer::{Action, Effect, Ending, Goal, Position, Progress, position};
-
-fn online() -> Driver {
-    Driver::new(&Scenario::standard(Method::Online), 1)
-}
+use crate::sequencer::{Action, Effect, Ending, Goal, Progress};
 
 impl Driver {
-    pub(super) fn position(&self) -> Position {
-        position(&self.cluster.manifest, &self.journal).unwrap()
-    }
-
     fn stops(&self) -> usize {
         self.executed()
             .filter(|action| matches!(action, Action::Stop(_)))
@@ -40,28 +31,28 @@ impl Driver {
 #[test]
 fn limit_pauses_after_that_many_restarts() {
     for limit in 1..=4 {
-        let mut driver = online();
+        let mut driver = Driver::standard(Method::Online);
         driver.pace.limit = NonZeroUsize::new(limit);
         for run in 1..=9 / limit {
             assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
             assert_eq!(driver.stops(), run * limit);
             assert!(driver.are_brokers_serving());
         }
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
     }
 }
 
 #[test]
 fn until_pauses_before_each_step_and_stays_there() {
-    for method in [Method::Offline, Method::Online] {
-        let mut driver = Driver::new(&Scenario::standard(method), 1);
+    for method in METHODS {
+        let mut driver = Driver::standard(method);
         for number in (1..=driver.position().total).flat_map(|number| [number; 2]) {
             driver.pace.until = Some(number.to_string());
             assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
             assert_eq!(driver.position().finished, number - 1);
         }
         driver.pace.until = None;
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
     }
 }
 
@@ -81,16 +72,16 @@ fn pace_that_cannot_be_kept_is_rejected() {
             "{rejection}"
         );
     }
-    let mut offline = Driver::new(&Scenario::standard(Method::Offline), 1);
+    let mut offline = Driver::standard(Method::Offline);
     offline.pace.limit = Some(NonZeroUsize::MIN);
     assert!(offline.run(Goal::Migrate).is_err());
 }
 
 #[test]
 fn interval_separates_the_restarts_and_is_not_part_of_the_timeout() {
-    let mut driver = online();
+    let mut driver = Driver::standard(Method::Online);
     driver.pace.interval = Duration::from_secs(100);
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
 
     let times = driver.journal.iter().filter_map(|entry| match &entry.event {
         Event::Ready { nodes }
@@ -122,9 +113,9 @@ fn interval_separates_the_restarts_and_is_not_part_of_the_timeout() {
 
 #[test]
 fn interruption_completes_the_restart_and_begins_no_other() {
-    let [offline, rolling] = [Method::Offline, Method::Online].map(Scenario::standard);
+    let [offline, rolling] = METHODS.map(Scenario::standard);
     for (mut base, goal, has_outage) in [
-        (online(), Goal::Migrate, false),
+        (Driver::standard(Method::Online), Goal::Migrate, false),
         (Driver::paused(&rolling), Goal::RollBack, false),
         (Driver::new(&offline, 1), Goal::Migrate, true),
         (Driver::paused(&offline), Goal::RollBack, true),
@@ -162,7 +153,7 @@ fn interruption_completes_the_restart_and_begins_no_other() {
 
 #[test]
 fn feature_levels_have_their_own_confirmation() {
-    let mut driver = online();
+    let mut driver = Driver::standard(Method::Online);
     driver.pace.until = Some("feature levels".to_owned());
     assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
     (driver.pace.until, driver.answer) = (None, false);
@@ -171,21 +162,15 @@ fn feature_levels_have_their_own_confirmation() {
 
     assert!(driver.position().is_past_rollback && !driver.cluster.has_new_features);
     driver.options.is_confirmed = true;
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
 }
 
 #[test]
 fn wait_names_the_reassignment_and_its_throttle() {
-    let offline = Driver::new(&Scenario::standard(Method::Offline), 1);
+    let offline = Driver::standard(Method::Offline);
     for mut driver in [offline, Driver::paused(&Scenario::standard(Method::Online))] {
-        driver
-            .cluster
-            .processes
-            .get_mut(&NodeId(1))
-            .unwrap()
-            .catches_up_at = i64::MAX;
+        driver.cluster.leave_isr(NodeId(1));
         let partition = &mut driver.cluster.partitions[0];
-        partition.isr.retain(|&id| id != NodeId(1));
         (partition.is_reassigning, partition.throttle) = (true, Some(512));
 
         let (problem, _) = driver.fail(Goal::Migrate);

@@ -11,7 +11,8 @@ use super::actions::Violation;
 use super::change::Change;
 use super::cluster::Topic;
 use super::driver::{Driver, Fault};
-use super::faults::{GOALS, assert_completes};
+use super::faults::assert_completes;
+use super::runs::{GOALS, seeds};
 use super::{CONTROLLERS, Scenario};
 use crate::sequencer::testing::manifest;
 use crate::sequencer::{Action, Effect, Ending, Goal, Observation, Progress};
@@ -60,7 +61,7 @@ fn ninety_brokers_take_6_rounds_instead_of_270() {
         let mut driver = racked(90, None, 1);
         driver.cluster.manifest.upgrades_in_dual_write = is_direct;
         driver.pace.parallel = parallel.parse().unwrap();
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
         assert_eq!(driver.rounds().concat().len(), rounds);
     }
 }
@@ -96,7 +97,7 @@ fn brokers_without_a_rack_restart_alone_with_a_warning() {
 
 #[test]
 fn offline_plan_rejects_the_option() {
-    let mut driver = Driver::new(&Scenario::standard(Method::Offline), 1);
+    let mut driver = Driver::standard(Method::Offline);
     driver.pace.parallel = Parallel::Rack;
     for goal in GOALS {
         assert!(
@@ -172,7 +173,6 @@ fn restart_of_racks_survives_every_fault() {
     }
 }
 
-/// Set `SEQUENCER_SEEDS` for a longer run.
 #[test]
 fn batches_follow_the_assignment_while_brokers_fail() {
     let failures = [
@@ -182,7 +182,7 @@ fn batches_follow_the_assignment_while_brokers_fail() {
         Change::NodeCrashes,
         Change::Throttle,
     ];
-    for seed in 0..std::env::var("SEQUENCER_SEEDS").map_or(100, |seeds| seeds.parse().unwrap()) {
+    for seed in seeds(100) {
         let mut rng = fastrand::Rng::with_seed(seed);
         let misplaced = Topic::new(&rng.choose_multiple(1..=9, 3), rng.usize(1..=2));
         let mut driver = racked(9, Some(misplaced), seed);

@@ -4,8 +4,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use super::dry_runs::REVERT;
-use super::procedures::migrated;
+use super::runs::{REVERT, migrated};
 use crate::Method;
 use crate::sequencer::{Action, Check, Effect, Ending, Goal};
 
@@ -39,9 +38,9 @@ fn change_during_a_pause_leaves_the_rollback_possible() {
 #[test]
 fn run_without_a_pause_adds_no_check_to_the_outage() {
     for check in [Check::Edits, Check::Capture, all_prepared()] {
-        let mut driver = Driver::new(&Scenario::standard(Method::Offline), 1);
+        let mut driver = Driver::standard(Method::Offline);
         (driver.options.is_confirmed, driver.failing_check) = (true, Some(check));
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
     }
 }
 

@@ -2,77 +2,18 @@
 
 use std::time::Duration;
 
-use itertools::Itertools;
+use itertools::iproduct;
 use kraft_bridge_health::Phase;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::cluster::Cluster;
 use super::driver::{Driver, Fault};
+use super::runs::{METHODS, migrated};
 use super::{CONTROLLERS, Scenario};
 use crate::sequencer::{
     Action, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Sequencer, Task,
-    position,
 };
 use crate::{Method, Stage};
-
-impl Driver {
-    /// Performs a run that is not killed, and checks the invariants.
-    pub(super) fn finish(&mut self, goal: Goal) -> Ending {
-        let ending = self.run(goal).unwrap().unwrap();
-        assert_eq!(self.cluster.violation, None);
-        ending
-    }
-
-    /// Performs a run that must fail. Returns the problem, and whether a rollback is possible.
-    pub(super) fn fail(&mut self, goal: Goal) -> (String, bool) {
-        match self.finish(goal) {
-            Ending::Failed {
-                problem,
-                can_roll_back,
-                ..
-            } => (problem, can_roll_back),
-            other => panic!("the run ended with {other:?}"),
-        }
-    }
-
-    /// Returns a driver whose operator has declined the confirmation.
-    pub(super) fn paused(scenario: &Scenario) -> Driver {
-        let mut driver = Driver::new(scenario, 1);
-        driver.answer = false;
-        assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
-        driver.answer = true;
-        driver.effects.clear();
-        driver
-    }
-
-    pub(super) fn transcript(&self) -> String {
-        let line = |effect: &Effect| match effect {
-            Effect::Execute(Action::Stop(nodes)) => Some(format!("stop {}", nodes.iter().join(" "))),
-            Effect::Execute(Action::Start(launches)) => Some(format!(
-                "start {}",
-                launches.iter().map(|launch| launch.node).join(" ")
-            )),
-            Effect::Execute(Action::Run(Task::Revert(task), _)) => Some(format!("{task:?}")),
-            Effect::Execute(Action::Cluster(Operation::Revert(operation))) => {
-                Some(format!("{operation:?}Metadata"))
-            }
-            Effect::Execute(Action::Run(task, _)) => Some(format!("{task:?}")),
-            Effect::Execute(Action::Cluster(
-                Operation::CheckTransactions(_) | Operation::RecordActivity | Operation::CheckActivity,
-            )) => None,
-            Effect::Execute(Action::Cluster(operation)) => Some(format!("{operation:?}")),
-            Effect::Confirm(_) => Some("confirm".to_owned()),
-            _ => None,
-        };
-        self.effects.iter().filter_map(line).dedup().join(", ")
-    }
-}
-
-pub(super) fn migrated(scenario: &Scenario) -> Driver {
-    let mut driver = Driver::new(scenario, 1);
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
-    driver
-}
 
 #[test]
 fn offline_migration_handles_all_nodes_together() {
@@ -155,7 +96,7 @@ fn downtime_lasts_from_the_first_stop_until_the_last_leader() {
 #[test]
 fn resumed_run_repeats_the_checks_and_the_confirmation() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Online));
-    let paused = position(&driver.cluster.manifest, &driver.journal).unwrap();
+    let paused = driver.position();
     assert!(paused.is_at_confirmation && !paused.is_past_rollback);
     assert_eq!(paused.running[&NodeId(1)].stage, Stage::Kraft);
 
@@ -168,10 +109,10 @@ fn resumed_run_repeats_the_checks_and_the_confirmation() {
             .starts_with(&format!("{checks}, {checks}, Finalize"))
     );
 
-    let finished = position(&driver.cluster.manifest, &driver.journal).unwrap();
+    let finished = driver.position();
     assert!(!finished.is_at_confirmation && finished.is_past_rollback && finished.next.is_none());
     driver.effects.clear();
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
     assert_eq!(driver.transcript(), "");
 }
 
@@ -206,7 +147,7 @@ fn rollback_starts_brokers_that_are_down_and_ignores_parity() {
 
 #[test]
 fn closed_gate_prevents_the_stop_and_is_reported() {
-    let mut driver = Driver::new(&Scenario::standard(Method::Online), 1);
+    let mut driver = Driver::standard(Method::Online);
     // Broker 1 runs in KRaft mode, and broker 2 is next.
     driver.kill_before = Some(|effect| {
         *effect == Effect::Execute(Action::Run(Task::CheckKraft, [1, 2, 3].map(NodeId).into()))
@@ -239,22 +180,13 @@ fn closed_gate_prevents_the_stop_and_is_reported() {
     });
     let lagging = "stopping broker 2 would take 1 partition (topic0-0) below min.insync.replicas, because other \
                    replicas are out of sync";
-    check(lagging, |cluster| {
-        cluster.processes.get_mut(&NodeId(3)).unwrap().catches_up_at = i64::MAX;
-        cluster.partitions[0].isr.retain(|&id| id != NodeId(3));
-    });
+    check(lagging, |cluster| cluster.leave_isr(NodeId(3)));
 }
 
 #[test]
 fn broker_that_cannot_stop_yet_is_skipped() {
     let mut driver = Driver::paused(&Scenario::two_pairs());
-    driver
-        .cluster
-        .processes
-        .get_mut(&NodeId(2))
-        .unwrap()
-        .catches_up_at = i64::MAX;
-    driver.cluster.partitions[0].isr = vec![NodeId(1)];
+    driver.cluster.leave_isr(NodeId(2));
 
     driver.fail(Goal::RollBack);
 
@@ -263,11 +195,8 @@ fn broker_that_cannot_stop_yet_is_skipped() {
 
 #[test]
 fn manual_executor_completes_both_goals() {
-    for (method, answer) in [Method::Offline, Method::Online]
-        .into_iter()
-        .cartesian_product([true, false])
-    {
-        let mut driver = Driver::new(&Scenario::standard(method), 1);
+    for (method, answer) in iproduct!(METHODS, [true, false]) {
+        let mut driver = Driver::standard(method);
         (driver.is_manual, driver.answer) = (true, answer);
         let ending = driver.complete(Goal::RollBack).unwrap();
         assert_eq!(ending == Ending::RolledBack, !answer);
@@ -294,8 +223,8 @@ fn polling_slows_down_with_slow_observations() {
 
 #[test]
 fn journal_entries_round_trip_as_single_lines() {
-    for method in [Method::Offline, Method::Online] {
-        let mut driver = Driver::new(&Scenario::standard(method), 1);
+    for method in METHODS {
+        let mut driver = Driver::standard(method);
         driver.faults.insert(3, Fault::FailBefore);
         driver.complete(Goal::Migrate).unwrap();
         for entry in driver.journal {

@@ -3,43 +3,29 @@
 use itertools::iproduct;
 use kraft_bridge_protocol::NodeId;
 
-use super::Scenario;
 use super::driver::Driver;
+use super::runs::METHODS;
 use crate::Method;
-use crate::sequencer::{Action, Effect, Ending, Goal, Progress};
+use crate::sequencer::{Action, Effect, Ending, Goal};
 
 const BROKER: NodeId = NodeId(2);
-const METHODS: [Method; 2] = [Method::Offline, Method::Online];
 const HOUR_MS: i64 = 3_600_000;
 
 impl Driver {
     /// Asserts that a resumed run times out for `reason`, without a stop or start of [`BROKER`].
     fn assert_waits(&mut self, reason: &str) {
         self.effects.clear();
-        let (problem, _) = self.fail(Goal::Migrate);
-        // The driver drops parts of some observations, so the last reason may be another.
-        let is_reason = |effect: &Effect| matches!(effect, Effect::Report(Progress::Waiting(text)) if text.contains(reason));
-        assert!(
-            problem.starts_with("timed out") && self.effects.iter().any(is_reason),
-            "{problem}"
-        );
-        let is_touched = self.effects.iter().any(|effect| match effect {
-            Effect::Execute(Action::Stop(nodes)) => nodes.contains(&BROKER),
-            Effect::Execute(Action::Start(launches)) => launches.iter().any(|launch| launch.node == BROKER),
-            _ => false,
-        });
+        self.assert_times_out(Goal::Migrate, reason);
+        let is_touched = self
+            .executed()
+            .any(|it| matches!(it, Action::Stop(_) | Action::Start(_)) && it.nodes().contains(&BROKER));
         assert!(!is_touched, "{}", self.transcript());
-    }
-
-    fn assert_migrates(&mut self) {
-        let ending = self.finish(Goal::Migrate);
-        assert!(matches!(ending, Ending::Migrated { .. }), "{ending:?}");
     }
 }
 
 /// Returns a driver whose run has timed out, because [`BROKER`] recovers its logs for an hour.
 fn recovering(method: Method) -> Driver {
-    let mut driver = Driver::new(&Scenario::standard(method), 1);
+    let mut driver = Driver::standard(method);
     driver.cluster.recovery_ms.insert(BROKER, HOUR_MS);
     driver.fail(Goal::Migrate);
     driver
@@ -79,7 +65,7 @@ fn broker_that_hangs_does_not_delay_a_rollback() {
 #[test]
 fn unreachable_broker_does_not_count_as_stopped() {
     for method in METHODS {
-        let mut driver = Driver::new(&Scenario::standard(method), 1);
+        let mut driver = Driver::standard(method);
         driver.kill_before =
             Some(|effect| matches!(effect, Effect::Execute(Action::Stop(nodes)) if nodes.contains(&BROKER)));
         assert_eq!(driver.run(Goal::Migrate), Ok(None));
@@ -93,7 +79,7 @@ fn unreachable_broker_does_not_count_as_stopped() {
 #[test]
 fn stopped_nodes_may_be_unreachable() {
     for (method, answer, is_manual) in iproduct!(METHODS, [true, false], [true, false]) {
-        let mut driver = Driver::new(&Scenario::standard(method), 1);
+        let mut driver = Driver::standard(method);
         (driver.cluster.hides_closed_ports, driver.answer, driver.is_manual) = (true, answer, is_manual);
         let ending = driver.complete(Goal::RollBack).unwrap();
         assert_eq!(ending == Ending::RolledBack, !answer);

@@ -2,8 +2,7 @@
 
 use super::Scenario;
 use super::driver::Driver;
-use super::dry_runs::REVERT;
-use super::procedures::migrated;
+use super::runs::{METHODS, REVERT, migrated};
 use crate::sequencer::{Action, Check, Effect, Ending, Goal};
 use crate::{Method, Program};
 
@@ -17,7 +16,7 @@ fn assert_stops_unchanged(mut driver: Driver, goal: Goal, missing: Program) {
 
 #[test]
 fn missing_program_stops_each_goal_before_its_first_change() {
-    for scenario in [Method::Offline, Method::Online].map(Scenario::standard) {
+    for scenario in METHODS.map(Scenario::standard) {
         assert_stops_unchanged(Driver::new(&scenario, 1), Goal::Migrate, Program::KafkaOld);
         assert_stops_unchanged(Driver::paused(&scenario), Goal::Migrate, Program::KafkaNew);
         assert_stops_unchanged(Driver::paused(&scenario), Goal::RollBack, Program::KafkaOld);
@@ -30,7 +29,7 @@ fn migration_continues_after_a_rollback_failed_its_checks() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
     driver.missing_program = Some(Program::KafkaOld);
     driver.fail(Goal::RollBack);
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
 }
 
 #[test]

@@ -6,18 +6,16 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::{Driver, Fault, RUNS_MAX};
-use super::procedures::migrated;
+use super::runs::{METHODS, REVERT, migrated};
 use crate::restart::RestartPoint;
 use crate::sequencer::step::Setup;
 use crate::sequencer::testing::manifest;
 use crate::sequencer::{
-    Action, Effect, Ending, Entry, Goal, Operation, Progress, Rejection, RevertOperation, RevertTask, Task,
-    position,
+    Action, Effect, Ending, Entry, Goal, Operation, Rejection, RevertOperation, RevertTask, Task,
 };
 use crate::{Method, Stage};
 
 const RELEASE: ZkRelease = ZkRelease::NEWEST;
-const REVERT: Goal = Goal::Revert(RELEASE);
 const REVERTED: Ending = Ending::Reverted { release: RELEASE };
 
 fn base(scenario: &Scenario) -> Driver {
@@ -96,7 +94,7 @@ fn interrupt_everywhere(base: &Driver, goal: Goal, recovery: Goal) {
 
 #[test]
 fn revert_checks_twice_and_writes_only_while_stopped() {
-    for method in [Method::Offline, Method::Online] {
+    for method in METHODS {
         let mut driver = base(&Scenario::standard(method));
         assert_eq!(driver.finish(REVERT), REVERTED);
         assert_eq!(
@@ -116,7 +114,7 @@ fn revert_checks_twice_and_writes_only_while_stopped() {
 fn start_order_of_a_check_survives_every_interruption() {
     let cases = [
         (
-            Driver::new(&Scenario::standard(Method::Offline), 1),
+            Driver::standard(Method::Offline),
             Goal::Migrate,
             RestartPoint::OfflineStart,
         ),
@@ -190,27 +188,21 @@ fn stopped_cluster_is_reverted_to_another_release() {
 
 #[test]
 fn unfinished_migration_is_reverted_or_continues_after_an_undo() {
-    for method in [Method::Offline, Method::Online] {
-        let mut driver = Driver::new(&Scenario::standard(method), 1);
+    for method in METHODS {
+        let mut driver = Driver::standard(method);
         driver.cluster.broken = Some((NodeId(2), Stage::Final));
         assert!(!driver.fail(Goal::Migrate).1);
         assert_eq!(driver.clone().finish(REVERT), REVERTED);
 
         let mut driver = killed(driver, is_broker_write);
         assert_eq!(driver.run(Goal::Migrate), Err(Rejection::RevertInProgress));
-        let (problem, _) = driver.fail(Goal::UndoRevert);
-        // The driver drops parts of some observations, so the last reason may be another.
-        let is_reason = |effect: &Effect| matches!(effect, Effect::Report(Progress::Waiting(text)) if text.contains("node 2 is not accepting"));
-        assert!(
-            problem.starts_with("timed out") && driver.effects.iter().any(is_reason),
-            "{problem}"
-        );
+        driver.assert_times_out(Goal::UndoRevert, "node 2 is not accepting");
         assert_eq!(driver.run(Goal::Migrate), Err(Rejection::UndoInProgress));
         assert_eq!(driver.clone().finish(REVERT), REVERTED);
 
         driver.cluster.broken = None;
         assert_eq!(driver.finish(Goal::UndoRevert), Ending::RevertUndone);
-        assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+        driver.assert_migrates();
     }
 }
 
@@ -232,10 +224,10 @@ fn observed_phase_decides_if_the_outcome_of_finalize_is_unknown() {
 #[test]
 fn declined_revert_leaves_the_migration_as_it_was() {
     let mut driver = offline();
-    let before = position(&driver.cluster.manifest, &driver.journal);
+    let before = driver.position();
     driver.answer = false;
     assert_eq!(driver.finish(REVERT), Ending::Paused);
-    assert_eq!(position(&driver.cluster.manifest, &driver.journal), before);
+    assert_eq!(driver.position(), before);
     assert_eq!(driver.run(Goal::UndoRevert), Err(Rejection::NothingToUndo));
 }
 

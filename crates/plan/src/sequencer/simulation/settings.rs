@@ -7,6 +7,7 @@ use kraft_bridge_protocol::NodeId;
 use super::Scenario;
 use super::actions::Violation;
 use super::driver::Driver;
+use super::runs::{GOALS, METHODS};
 use crate::sequencer::{Check, Effect, Ending, Goal, Launch, Restart};
 use crate::{Method, Stage};
 
@@ -106,7 +107,7 @@ fn run_all_goals(mut driver: Driver, rolls_back: bool) -> Driver {
 }
 
 fn drivers() -> impl Iterator<Item = (Driver, bool)> {
-    let cases = itertools::iproduct!(0..15, [Method::Offline, Method::Online], [false, true]);
+    let cases = itertools::iproduct!(0..15, METHODS, [false, true]);
     cases.map(|(seed, method, rolls_back)| (Driver::new(&Scenario::standard(method), seed), rolls_back))
 }
 
@@ -137,14 +138,9 @@ fn comparing_only_all_nodes_at_once_loses_a_setting() {
 
 #[test]
 fn dry_run_compares_every_node() {
-    for goal in [Goal::Migrate, Goal::RollBack] {
-        let mut driver = Driver::new(&Scenario::standard(Method::Online), 1);
-        driver.answer = false;
-        assert_eq!(driver.run(Goal::Migrate), Ok(Some(Ending::Paused)));
+    for goal in GOALS {
+        let mut driver = Driver::paused(&Scenario::standard(Method::Online)).dry();
         driver.cluster.settings.running.insert(NodeId(3), 1);
-        driver.is_dry_run = true;
-        assert!(
-            matches!(driver.run(goal), Ok(Some(Ending::Failed { problem, .. })) if problem == DIFFERENCE)
-        );
+        assert_eq!(driver.fail(goal).0, DIFFERENCE);
     }
 }

@@ -142,7 +142,7 @@ fn topic_configs_are_checked_before_the_first_start_of_the_target_release() {
 
     assert_eq!(driver.clone().finish(Goal::RollBack), Ending::RolledBack);
     driver.failing_check = None;
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn rollback_from_the_target_release_checks_the_transactions() {
     let mut driver = Driver::paused(&direct(Upgrade::None));
     driver.failing_check = Some(Check::Transactions(RestartPoint::Rolling));
     assert_eq!(driver.fail(Goal::RollBack).0, "Transactions(Rolling)");
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
     assert_eq!(stages(&driver), []);
 }
 
@@ -162,7 +162,7 @@ fn order_can_change_during_dual_write() {
 
     driver.cluster.manifest.upgrades_in_dual_write = false;
 
-    assert!(matches!(driver.finish(Goal::Migrate), Ending::Migrated { .. }));
+    driver.assert_migrates();
     assert_eq!(stages(&driver), [Stage::Migration, Stage::Kraft, Stage::Final]);
 }
 

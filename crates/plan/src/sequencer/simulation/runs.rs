@@ -1,0 +1,117 @@
+//! The runs and assertions that the tests share.
+
+use std::ops::Range;
+
+use itertools::Itertools;
+use kraft_bridge_migration::revert::ZkRelease;
+
+use super::Scenario;
+use super::driver::Driver;
+use crate::Method;
+use crate::sequencer::{Action, Effect, Ending, Goal, Operation, Position, Progress, Task, position};
+
+pub(super) const METHODS: [Method; 2] = [Method::Offline, Method::Online];
+pub(super) const GOALS: [Goal; 2] = [Goal::Migrate, Goal::RollBack];
+pub(super) const REVERT: Goal = Goal::Revert(ZkRelease::NEWEST);
+
+/// Returns the seeds of a random test. Set `SEQUENCER_SEEDS` for a longer run.
+pub(super) fn seeds(default: u64) -> Range<u64> {
+    0..std::env::var("SEQUENCER_SEEDS").map_or(default, |seeds| seeds.parse().unwrap())
+}
+
+pub(super) fn migrated(scenario: &Scenario) -> Driver {
+    let mut driver = Driver::new(scenario, 1);
+    driver.assert_migrates();
+    driver
+}
+
+impl Driver {
+    pub(super) fn standard(method: Method) -> Driver {
+        Driver::new(&Scenario::standard(method), 1)
+    }
+
+    /// Performs a run that is not killed, and checks the invariants.
+    pub(super) fn finish(&mut self, goal: Goal) -> Ending {
+        let ending = self.run(goal).unwrap().unwrap();
+        assert_eq!(self.cluster.violation, None);
+        ending
+    }
+
+    /// Performs a run that must fail. Returns the problem, and whether a rollback is possible.
+    pub(super) fn fail(&mut self, goal: Goal) -> (String, bool) {
+        match self.finish(goal) {
+            Ending::Failed {
+                problem,
+                can_roll_back,
+                ..
+            } => (problem, can_roll_back),
+            other => panic!("the run ended with {other:?}"),
+        }
+    }
+
+    /// Returns a driver whose operator has declined the confirmation.
+    pub(super) fn paused(scenario: &Scenario) -> Driver {
+        let mut driver = Driver::new(scenario, 1);
+        driver.answer = false;
+        assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+        driver.answer = true;
+        driver.effects.clear();
+        driver
+    }
+
+    pub(super) fn transcript(&self) -> String {
+        let line = |effect: &Effect| match effect {
+            Effect::Execute(Action::Stop(nodes)) => Some(format!("stop {}", nodes.iter().join(" "))),
+            Effect::Execute(Action::Start(launches)) => Some(format!(
+                "start {}",
+                launches.iter().map(|launch| launch.node).join(" ")
+            )),
+            Effect::Execute(Action::Run(Task::Revert(task), _)) => Some(format!("{task:?}")),
+            Effect::Execute(Action::Cluster(Operation::Revert(operation))) => {
+                Some(format!("{operation:?}Metadata"))
+            }
+            Effect::Execute(Action::Run(task, _)) => Some(format!("{task:?}")),
+            Effect::Execute(Action::Cluster(
+                Operation::CheckTransactions(_) | Operation::RecordActivity | Operation::CheckActivity,
+            )) => None,
+            Effect::Execute(Action::Cluster(operation)) => Some(format!("{operation:?}")),
+            Effect::Confirm(_) => Some("confirm".to_owned()),
+            _ => None,
+        };
+        self.effects.iter().filter_map(line).dedup().join(", ")
+    }
+
+    /// Returns a copy whose runs are dry runs.
+    pub(super) fn dry(&self) -> Driver {
+        let mut driver = self.clone();
+        driver.is_dry_run = true;
+        driver
+    }
+
+    pub(super) fn executed(&self) -> impl Iterator<Item = &Action> {
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Execute(action) => Some(action),
+            _ => None,
+        })
+    }
+
+    pub(super) fn position(&self) -> Position {
+        position(&self.cluster.manifest, &self.journal).unwrap()
+    }
+
+    #[track_caller]
+    pub(super) fn assert_migrates(&mut self) {
+        let ending = self.finish(Goal::Migrate);
+        assert!(matches!(ending, Ending::Migrated { .. }), "{ending:?}");
+    }
+
+    /// Asserts that a run waits for `reason`, and times out.
+    pub(super) fn assert_times_out(&mut self, goal: Goal, reason: &str) {
+        let (problem, _) = self.fail(goal);
+        assert!(problem.starts_with("timed out"), "{problem}");
+        // The driver drops parts of some observations, so the last reason may be another.
+        let is_reason =
+            |it: &Effect| matches!(it, Effect::Report(Progress::Waiting(text)) if text.contains(reason));
+        assert!(self.effects.iter().any(is_reason), "{problem}");
+    }
+}
