@@ -49,7 +49,7 @@ impl fmt::Display for Parallel {
 
 impl ClusterHealth {
     /// Returns the rack of a live broker, if it has registered one.
-    pub fn rack(&self, broker: NodeId) -> Option<&str> {
+    fn rack(&self, broker: NodeId) -> Option<&str> {
         self.brokers.get(&broker)?.rack.as_deref()
     }
 

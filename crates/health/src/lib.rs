@@ -121,6 +121,13 @@ impl Phase {
     }
 }
 
+impl PartitionHealth {
+    /// Returns true if more than one of `brokers` has a replica.
+    pub fn is_shared_by(&self, brokers: &[NodeId]) -> bool {
+        self.replicas.iter().filter(|id| brokers.contains(id)).count() > 1
+    }
+}
+
 impl ClusterHealth {
     /// Returns the number of a partition's in-sync replicas that are live.
     pub fn live_isr(&self, partition: &PartitionHealth) -> usize {

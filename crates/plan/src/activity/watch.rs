@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept};
 use kraft_bridge_protocol::text::{counted, short_list, span};
 
 use super::recorder::Rhythm;
@@ -83,9 +83,8 @@ impl Subject {
 
     fn is_accepted(&self, accepted: &[Acceptance]) -> bool {
         let (code, path, key) = self.location();
-        let mut findings = [code.at_key(path, key, "")];
-        accept(&mut findings, accepted);
-        count_blockers(&findings) == 0
+        let finding = code.at_key(path, key, "");
+        accepted.iter().any(|it| it.covers(&finding))
     }
 }
 

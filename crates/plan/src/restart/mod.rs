@@ -109,16 +109,8 @@ impl RestartPoint {
 /// Returns the batches in which the brokers start if the order of their stops is lost. The ISRs show which
 /// replicas stopped last.
 pub(crate) fn recovery_order(manifest: &Manifest, partitions: &[PartitionHealth]) -> Vec<Vec<NodeId>> {
-    let check = RestartCheck {
-        manifest,
-        release: manifest.release,
-        partitions: &partitions
-            .iter()
-            .map(|it| (it.name.clone(), it.clone()))
-            .collect(),
-        logs: &BTreeMap::new(),
-    };
-    start_order(manifest, &check.replica_precedences(), RestartPoint::RevertStart)
+    let precedences = replica_precedences(manifest, partitions, &BTreeMap::new());
+    start_order(manifest, &precedences, RestartPoint::RevertStart)
 }
 
 impl RestartCheck<'_> {
@@ -146,7 +138,7 @@ impl RestartCheck<'_> {
 
     /// Orders the starts. If no order protects both the replicas and the `markers`, it protects the replicas.
     fn order(&self, point: RestartPoint, markers: &[Precedence<'_>]) -> RestartAssessment {
-        let replicas = self.replica_precedences();
+        let replicas = replica_precedences(self.manifest, self.partitions.values(), self.logs);
         let all = [&replicas[..], markers].concat();
         let order = start_order(self.manifest, &all, point);
         let is_complete = all.iter().all(|precedence| precedence.holds_in(&order));
@@ -178,39 +170,6 @@ impl RestartCheck<'_> {
         }
     }
 
-    /// Returns the precedences that keep a missing or out-of-sync replica from being elected.
-    fn replica_precedences(&self) -> Vec<Precedence<'_>> {
-        let brokers: BTreeSet<NodeId> = self.manifest.brokers().map(|node| node.id).collect();
-        let mut precedences = Vec::new();
-        for (name, partition) in self.partitions {
-            let exists = |id: &NodeId| {
-                brokers.contains(id)
-                    && self
-                        .logs
-                        .get(id)
-                        .is_none_or(|logs| logs.replicas.contains_key(name))
-            };
-            let complete: Vec<NodeId> = partition.isr.iter().copied().filter(exists).collect();
-            let must_wait = |id: &NodeId| {
-                if partition.isr.contains(id) {
-                    !exists(id) && partition.replicas.iter().any(exists)
-                } else {
-                    partition.allows_unclean_election && !complete.is_empty()
-                }
-            };
-            let waiting = partition
-                .replicas
-                .iter()
-                .filter(|id| brokers.contains(id) && must_wait(id));
-            precedences.extend(waiting.map(|&broker| Precedence {
-                broker,
-                after_any: complete.clone(),
-                subject: name,
-            }));
-        }
-        precedences
-    }
-
     /// Returns the replicas of a partition that a clean election can choose, with their brokers.
     fn eligible<'s>(
         &'s self,
@@ -223,4 +182,38 @@ impl RestartCheck<'_> {
     fn is_running(&self, broker: NodeId) -> bool {
         self.logs.get(&broker).is_some_and(|logs| logs.is_running)
     }
+}
+
+/// Returns the precedences that keep a missing or out-of-sync replica from being elected.
+fn replica_precedences<'a>(
+    manifest: &Manifest,
+    partitions: impl IntoIterator<Item = &'a PartitionHealth>,
+    logs: &BTreeMap<NodeId, BrokerLogs>,
+) -> Vec<Precedence<'a>> {
+    let brokers: BTreeSet<NodeId> = manifest.brokers().map(|node| node.id).collect();
+    let mut precedences = Vec::new();
+    for partition in partitions {
+        let name = &partition.name;
+        let exists = |id: &NodeId| {
+            brokers.contains(id) && logs.get(id).is_none_or(|logs| logs.replicas.contains_key(name))
+        };
+        let complete: Vec<NodeId> = partition.isr.iter().copied().filter(exists).collect();
+        let must_wait = |id: &NodeId| {
+            if partition.isr.contains(id) {
+                !exists(id) && partition.replicas.iter().any(exists)
+            } else {
+                partition.allows_unclean_election && !complete.is_empty()
+            }
+        };
+        let waiting = partition
+            .replicas
+            .iter()
+            .filter(|id| brokers.contains(id) && must_wait(id));
+        precedences.extend(waiting.map(|&broker| Precedence {
+            broker,
+            after_any: complete.clone(),
+            subject: name,
+        }));
+    }
+    precedences
 }

@@ -3,8 +3,6 @@
 //! An interruption can leave the brokers of a batch in different states. Those that are down return first and
 //! together, whatever the pace of the run.
 
-use std::collections::BTreeSet;
-
 use itertools::Itertools;
 use kraft_bridge_health::Parallel;
 use kraft_bridge_protocol::NodeId;
@@ -66,7 +64,7 @@ impl Situation<'_> {
     fn candidates(&self, first: NodeId, pending: &[NodeId]) -> Gate<Vec<NodeId>> {
         let own = select(pending, |id| id == first || self.done.includes(id));
         let begun = select(pending, |id| self.history.process(id) != Process::Ready);
-        Ok(if begun.is_empty() && self.are_live(vec![first]).is_ok() {
+        Ok(if begun.is_empty() && self.are_live(&[first]).is_ok() {
             pending.to_vec()
         } else if begun.contains(&first) && begun != own && self.share_no_partition(&begun)? {
             begun
@@ -77,23 +75,16 @@ impl Situation<'_> {
 
     /// Returns true if the order in which the brokers return cannot affect a leader election.
     fn share_no_partition(&self, brokers: &[NodeId]) -> Gate<bool> {
-        let brokers = BTreeSet::from_iter(brokers);
-        let mut partitions = self.partitions()?.iter();
-        Ok(partitions.all(|it| it.replicas.iter().filter(|id| brokers.contains(id)).count() <= 1))
+        Ok(!self.partitions()?.iter().any(|it| it.is_shared_by(brokers)))
     }
 
     fn state(&self, broker: NodeId, setup: Setup) -> State {
+        let is_rejected = self.observation.is_rejected(broker);
         match self.next_part(broker, setup, self.are_serving(&[broker], setup.stage).is_err()) {
             Part::Start => State::Stopped,
             Part::Await => State::Started,
-            Part::Stop if self.are_live(vec![broker]).is_ok() => State::Live,
-            Part::Stop
-                if self
-                    .can_interrupt(broker, setup, self.observation.is_rejected(broker))
-                    .is_err() =>
-            {
-                State::MaybeBooting
-            }
+            Part::Stop if self.are_live(&[broker]).is_ok() => State::Live,
+            Part::Stop if self.can_interrupt(broker, setup, is_rejected).is_err() => State::MaybeBooting,
             Part::Stop if self.is_down(broker) => State::Down,
             Part::Stop => State::PartlyUp,
         }

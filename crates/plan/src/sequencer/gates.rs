@@ -59,13 +59,21 @@ pub(super) fn partition_list(names: &[impl AsRef<str>]) -> String {
     format!("{count} ({})", short_list(names.iter().map(AsRef::as_ref)))
 }
 
-/// Opens if `nodes` is empty. The reason is like `brokers 1, 2 are not live`.
-pub(super) fn none_are(noun: &str, nodes: impl IntoIterator<Item = NodeId>, state: &str) -> Gate {
+/// Formats `brokers 1, 2 are not live`; `None` if `nodes` is empty.
+pub(super) fn described(noun: &str, nodes: impl IntoIterator<Item = NodeId>, state: &str) -> Option<String> {
     let nodes: Vec<NodeId> = nodes.into_iter().collect();
     let verb = if nodes.len() == 1 { "is" } else { "are" };
-    require(nodes.is_empty(), || {
-        format!("{} {verb} {state}", named(noun, &nodes))
-    })
+    (!nodes.is_empty()).then(|| format!("{} {verb} {state}", named(noun, &nodes)))
+}
+
+/// Opens if `nodes` is empty. The reason is [`described`].
+pub(super) fn none_are(noun: &str, nodes: impl IntoIterator<Item = NodeId>, state: &str) -> Gate {
+    described(noun, nodes, state).map(Wait::new).map_or(Ok(()), Err)
+}
+
+/// Opens if `names` is empty. `reason` receives their [`partition_list`].
+pub(super) fn no_partitions(names: &[impl AsRef<str>], reason: impl FnOnce(String) -> String) -> Gate {
+    require(names.is_empty(), || reason(partition_list(names))).map_err(Wait::for_partitions)
 }
 
 impl<'a> Situation<'a> {
@@ -80,6 +88,12 @@ impl<'a> Situation<'a> {
     pub(super) fn health(&self) -> Gate<&'a ClusterHealth> {
         let health = self.observation.health.as_ref();
         health.ok_or_else(|| self.missing("the live brokers are unknown"))
+    }
+
+    /// Returns the brokers that are known to be live.
+    pub(super) fn live_brokers(&self) -> impl Iterator<Item = NodeId> {
+        let health = self.observation.health.iter();
+        health.flat_map(|health| health.brokers.keys().copied())
     }
 
     pub(super) fn partitions(&self) -> Gate<&'a [PartitionHealth]> {
@@ -118,10 +132,7 @@ impl<'a> Situation<'a> {
 
     pub(super) fn have_left_zookeeper(&self, brokers: &[NodeId]) -> Gate {
         let registered = self.zookeeper_brokers()?;
-        let remaining = brokers
-            .iter()
-            .copied()
-            .filter(|broker| registered.contains(broker));
+        let remaining = select(brokers, |broker| registered.contains(&broker));
         none_are("broker", remaining, "still registered in ZooKeeper")
     }
 
@@ -150,29 +161,26 @@ impl<'a> Situation<'a> {
 
     /// Opens if the brokers are live. It also checks their ports, because a dead broker counts as live until its
     /// session expires.
-    pub(super) fn are_live(&self, brokers: Vec<NodeId>) -> Gate {
-        self.are_listening("broker", &brokers)?;
+    pub(super) fn are_live(&self, brokers: &[NodeId]) -> Gate {
+        self.are_listening("broker", brokers)?;
         let live = &self.health()?.brokers;
-        let missing = brokers.into_iter().filter(|broker| !live.contains_key(broker));
+        let missing = select(brokers, |broker| !live.contains_key(&broker));
         none_are("broker", missing, "not live")
     }
 
     /// Opens if the brokers are live in the mode of `stage`.
     pub(super) fn are_serving(&self, brokers: &[NodeId], stage: Stage) -> Gate {
-        self.are_live(brokers.to_vec())?;
+        self.are_live(brokers)?;
         let mode = stage.mode();
         let live = self.health()?.brokers.iter();
         let others = live.filter(|(id, broker)| brokers.contains(id) && broker.mode != mode);
-        none_are(
-            "broker",
-            others.map(|(id, _)| *id),
-            &format!("live, but not in {mode} mode"),
-        )
+        let others = others.map(|(id, _)| *id);
+        none_are("broker", others, &format!("live, but not in {mode} mode"))
     }
 
     /// Opens if the brokers are live and in every ISR that they can join, which requires a live leader.
     pub(super) fn are_in_sync(&self, brokers: &[NodeId]) -> Gate {
-        self.are_live(brokers.to_vec())?;
+        self.are_live(brokers)?;
         let live = &self.health()?.brokers;
         let brokers = BTreeSet::from_iter(brokers);
         let mut lagging = BTreeSet::new();
@@ -250,10 +258,7 @@ impl<'a> Situation<'a> {
         if let Some(order) = self.history.order() {
             names.retain(|name| order.leaderless.binary_search(name).is_err());
         }
-        require(names.is_empty(), || {
-            format!("no leader for {}", partition_list(&names))
-        })
-        .map_err(Wait::for_partitions)
+        no_partitions(&names, |list| format!("no leader for {list}"))
     }
 
     /// Opens if a controller has caught up, and runs the software that it was last started with.

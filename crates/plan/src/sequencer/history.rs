@@ -197,27 +197,6 @@ impl History {
         self.processes.get(&node).copied().unwrap_or(Process::Stopped)
     }
 
-    /// Returns the nodes that have run and are not ready.
-    pub(super) fn down(&self, manifest: &Manifest) -> Vec<NodeId> {
-        self.have_run(manifest)
-            .filter(|&id| self.process(id) != Process::Ready)
-            .collect()
-    }
-
-    /// Returns the nodes that have run, and are not [down](History::down).
-    pub(super) fn ready(&self, manifest: &Manifest) -> Vec<NodeId> {
-        self.have_run(manifest)
-            .filter(|&id| self.process(id) == Process::Ready)
-            .collect()
-    }
-
-    fn have_run(&self, manifest: &Manifest) -> impl Iterator<Item = NodeId> {
-        let nodes = manifest.nodes.iter();
-        nodes
-            .filter(|node| node.broker.is_some() || self.may_have_run(node.id))
-            .map(|node| node.id)
-    }
-
     /// Returns true if the last start of `node` was with `setup`.
     pub(super) fn has_launch(&self, node: NodeId, setup: Setup) -> bool {
         self.launches.get(&node) == Some(&setup.launch(node))
@@ -323,11 +302,6 @@ impl History {
         }
     }
 
-    /// Returns the steps that a rollback needs now.
-    pub(super) fn rollback_steps(&self, manifest: &Manifest) -> Vec<Step> {
-        rollback_steps(manifest, self.changes(manifest))
-    }
-
     /// Begins a run with its `recorded` steps, or else with this build's.
     pub(super) fn begin(&mut self, manifest: &Manifest, goal: Goal, recorded: Option<&[Step]>) {
         self.end_run();
@@ -374,10 +348,11 @@ impl History {
         }
     }
 
-    fn changes(&self, manifest: &Manifest) -> Changes {
+    /// Returns the steps that a rollback needs now.
+    pub(super) fn rollback_steps(&self, manifest: &Manifest) -> Vec<Step> {
         let is_dual_write = self.attempt.has_reached_dual_write && self.attempt.has_migration_brokers;
         let mut brokers = manifest.brokers().filter_map(|node| self.launches.get(&node.id));
-        Changes {
+        let changes = Changes {
             has_stopped_brokers: self.attempt.has_handled(manifest, Group::Brokers),
             has_migration_brokers: self.attempt.has_migration_brokers,
             has_kraft_brokers: brokers.any(|launch| {
@@ -387,7 +362,8 @@ impl History {
             has_controllers: self.attempt.has_handled(manifest, Group::Controllers),
             has_written: !self.attempt.written.is_empty(),
             furthest: self.attempt.furthest,
-        }
+        };
+        rollback_steps(manifest, changes)
     }
 
     fn execute(&mut self, manifest: &Manifest, action: &Action, time: Timestamp) {

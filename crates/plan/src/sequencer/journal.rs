@@ -8,7 +8,7 @@ use kraft_bridge_protocol::{NodeId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::header::Header;
-use super::history::History;
+use super::history::{History, Process};
 use super::step::Step;
 use super::{Action, Goal, Launch};
 use crate::Manifest;
@@ -191,6 +191,11 @@ pub struct Position {
 /// [`Rejection::Journal`].
 pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Rejection> {
     let history = History::replay(manifest, journal)?;
+    let nodes = manifest.nodes.iter();
+    let (ready, down) = nodes
+        .filter(|node| node.broker.is_some() || history.may_have_run(node.id))
+        .map(|node| node.id)
+        .partition(|&id| history.process(id) == Process::Ready);
     Ok(Position {
         finished: history.procedure().next,
         total: history.procedure().steps.len(),
@@ -198,10 +203,12 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
         goal: history.goal(),
         is_at_confirmation: history.procedure().is_at_confirmation(),
         is_past_rollback: history.is_past_rollback(),
-        is_finalize_in_doubt: history.is_finalize_in_doubt(),
+        is_finalize_in_doubt: history.goal() == Goal::Migrate
+            && history.attempt.has_requested_finalize
+            && !history.attempt.is_past_rollback,
         is_start_in_doubt: history.is_start_in_doubt(),
-        down: history.down(manifest),
-        ready: history.ready(manifest),
+        down,
+        ready,
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,
     })

@@ -7,7 +7,7 @@ use kraft_bridge_health::Parallel;
 use kraft_bridge_protocol::NodeId;
 
 use super::Operation;
-use super::gates::{Gate, Wait, named, partition_list, require, select};
+use super::gates::{Gate, named, no_partitions, select};
 use super::history::Process;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step, combined_nodes_needed};
@@ -31,7 +31,7 @@ impl Situation<'_> {
         match steps.iter().find(|step| starts_brokers(step)) {
             Some(Step::RestartBrokers(setup)) => self.can_restart_brokers(*setup),
             None if steps.contains(&Step::Await(Condition::Healthy)) && self.health().is_ok() => self
-                .are_live(Group::Brokers.ids(self.manifest))
+                .are_live(&Group::Brokers.ids(self.manifest))
                 .map(|()| Vec::new()),
             _ => Ok(Vec::new()),
         }
@@ -70,13 +70,9 @@ impl Situation<'_> {
         });
         let names = Vec::from_iter(short.map(|partition| &partition.name));
         let causes = self.lag_causes(names.iter().copied())?;
-        require(names.is_empty(), || {
-            format!(
-                "the restarts would take {} below min.insync.replicas{causes}",
-                partition_list(&names)
-            )
+        no_partitions(&names, |list| {
+            format!("the restarts would take {list} below min.insync.replicas{causes}")
         })
-        .map_err(Wait::for_partitions)
     }
 
     fn can_restart_brokers(&self, setup: Setup) -> Gate<Vec<String>> {
@@ -85,11 +81,11 @@ impl Situation<'_> {
         let is_current = self.history.step() == Some(Step::RestartBrokers(setup));
         let is_started_first = |&broker: &NodeId| {
             let is_pending = self.starts_lost_nodes() || (is_current && !self.is_restarted(broker, setup));
-            is_pending && self.are_live(vec![broker]).is_err()
+            is_pending && self.are_live(&[broker]).is_err()
         };
         let brokers = Group::Brokers.ids(self.manifest).into_iter();
         let (down, others): (Vec<_>, Vec<_>) = brokers.partition(is_started_first);
-        self.are_live(others.clone())?;
+        self.are_live(&others)?;
         if !down.is_empty() {
             return Ok(vec![format!(
                 "the run starts {} first; the stops of the other brokers are not checked until then",

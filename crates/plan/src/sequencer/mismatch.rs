@@ -4,7 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{named, none_are, select};
+use super::gates::{described, named, select};
 use super::history::Process;
 use super::situation::Situation;
 use super::step::Group;
@@ -44,18 +44,12 @@ impl Situation<'_> {
         // A tree that is half written may lack its id. `revert-metadata` checks whose it is.
         let is_being_written = revert.is_some_and(|state| state.has_written && !state.is_past_undo);
         let expected = &self.manifest.cluster_id;
-        if let Some(id) = self
-            .observation
-            .cluster_id
-            .as_ref()
-            .filter(|id| *id != expected && !is_being_written)
-        {
-            return Some(Mismatch::Other(
-                format!(
-                    "the cluster id is {id}, but the plan is for cluster {expected}; check the addresses in the plan"
-                ),
-                None,
-            ));
+        let id = self.observation.cluster_id.as_ref();
+        if let Some(id) = id.filter(|id| *id != expected && !is_being_written) {
+            let problem = format!(
+                "the cluster id is {id}, but the plan is for cluster {expected}; check the addresses in the plan"
+            );
+            return Some(Mismatch::Other(problem, None));
         }
         if let Some(state) = revert {
             let mismatch = self
@@ -82,12 +76,7 @@ impl Situation<'_> {
     /// Returns a mismatch if brokers were added to the cluster, or unregistered.
     fn other_brokers(&self) -> Option<Mismatch> {
         let known = Group::Brokers.ids(self.manifest);
-        let live = self
-            .observation
-            .health
-            .iter()
-            .flat_map(|health| health.brokers.keys());
-        let live = live.copied().chain(self.brokers_in_zookeeper());
+        let live = self.live_brokers().chain(self.brokers_in_zookeeper());
         let unknown: Vec<NodeId> = live.filter(|id| !known.contains(id)).sorted().dedup().collect();
         if !unknown.is_empty() {
             let problem = format!(
@@ -105,8 +94,8 @@ impl Situation<'_> {
         let gone = select(&known, |id| {
             has_registered(id) && !registered.contains(&id) && !self.is_listening(id)
         });
-        let wait = none_are("broker", gone, "in the plan, but neither running nor registered").err()?;
-        Some(Mismatch::Other(wait.reason, None))
+        let problem = described("broker", gone, "in the plan, but neither running nor registered")?;
+        Some(Mismatch::Other(problem, None))
     }
 
     /// Returns a mismatch if the phase has changed since the journal caught up, or cannot be due to this plan.
@@ -144,24 +133,21 @@ impl Situation<'_> {
 
     /// Returns a mismatch if the cluster may have left ZooKeeper, but nothing shows how far it has come.
     fn unknown_phase(&self) -> Option<Mismatch> {
-        let (seen, mut controllers) = (
-            self.observation,
-            Group::Controllers.nodes(self.manifest).peekable(),
-        );
+        let (seen, controllers) = (self.observation, Group::Controllers.ids(self.manifest));
         // A revert writes ZooKeeper while all nodes are stopped.
         let may_be_reverting = self.manifest.method == Method::Online
             && self.health().is_ok_and(|health| health.brokers.is_empty());
         let is_unknown = (seen.phase.is_none() || may_be_reverting)
             && seen.cluster_id.is_some()
             && self.history.attempt.handled.is_empty();
-        let are_down = controllers.peek().is_some() && controllers.all(|node| !self.is_listening(node.id));
+        let are_down = !controllers.is_empty() && self.are_closed("controller", &controllers).is_ok();
         let problem = "no broker is known to be live, and the journal records no change. Start the brokers if the migration \
                        has not begun; otherwise, only the controllers can show the progress";
         (is_unknown && are_down)
             .then(|| Mismatch::Other(self.missing(problem).reason, Some(Remedy::StartControllers)))
     }
 
-    /// A rolling restart of the brokers does not protect the quorum.
+    /// Returns a mismatch for combined nodes that need a restart: that of the brokers does not protect the quorum.
     fn outdated_combined_nodes(&self) -> Option<Mismatch> {
         let combined = self.manifest.controllers().filter(|node| node.broker.is_some());
         let outdated = combined
@@ -169,10 +155,7 @@ impl Situation<'_> {
             .filter(|id| self.history.outdated.contains(id));
         let state =
             "running with other voters than the plan has; restart one at a time with the plan's server file";
-        Some(Mismatch::Other(
-            none_are("combined node", outdated, state).err()?.reason,
-            None,
-        ))
+        described("combined node", outdated, state).map(|problem| Mismatch::Other(problem, None))
     }
 
     fn offline_mismatch(&self) -> Option<Mismatch> {
@@ -204,15 +187,11 @@ impl Situation<'_> {
         } else if attempt.is_in_outage {
             Some(Mismatch::StaleCapture(running))
         } else {
-            attempt.is_past_rollback.then(|| {
-                Mismatch::Other(
-                    format!(
-                        "ZooKeeper still has a live broker after the migration ({}); stop it immediately",
-                        named("broker", &running)
-                    ),
-                    None,
-                )
-            })
+            let problem = format!(
+                "ZooKeeper still has a live broker after the migration ({}); stop it immediately",
+                named("broker", &running)
+            );
+            attempt.is_past_rollback.then_some(Mismatch::Other(problem, None))
         }
     }
 

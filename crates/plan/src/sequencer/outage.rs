@@ -4,7 +4,7 @@ use itertools::Itertools;
 use kraft_bridge_health::PartitionHealth;
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, Wait, named, partition_list, require, select};
+use super::gates::{Gate, named, no_partitions, partition_list, select};
 use super::history::Process;
 use super::journal::{Event, Order};
 use super::situation::{Decision, Situation};
@@ -90,11 +90,8 @@ impl Situation<'_> {
 
     pub(super) fn start_brokers(&self, setup: Setup) -> Gate<Decision> {
         if self.history.order().is_none() {
-            let batches = recovery_order(self.manifest, self.partitions()?);
-            return Ok(Decision::Record(Event::Ordered(Order {
-                batches,
-                leaderless: Vec::new(),
-            })));
+            let (batches, leaderless) = (recovery_order(self.manifest, self.partitions()?), Vec::new());
+            return Ok(Decision::Record(Event::Ordered(Order { batches, leaderless })));
         }
         for batch in self.batches() {
             if let Some(decision) = self.start_together("broker", batch, &|node| setup.launch(node))? {
@@ -121,10 +118,7 @@ impl Situation<'_> {
             .filter(|partition| partition.leader.is_none());
         let pending = offline.filter(|partition| partition.isr.iter().any(|id| brokers.contains(id)));
         let names = pending.map(|partition| &partition.name).collect_vec();
-        require(names.is_empty(), || {
-            format!("no leader for {}", partition_list(&names))
-        })
-        .map_err(Wait::for_partitions)
+        no_partitions(&names, |list| format!("no leader for {list}"))
     }
 
     pub(super) fn start_controllers(&self, setup: Setup) -> Gate<Decision> {
@@ -247,11 +241,7 @@ fn start_order(manifest: &Manifest, partitions: &[PartitionHealth]) -> Result<Ve
     if at_risk.is_empty() {
         return Ok(vec![brokers]);
     }
-    let is_safe = |batch: &Vec<NodeId>| {
-        let shared =
-            |partition: &PartitionHealth| partition.replicas.iter().filter(|id| batch.contains(id)).count();
-        at_risk.iter().all(|partition| shared(partition) <= 1)
-    };
+    let is_safe = |batch: &Vec<NodeId>| !at_risk.iter().any(|partition| partition.is_shared_by(batch));
     let combined = manifest.controllers().filter(|node| node.broker.is_some());
     let needed = combined_nodes_needed(manifest);
     let Some(first) = combined.map(|node| node.id).combinations(needed).find(is_safe) else {

@@ -89,12 +89,8 @@ impl Situation<'_> {
             // The journal may be older than the cluster, and the controllers' logs would be set aside.
             Action::Run(Task::Undo, _) => Some(Check::Unstarted),
             Action::Start(launches) if !run.has_checked_brokers => {
-                let mut brokers = Group::Brokers.ids(self.manifest);
-                brokers.retain(|&id| {
-                    launches
-                        .iter()
-                        .any(|it| it.node == id && it.stage == Stage::Final)
-                });
+                let is_started = |id| launches.contains(&Setup::FINAL.launch(id));
+                let brokers = select(&Group::Brokers.ids(self.manifest), is_started);
                 (!brokers.is_empty()).then_some(Check::Prepared(brokers))
             }
             _ => None,

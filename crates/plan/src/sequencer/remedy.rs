@@ -64,13 +64,8 @@ impl Situation<'_> {
             Some(_) => Remedy::MoveController(node.id),
         }));
         // A broker that is live at another address has been replaced.
-        let live = self
-            .observation
-            .health
-            .iter()
-            .flat_map(|health| health.brokers.keys());
         let has_moved = |&id: &NodeId| !self.is_listening(id) && self.history.process(id) == Process::Ready;
-        remedies.extend(live.copied().find(has_moved).map(|_| Remedy::Refresh));
+        remedies.extend(self.live_brokers().find(has_moved).map(|_| Remedy::Refresh));
         let has_orphans = self
             .partitions()
             .map_or(earlier.contains(&Remedy::Reassign), |partitions| {

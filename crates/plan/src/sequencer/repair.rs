@@ -6,32 +6,15 @@ use itertools::Itertools;
 use kraft_bridge_health::BrokerMode;
 use kraft_bridge_protocol::NodeId;
 
-use super::drift::Drift;
-use super::gates::{none_are, select};
+use super::gates::{described, select};
 use super::history::Process;
 use super::journal::Event;
 use super::situation::Situation;
 use super::step::{Group, Setup, Step};
-use super::{Goal, Launch, Operation, Task};
+use super::{Goal, Operation, Task};
 use crate::{Method, Stage};
 
 impl Situation<'_> {
-    /// Returns the launches of the nodes that were restarted without the plan.
-    pub(super) fn changed_launches(&self) -> Vec<Launch> {
-        let Situation {
-            manifest,
-            history,
-            observation,
-            ..
-        } = *self;
-        Drift {
-            manifest,
-            history,
-            observation,
-        }
-        .launches()
-    }
-
     /// Returns the steps that must precede the next one. If `starts_nodes` is false, the gates wait for the nodes
     /// that are down.
     pub(super) fn repairs(&self, starts_nodes: bool) -> Vec<Step> {
@@ -94,15 +77,11 @@ impl Situation<'_> {
             }
         }
         let reasons = [
-            none_are("removed broker", self.stale_registrations(), "still registered"),
-            none_are("node", down, "not accepting connections"),
-            none_are("node", stale, "running with an earlier file"),
+            described("removed broker", self.stale_registrations(), "still registered"),
+            described("node", down, "not accepting connections"),
+            described("node", stale, "running with an earlier file"),
         ];
-        reasons
-            .into_iter()
-            .filter_map(Result::err)
-            .map(|wait| wait.reason)
-            .join(", and ")
+        reasons.into_iter().flatten().join(", and ")
     }
 
     fn stale_registrations(&self) -> Vec<NodeId> {

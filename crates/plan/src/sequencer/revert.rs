@@ -160,11 +160,6 @@ impl History {
         self.revert.take_if(|revert| is_undone || !revert.has_acted);
     }
 
-    /// Returns true if a request to finalize has an unknown outcome.
-    pub(super) fn is_finalize_in_doubt(&self) -> bool {
-        self.goal() == Goal::Migrate && self.attempt.has_requested_finalize && !self.attempt.is_past_rollback
-    }
-
     /// Returns why the migration can be neither continued nor rolled back; `None` if there is no revert.
     pub(super) fn revert_rejection(&self) -> Option<Rejection> {
         let release = self.revert.as_ref()?.state.release;

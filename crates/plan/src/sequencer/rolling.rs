@@ -1,12 +1,10 @@
 //! Rolling restarts of the brokers and of the controllers.
 
-use std::collections::BTreeSet;
-
 use kraft_bridge_health::{BrokerMode, Phase, RestartRisk};
 use kraft_bridge_metadata::version::release_line;
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, Wait, named, none_are, partition_list, require, select};
+use super::gates::{Gate, Wait, described, named, none_are, partition_list, require, select};
 use super::history::Process;
 use super::journal::Event;
 use super::situation::{Decision, Situation};
@@ -43,17 +41,12 @@ impl Situation<'_> {
         let mut pending: Vec<NodeId> = pending.collect();
         if select(&pending, |id| !live.contains_key(&id) && !self.done.includes(id)).len() > 1 {
             // A replica that is out of sync must not be the first to return.
-            pending = select(
-                &recovery_order(self.manifest, self.partitions()?).concat(),
-                |id| pending.contains(&id),
-            );
+            let order = recovery_order(self.manifest, self.partitions()?).concat();
+            pending = select(&order, |id| pending.contains(&id));
         }
         let is_controller = |id| self.observation.zookeeper_controller == Some(id);
-        let Some(first) = self.next_node(
-            pending.iter().copied(),
-            |id| live.contains_key(&id),
-            is_controller,
-        ) else {
+        let is_live = |id| live.contains_key(&id);
+        let Some(first) = self.next_node(pending.iter().copied(), is_live, is_controller) else {
             return Ok(Decision::Finish);
         };
         let (part, brokers) = self.next_batch(first, &pending, setup)?;
@@ -87,21 +80,19 @@ impl Situation<'_> {
 
     /// Opens if the services that a broker needs in `stage` are available.
     fn can_run(&self, stage: Stage) -> Gate {
-        let (phases, needs_zookeeper, needs_controllers): (&[Phase], _, _) = match stage {
+        let phases: &[Phase] = match stage {
             Stage::Original | Stage::Upgrade | Stage::Rollback | Stage::Revert(_) => {
-                (&[Phase::Zookeeper, Phase::Shadow, Phase::RolledBack], true, false)
+                &[Phase::Zookeeper, Phase::Shadow, Phase::RolledBack]
             }
-            Stage::Migration => (&[Phase::Shadow, Phase::DualWrite], true, true),
-            Stage::Kraft => (&[Phase::DualWrite], false, true),
-            Stage::Final if self.manifest.upgrades_in_dual_write => {
-                (&[Phase::DualWrite, Phase::Finalized], false, true)
-            }
-            Stage::Final => (&[Phase::Finalized], false, true),
+            Stage::Migration => &[Phase::Shadow, Phase::DualWrite],
+            Stage::Kraft => &[Phase::DualWrite],
+            Stage::Final if self.manifest.upgrades_in_dual_write => &[Phase::DualWrite, Phase::Finalized],
+            Stage::Final => &[Phase::Finalized],
         };
-        if needs_zookeeper {
+        if stage.mode() != BrokerMode::Kraft {
             self.zookeeper_brokers()?;
         }
-        if needs_controllers {
+        if stage.mode() != BrokerMode::Zookeeper {
             self.controllers()?;
         }
         self.is_in_phase(phases)
@@ -121,14 +112,10 @@ impl Situation<'_> {
 
     /// Opens if the other brokers and the controller are ready for a stop of `brokers`.
     pub(super) fn is_healthy_without(&self, brokers: &[NodeId]) -> Gate {
-        let mut others = Group::Brokers.ids(self.manifest);
-        others.retain(|other| !brokers.contains(other));
-        none_are(
-            "broker",
-            select(&others, |id| self.observation.is_rejected(id)),
-            "running with an earlier file",
-        )?;
-        self.are_live(others)?;
+        let others = select(&Group::Brokers.ids(self.manifest), |id| !brokers.contains(&id));
+        let rejected = select(&others, |id| self.observation.is_rejected(id));
+        none_are("broker", rejected, "running with an earlier file")?;
+        self.are_live(&others)?;
         match self.phase()? {
             Phase::DualWrite if self.policy.requires_parity => self.has_parity()?,
             Phase::Zookeeper | Phase::Shadow | Phase::RolledBack => {
@@ -163,33 +150,23 @@ impl Situation<'_> {
     /// Returns a warning for the partitions that need a broker which is not live. If it is booting, it can
     /// rejoin their ISRs before its stop takes effect.
     fn degraded_warning(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
-        let (health, down) = (self.health()?, BTreeSet::from_iter(brokers));
-        let hosted = self
-            .partitions()?
-            .iter()
-            .filter(|partition| partition.replicas.iter().any(|id| down.contains(id)));
-        let degraded = hosted.filter(|partition| health.live_isr(partition) < partition.min_isr.max(1));
+        let health = self.health()?;
+        let degraded = self.partitions()?.iter().filter(|it| {
+            it.replicas.iter().any(|id| brokers.contains(id)) && health.live_isr(it) < it.min_isr.max(1)
+        });
         let names: Vec<&String> = degraded.map(|partition| &partition.name).collect();
-        Ok((!names.is_empty()).then(|| {
-            let partitions = partition_list(&names);
-            let (subject, verb) = (
-                named("broker", brokers),
-                if brokers.len() == 1 { "is" } else { "are" },
-            );
-            format!("{subject} {verb} not live, which leaves {partitions} below min.insync.replicas")
-        }))
+        let partitions = partition_list(&names);
+        let state = format!("not live, which leaves {partitions} below min.insync.replicas");
+        Ok(described("broker", brokers.to_vec(), &state).filter(|_| !names.is_empty()))
     }
 
     fn start_stopped_brokers(&self, brokers: &[NodeId], setup: Setup) -> Gate<Decision> {
         self.are_closed("broker", brokers)?;
         // Until its session has expired, the ISRs still list a broker that died.
         let live = &self.health()?.brokers;
-        none_are(
-            "broker",
-            select(brokers, |id| live.contains_key(&id)),
-            "still registered",
-        )?;
-        if !matches!(setup.stage, Stage::Kraft | Stage::Final) {
+        let registered = select(brokers, |id| live.contains_key(&id));
+        none_are("broker", registered, "still registered")?;
+        if setup.stage.mode() != BrokerMode::Kraft {
             // A broker exits if the znode of its previous session still exists.
             self.have_left_zookeeper(brokers)?;
         }
@@ -225,11 +202,8 @@ impl Situation<'_> {
         let Some(node) = self.next_node(pending, |_| true, is_leader) else {
             return Ok(Decision::Finish);
         };
-        match self.next_part(
-            node,
-            setup,
-            !self.is_listening(node) || self.runs_other_software(node),
-        ) {
+        let is_down = !self.is_listening(node) || self.runs_other_software(node);
+        match self.next_part(node, setup, is_down) {
             Part::Stop => {
                 self.can_interrupt(node, setup, self.is_listening(node))?;
                 Ok(self.stop(&[node], self.can_stop_controller(node)?))

@@ -146,7 +146,7 @@ impl Situation<'_> {
             Condition::Shadow => self.is_in_phase(&[Phase::Shadow]),
             Condition::DualWrite => {
                 self.is_in_phase(&[Phase::DualWrite])?;
-                self.are_live(Group::Brokers.ids(self.manifest))?;
+                self.are_live(&Group::Brokers.ids(self.manifest))?;
                 self.has_parity()
             }
             Condition::Leaders => self.have_leaders(),

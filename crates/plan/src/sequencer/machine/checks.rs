@@ -9,7 +9,7 @@ use crate::sequencer::situation::Decision;
 use crate::sequencer::{Action, Check, Observation};
 
 impl Sequencer {
-    /// Returns the next check that must pass before a decision is carried out.
+    /// Returns the next check that must pass before a decision is applied.
     pub(super) fn due_check(
         &mut self,
         observation: &Observation,

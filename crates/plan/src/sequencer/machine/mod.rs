@@ -267,31 +267,31 @@ impl Sequencer {
                 self.check(check);
                 return Ok(());
             }
-            if self.carry_out(step, decision, observation).is_break() {
+            if self.apply(step, decision, observation).is_break() {
                 return Ok(());
             }
         }
         if self.history.goal() == Goal::RollBack {
             self.situation(observation)
-                .are_live(Group::Brokers.ids(&self.manifest))?;
+                .are_live(&Group::Brokers.ids(&self.manifest))?;
         }
         self.exit();
         Ok(())
     }
 
     /// Breaks if the decision ends the run or needs an input.
-    fn carry_out(&mut self, step: Step, decision: Decision, observation: &Observation) -> ControlFlow<()> {
+    fn apply(&mut self, step: Step, decision: Decision, observation: &Observation) -> ControlFlow<()> {
         match decision {
             Decision::Execute(action, warnings) => {
-                if let (Step::RestartBrokers(_), Action::Stop(brokers)) = (step, &action) {
-                    self.report(Progress::Restarting(brokers.clone()));
-                }
                 if let Action::Stop(nodes) = &action {
-                    self.done
-                        .intact
-                        .extend(nodes.iter().filter(|node| observation.listening.contains(node)));
+                    if matches!(step, Step::RestartBrokers(_)) {
+                        self.report(Progress::Restarting(nodes.clone()));
+                    }
+                    let running = nodes.iter().filter(|node| observation.listening.contains(node));
+                    self.done.intact.extend(running);
                 }
-                self.execute(action, warnings);
+                self.warn(warnings);
+                self.execute(action);
                 return ControlFlow::Break(());
             }
             Decision::Confirm(question) if !self.is_dry_run => {
@@ -367,8 +367,7 @@ impl Sequencer {
         }
     }
 
-    fn execute(&mut self, action: Action, warnings: Vec<String>) {
-        self.warn(warnings);
+    fn execute(&mut self, action: Action) {
         if self.is_dry_run && !action.is_check() {
             return self.exit();
         }

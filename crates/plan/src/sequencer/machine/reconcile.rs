@@ -7,12 +7,13 @@ use std::ops::ControlFlow;
 use kraft_bridge_protocol::NodeId;
 
 use super::Sequencer;
+use crate::sequencer::drift::Drift;
 use crate::sequencer::gates::{Gate, named};
 use crate::sequencer::journal::Event;
 use crate::sequencer::mismatch::{Mismatch, stale_capture};
 use crate::sequencer::situation::Done;
 use crate::sequencer::step::Step;
-use crate::sequencer::{Check, Goal, Launch, Observation, Progress, Remedy};
+use crate::sequencer::{Check, Goal, Observation, Progress, Remedy};
 
 /// The state that keeps a run from repairing the same damage forever.
 #[derive(Debug, Default)]
@@ -43,20 +44,18 @@ impl Sequencer {
             self.situation(observation).can_begin()?;
             self.begin();
         }
-        if self.history.revert.is_some() || self.situation(observation).is_restarting() {
-            return Ok(ControlFlow::Continue(()));
+        if self.history.revert.is_none()
+            && !self.situation(observation).is_restarting()
+            && let Err(mismatch) = self.record_changes(observation)
+        {
+            self.reject(mismatch);
+            return Ok(ControlFlow::Break(()));
         }
-        Ok(match self.record_changes(observation) {
-            Ok(()) => ControlFlow::Continue(()),
-            Err(mismatch) => {
-                self.reject(mismatch);
-                ControlFlow::Break(())
-            }
-        })
+        Ok(ControlFlow::Continue(()))
     }
 
     fn record_changes(&mut self, observation: &Observation) -> Result<(), Mismatch> {
-        self.record_launches(self.situation(observation).changed_launches())?;
+        self.record_launches(observation)?;
         let is_rollback = self.history.goal() == Goal::RollBack;
         if is_rollback
             && !mem::replace(&mut self.reconciled.has_suspected, true)
@@ -73,29 +72,32 @@ impl Sequencer {
             return Ok(());
         }
         let title = steps[0].title(&self.manifest);
+        let damage = self.situation(observation).damage();
         // The checks that a dry run is for cannot pass before these repairs.
         if self.is_dry_run
             && (self.history.procedure().is_at_confirmation() || matches!(steps[0], Step::Resume(_)))
         {
-            let problem = format!(
-                "{}, so this step must run first: {title}",
-                self.situation(observation).damage()
-            );
-            return Err(Mismatch::Other(
-                problem,
-                Some(if is_rollback {
-                    Remedy::RollBack
-                } else {
-                    Remedy::Apply
-                }),
-            ));
+            let problem = format!("{damage}, so this step must run first: {title}");
+            let remedy = if is_rollback {
+                Remedy::RollBack
+            } else {
+                Remedy::Apply
+            };
+            return Err(Mismatch::Other(problem, Some(remedy)));
         }
-        self.report(Progress::Warning(self.situation(observation).damage()));
+        self.report(Progress::Warning(damage));
         self.replan(Event::Repairing { steps });
         Ok(())
     }
 
-    fn record_launches(&mut self, running: Vec<Launch>) -> Result<(), Mismatch> {
+    /// Records the launches of the nodes that were restarted without the plan.
+    fn record_launches(&mut self, observation: &Observation) -> Result<(), Mismatch> {
+        let drift = Drift {
+            manifest: &self.manifest,
+            history: &self.history,
+            observation,
+        };
+        let running = drift.launches();
         let mut repeated = Vec::from_iter(running.iter().map(|launch| launch.node));
         repeated.retain(|&node| !self.reconciled.changed.insert(node));
         if !repeated.is_empty() {

@@ -53,29 +53,21 @@ impl Sequencer {
         self.sleep(wait, interval);
     }
 
-    pub(super) fn sleep(
-        &mut self,
-        Wait {
-            reason,
-            scope,
-            lookups,
-        }: Wait,
-        interval_min: Duration,
-    ) {
+    pub(super) fn sleep(&mut self, wait: Wait, interval_min: Duration) {
         let waited = elapsed(self.progress_at, self.now);
         if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
             let waited = span(self.now.0.saturating_sub(self.progress_at.0));
-            return self.fail(format!("timed out after {waited}: {reason}"));
+            return self.fail(format!("timed out after {waited}: {}", wait.reason));
         }
-        self.report_wait(reason);
-        if !lookups.is_empty() && waited >= LOOKUP_DELAY {
-            self.pending = Pending::FindProcesses(lookups.clone());
-            return self.effects.push(Effect::FindProcesses(lookups));
+        self.report_wait(wait.reason);
+        if !wait.lookups.is_empty() && waited >= LOOKUP_DELAY {
+            self.pending = Pending::FindProcesses(wait.lookups.clone());
+            return self.effects.push(Effect::FindProcesses(wait.lookups));
         }
         // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
         let request = elapsed(self.pending_since, self.now);
         let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
-        self.pending = Pending::Sleep(scope);
+        self.pending = Pending::Sleep(wait.scope);
         self.effects.push(Effect::Sleep(interval));
     }
 
@@ -83,12 +75,8 @@ impl Sequencer {
         // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
         let is_due = |(last, at): &(String, Timestamp)| {
             let is_new = last.lines().next() != reason.lines().next();
-            elapsed(*at, self.now)
-                >= if is_new {
-                    REPORT_INTERVAL
-                } else {
-                    REMINDER_INTERVAL
-                }
+            let waited = elapsed(*at, self.now);
+            waited >= REMINDER_INTERVAL || (is_new && waited >= REPORT_INTERVAL)
         };
         if self.reason.as_ref().is_none_or(is_due) {
             self.reason = Some((reason.clone(), self.now));
