@@ -46,6 +46,8 @@ use self::quorum::{Leader, Quorum};
 use self::zookeeper::Zookeeper;
 use crate::output::error_message;
 
+/// The start of the problem for an unreachable node, which its id follows.
+pub(crate) const UNREACHABLE: &str = "cannot connect to node";
 /// Time that the first observation waits for each new connection.
 const FIRST_WAIT: Duration = Duration::from_secs(5);
 /// Time that later observations wait for a new connection.
@@ -291,10 +293,7 @@ impl Planned {
                 }
                 Ok(false) => {}
                 Err(reason) => {
-                    let problem = format!(
-                        "cannot connect to node {} at {}: {reason}",
-                        port.node, port.endpoint
-                    );
+                    let problem = format!("{UNREACHABLE} {} at {}: {reason}", port.node, port.endpoint);
                     seen.problems.push(problem);
                     seen.unreachable.insert(port.node);
                 }

@@ -7,11 +7,10 @@ mod progress;
 mod quorum;
 mod retired_controllers;
 
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use kraft_bridge_health::Phase;
-use kraft_bridge_network::clock::wall;
+use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, catch_up, position};
 use kraft_bridge_plan::{Manifest, Plan, Stage, quoted};
 
@@ -21,7 +20,7 @@ use self::progress::Progress;
 pub(crate) use self::quorum::quorum_status;
 use crate::containers::Deployment;
 use crate::journal::{self, read_json};
-use crate::observe::Observer;
+use crate::observe::{Observer, UNREACHABLE};
 use crate::output::error_message;
 use crate::report::migration::Run;
 
@@ -38,7 +37,6 @@ pub(crate) struct Subject {
     revert: Option<RevertState>,
 }
 
-#[expect(clippy::disallowed_methods, reason = "polling needs the clock and a delay")]
 impl Subject {
     /// Creates a subject. With a plan, observations are checked against it and its journal.
     pub(crate) fn new(observer: Observer, plan: Option<Plan>) -> Subject {
@@ -49,8 +47,9 @@ impl Subject {
         }
     }
 
-    /// Returns an observation, and the position in the plan's journal.
-    fn observe(&mut self, scope: Scope) -> anyhow::Result<(Observation, Option<Position>)> {
+    /// Returns an observation, and the position in the plan's journal. `condition` is that of `--wait`.
+    fn observe(&mut self, condition: Option<Condition>) -> anyhow::Result<(Observation, Option<Position>)> {
+        let scope = condition.map_or(Scope::Partitions, Condition::scope);
         let Some(plan) = &self.plan else {
             return Ok((self.observer.observe(scope), None));
         };
@@ -66,7 +65,7 @@ impl Subject {
         entries.extend(catch_up(&plan.manifest, &entries, &seen, Vec::new(), wall())?);
         let position = position(&plan.manifest, &entries)?;
         let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
-        let seen = reconcile(seen, &plan.manifest, is_in_kraft);
+        let seen = reconcile(seen, &plan.manifest, is_in_kraft, condition);
         Ok((seen, Some(position)))
     }
 
@@ -83,14 +82,17 @@ impl Subject {
         &mut self,
         executor: fn(&Plan) -> anyhow::Result<String>,
     ) -> anyhow::Result<ClusterStatus> {
-        let (mut seen, position) = self.observe(Scope::Partitions)?;
+        let (mut seen, position) = self.observe(None)?;
         let progress = match position.zip(self.plan.as_ref()) {
             Some((mut position, plan)) => {
                 let nodes = plan.manifest.nodes.iter().map(|node| node.id);
                 position.down = nodes
                     .filter(|&id| !seen.is_running(id) || seen.is_rejected(id))
                     .collect();
-                seen.problems.extend(definition_problem(plan)?);
+                if let Some(deployment) = Deployment::load(plan)? {
+                    ignore_absent_controllers(&mut seen, &plan.manifest, &position);
+                    seen.problems.extend(definition_problem(&deployment, plan));
+                }
                 let path = quoted(&plan.path);
                 let mut progress = Progress::new(position, &path, &executor(plan)?);
                 let runs: Vec<Run> = read_json(&plan.runs())?.unwrap_or_default();
@@ -111,11 +113,11 @@ impl Subject {
         mut report: impl FnMut(ClusterStatus) -> anyhow::Result<bool>,
     ) -> anyhow::Result<()> {
         loop {
-            let started = Instant::now();
+            let started = Clock::start();
             if !report(self.status(executor)?)? {
                 return Ok(());
             }
-            sleep(pause(started, WATCH_INTERVAL));
+            pause(delay(started, WATCH_INTERVAL));
         }
     }
 
@@ -125,38 +127,48 @@ impl Subject {
     ///
     /// Fails if the plan's files cannot be read.
     pub(crate) fn wait(&mut self, condition: Condition, timeout: Duration) -> anyhow::Result<WaitResult> {
-        let start = Instant::now();
+        let start = Clock::start();
         loop {
-            let started = Instant::now();
-            let (seen, _) = self.observe(condition.scope())?;
+            let started = Clock::start();
+            let (seen, _) = self.observe(Some(condition))?;
             let result = WaitResult::new(condition, &seen, self.manifest());
             let remaining = timeout.saturating_sub(start.elapsed());
             if result.holds || remaining.is_zero() {
                 return Ok(result);
             }
             tracing::info!(%condition, reason = result.reason, "Waiting for the condition");
-            sleep(pause(started, WAIT_INTERVAL).min(remaining));
+            pause(delay(started, WAIT_INTERVAL).min(remaining));
         }
     }
 }
 
 /// Describes the definitions of a plan's containers if they were overwritten, or cannot be read.
-fn definition_problem(plan: &Plan) -> anyhow::Result<Option<String>> {
-    Ok(
-        Deployment::load(plan)?.and_then(|deployment| match deployment.cluster(plan).overwritten() {
-            Ok(problem) => {
-                problem.map(|it| format!("{it}; the next `apply`, `rollback` or `revert` restores it"))
-            }
-            Err(error) => Some(format!(
-                "the containers were not checked: {}",
-                error_message(&error)
-            )),
-        }),
-    )
+fn definition_problem(deployment: &Deployment, plan: &Plan) -> Option<String> {
+    Some(match deployment.cluster(plan).overwritten().transpose()? {
+        Ok(problem) => format!("{problem}; the next `apply`, `rollback` or `revert` restores it"),
+        Err(error) => format!("the containers were not checked: {}", error_message(&error)),
+    })
+}
+
+/// Treats a controller as down instead of unreachable before its container is created, and after it is removed.
+fn ignore_absent_controllers(seen: &mut Observation, manifest: &Manifest, position: &Position) {
+    for node in manifest.controllers().filter(|node| node.broker.is_none()) {
+        let is_absent = !position.running.contains_key(&node.id) || position.next.is_none();
+        if is_absent && seen.phase == Some(Phase::Zookeeper) {
+            let prefix = format!("{UNREACHABLE} {} ", node.id);
+            seen.problems.retain(|problem| !problem.starts_with(&prefix));
+            seen.unreachable.remove(&node.id);
+        }
+    }
 }
 
 /// Removes what the plan, its journal or the ports show to be wrong.
-fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> Observation {
+fn reconcile(
+    mut seen: Observation,
+    manifest: &Manifest,
+    is_in_kraft: bool,
+    condition: Option<Condition>,
+) -> Observation {
     let expected = &manifest.cluster_id;
     if let Some(found) = seen.cluster_id.as_ref().filter(|found| *found != expected) {
         let problem = format!("found cluster {found}, but the plan is for cluster {expected}");
@@ -167,8 +179,10 @@ fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> O
     if is_in_kraft && seen.controllers.is_none() && seen.phase == Some(Phase::Zookeeper) {
         (seen.phase, seen.health) = (None, None);
     }
-    if let Some(health) = &mut seen.health {
-        // A broker that crashed stays registered until its session expires.
+    // A broker that crashed stays registered until its session expires, which is what `fenced=ID` waits for.
+    if let Some(health) = &mut seen.health
+        && !matches!(condition, Some(Condition::Fenced(_)))
+    {
         let has_stopped = |id| manifest.node(id).is_some() && !seen.listening.contains(&id);
         health.brokers.retain(|id, _| !has_stopped(*id));
     }
@@ -176,7 +190,7 @@ fn reconcile(mut seen: Observation, manifest: &Manifest, is_in_kraft: bool) -> O
 }
 
 /// Returns the time to sleep after an observation, so that a large cluster is read at most half of the time.
-fn pause(started: Instant, interval: Duration) -> Duration {
+fn delay(started: Clock, interval: Duration) -> Duration {
     interval.max(started.elapsed())
 }
 
@@ -191,17 +205,46 @@ mod tests {
     fn registered_broker_with_a_closed_port_is_not_live() {
         let mut seen = dual_write(&[1, 2, 3], &[1, 2, 3]);
         seen.listening.remove(&NodeId(2));
-        let health = reconcile(seen, &manifest(), false).health.unwrap();
+        let health = reconcile(seen, &manifest(), false, None).health.unwrap();
         itertools::assert_equal(health.brokers.into_keys(), [NodeId(1), NodeId(3)]);
+    }
+
+    #[test]
+    fn registered_broker_with_a_closed_port_is_not_fenced() {
+        let mut seen = dual_write(&[1, 2, 3], &[1, 2, 3]);
+        seen.listening.remove(&NodeId(2));
+        let fenced = Condition::Fenced(NodeId(2));
+        let seen = reconcile(seen, &manifest(), false, Some(fenced));
+        assert!(!WaitResult::new(fenced, &seen, None).holds);
+    }
+
+    #[test]
+    fn absent_controller_is_expected_only_in_phase_zookeeper() {
+        let (ids, position) = ([NodeId(3), NodeId(3000)], position(&manifest(), &[]).unwrap());
+        for (phase, count) in [(Phase::Zookeeper, 1), (Phase::Shadow, 2)] {
+            let problems = ids.map(|id| format!("{UNREACHABLE} {id} at host:9092"));
+            let mut seen = Observation {
+                phase: Some(phase),
+                unreachable: ids.into(),
+                problems: problems.to_vec(),
+                ..Default::default()
+            };
+            ignore_absent_controllers(&mut seen, &manifest(), &position);
+            assert_eq!(seen.problems, problems[..count]);
+            itertools::assert_equal(&seen.unreachable, &ids[..count]);
+        }
     }
 
     #[test]
     fn phase_is_unknown_if_it_contradicts_the_plan() {
         let mut seen = dual_write(&[], &[]);
         (seen.phase, seen.controllers) = (Some(Phase::Zookeeper), None);
-        assert_eq!(reconcile(seen.clone(), &manifest(), false).phase, seen.phase);
-        assert_eq!(reconcile(seen.clone(), &manifest(), true).phase, None);
+        assert_eq!(
+            reconcile(seen.clone(), &manifest(), false, None).phase,
+            seen.phase
+        );
+        assert_eq!(reconcile(seen.clone(), &manifest(), true, None).phase, None);
         seen.cluster_id = Some("other".to_owned());
-        assert_eq!(reconcile(seen, &manifest(), false).phase, None);
+        assert_eq!(reconcile(seen, &manifest(), false, None).phase, None);
     }
 }
