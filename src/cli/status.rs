@@ -82,7 +82,11 @@ impl Status {
             return Ok(Outcome::from_success(result.holds));
         }
         if self.watch {
-            return watch(&mut subject, out);
+            subject.watch(last_executor, |status| {
+                let time = format!("{:.0}", jiff::Timestamp::now());
+                Ok(out.print_line(&Frame { time, status })?)
+            })?;
+            return Ok(Outcome::Done);
         }
         let status = subject.status(last_executor)?;
         out.print(&status)?;
@@ -96,18 +100,6 @@ impl Status {
 
 fn last_executor(plan: &Plan) -> anyhow::Result<String> {
     Ok(ExecutorOptions::last_used(plan)?.arguments())
-}
-
-/// Prints the status until stdout is closed.
-fn watch(subject: &mut Subject, out: &mut Output) -> anyhow::Result<Outcome> {
-    let mut lines = out.lines();
-    subject.watch(last_executor, |status| {
-        let time = format!("{:.0}", jiff::Timestamp::now());
-        lines.line(&Frame { time, status })?;
-        lines.flush()?;
-        Ok(!lines.is_closed())
-    })?;
-    Ok(Outcome::Done)
 }
 
 /// One status of `--watch`.

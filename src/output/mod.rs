@@ -91,6 +91,15 @@ impl Output {
         }
     }
 
+    /// Prints one line of a stream. Returns false if the reader has closed stdout.
+    pub(crate) fn print_line(&mut self, line: &(impl Serialize + Display)) -> io::Result<bool> {
+        let mut lines = self.lines();
+        match lines.line(line).and_then(|()| lines.flush()) {
+            _ if lines.is_closed() => Ok(false),
+            written => written.map(|()| true),
+        }
+    }
+
     /// Prints an error and its causes to stderr.
     pub(crate) fn error(&mut self, error: &anyhow::Error) {
         // A failure to write to stderr cannot be reported.

@@ -1,14 +1,14 @@
 //! `verify --watch`: prints one line per pass, and the full report whenever the differences change.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
-use std::{fmt, io};
+use std::fmt;
+use std::time::Duration;
 
 use kraft_bridge_migration::parity::{
     CompareOptions, DifferenceKey, Notice, ParitySummary, Verdict, Verification,
 };
 use kraft_bridge_migration::znode::{Zxid, rfc3339};
-use kraft_bridge_network::clock::pause;
+use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
@@ -52,7 +52,7 @@ struct FailedLine {
 /// State kept between passes.
 #[derive(Default)]
 struct WatchState {
-    last_clean: Option<Instant>,
+    last_clean: Option<Clock>,
     /// The differences and uncompared items in the last full report.
     reported: Option<(BTreeSet<DifferenceKey>, Vec<Notice>)>,
 }
@@ -83,9 +83,9 @@ impl Watch {
             let result = state.pass(open, &mut verification, &options, writer, out);
             let is_last = self.passes == Some(pass);
             let has_reader = match &result {
-                Ok((line, _)) => print_line(out, line)?,
+                Ok((line, _)) => out.print_line(line)?,
                 Err(_) if is_last => true,
-                Err(error) => print_line(out, &state.failed(error))?,
+                Err(error) => out.print_line(&state.failed(error))?,
             };
             if is_last || !has_reader {
                 drop(verification.map(Verification::close));
@@ -118,7 +118,7 @@ impl WatchState {
         let confirmed = verification.pass(options)?;
         let summary = verification.summary(options, &confirmed);
         if summary.verdict == Verdict::Equal {
-            self.last_clean = Some(now());
+            self.last_clean = Some(Clock::start());
         }
         let (last_zxid, end_offset) = verification.positions();
         let line = PassLine {
@@ -147,7 +147,7 @@ impl WatchState {
     }
 
     fn parity_age_seconds(&self) -> Option<u64> {
-        Some(now().duration_since(self.last_clean?).as_secs())
+        Some(self.last_clean?.elapsed().as_secs())
     }
 }
 
@@ -179,23 +179,4 @@ fn age_text(seconds: Option<u64>) -> String {
         Some(seconds) => format!("last clean pass {seconds} s ago"),
         None => "no clean pass yet".to_owned(),
     }
-}
-
-/// Prints a line. Returns false if the reader has closed stdout.
-fn print_line(out: &mut Output, line: &(impl Serialize + fmt::Display)) -> io::Result<bool> {
-    let mut lines = out.lines();
-    let written = lines.line(line).and_then(|()| lines.flush());
-    if lines.is_closed() {
-        Ok(false)
-    } else {
-        written.map(|()| true)
-    }
-}
-
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the age of a result is measured in real time"
-)]
-fn now() -> Instant {
-    Instant::now()
 }
