@@ -62,12 +62,9 @@ impl Preflight {
         if let Some(directory) = &self.plan {
             let plan = open_plan(directory)?;
             require_no_revert(&plan.manifest, &crate::journal::read(&plan)?)?;
-            let source = source.unwrap_or_else(|| Source::for_plan(&plan));
-            let mut report = check_plan_with(&plan, &source, &self.accept)?;
-            report.add_clients(
-                check_clients(&plan, |_| true)?,
-                &[self.accept, plan.manifest.accepted].concat(),
-            );
+            let accepted = [&self.accept[..], &plan.manifest.accepted].concat();
+            let mut report = check_plan_with(&plan, source, &self.accept)?;
+            report.add_clients(check_clients(&plan, |_| true)?, &accepted);
             out.print_with(&report, &report.conclusion())?;
             return Ok(Outcome::from_success(report.is_clear()));
         }

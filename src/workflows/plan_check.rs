@@ -82,22 +82,22 @@ struct Check {
 ///
 /// Same as [`check_plan_with`].
 pub(crate) fn check_plan(plan: &Plan) -> anyhow::Result<PlanReport> {
-    check_plan_with(plan, &Source::for_plan(plan), &[])
+    check_plan_with(plan, None, &[])
 }
 
-/// Checks a plan against `source`, whose old configuration and JAAS file default to the plan's. Treats the blockers
-/// in `accepted` and in the manifest as warnings.
+/// Checks a plan against `source`, or else the live cluster. The old configuration and the JAAS file default to the
+/// plan's. Treats the blockers in `accepted` and in the manifest as warnings.
 ///
 /// # Errors
 ///
 /// Fails if the source cannot be read. Blockers are part of the result.
 pub(crate) fn check_plan_with(
     plan: &Plan,
-    source: &Source,
+    source: Option<Source>,
     accepted: &[Acceptance],
 ) -> anyhow::Result<PlanReport> {
     let accepted = [accepted, &plan.manifest.accepted].concat();
-    let mut source = source.clone();
+    let mut source = source.unwrap_or_else(|| Source::for_plan(plan));
     if source.legacy_broker()?.is_none() {
         source.old_config = Some(plan.old_config());
     }

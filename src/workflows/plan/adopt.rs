@@ -13,7 +13,6 @@ use kraft_bridge_files::atomic_file::write_new;
 use kraft_bridge_health::{Phase, version};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
-use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::SCHEME;
@@ -25,9 +24,8 @@ use kraft_bridge_plan::{Method, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
-use super::{PlanRequest, client, known, versions};
+use super::{PlanRequest, client, known, read_cluster, versions};
 use crate::observe::once::{QuorumState, is_open, voter_address};
-use crate::workflows::Source;
 
 type Voters = BTreeMap<NodeId, Endpoint>;
 
@@ -166,13 +164,7 @@ fn cluster(quorum: &QuorumState, settings: &Document, jaas: Option<&Path>) -> an
         let directory = tempfile::tempdir()?;
         let file = directory.path().join("zookeeper.properties");
         write_new(&file, &settings.to_bytes())?;
-        let uri = ZkBrokerConfig::load(&file)?.uri();
-        let source = Source {
-            old_config: Some(file),
-            zookeeper_jaas: jaas.map(Path::to_owned),
-            ..Source::new(uri)
-        };
-        anyhow::Ok(source.read()?.cluster)
+        read_cluster(&file, None, jaas)
     };
     let id = match &quorum.status.cluster_id {
         Some(id) => id.clone(),
@@ -285,18 +277,11 @@ fn report_gaps(
     origin: &Origin,
     running: &BTreeMap<NodeId, RunningConfig>,
 ) {
-    generated
-        .findings
-        .retain(|finding| finding.code != Code::SourceReleaseUnknown);
-    generated
-        .findings
-        .extend(request.source_release.is_none().then(|| assumed_release(origin)));
-    let silent = generated
-        .manifest
-        .nodes
-        .iter()
-        .filter(|node| !running.contains_key(&node.id));
-    generated.findings.extend(silent.map(|node| not_read(node.id)));
+    let findings = &mut generated.findings;
+    findings.retain(|finding| finding.code != Code::SourceReleaseUnknown);
+    findings.extend(request.source_release.is_none().then(|| assumed_release(origin)));
+    let ids = generated.manifest.nodes.iter().map(|node| node.id);
+    findings.extend(ids.filter(|id| !running.contains_key(id)).map(not_read));
 }
 
 fn assumed_release(origin: &Origin) -> Finding {

@@ -10,12 +10,11 @@ use kraft_bridge_config::{Properties, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, replace_with_mode};
 use kraft_bridge_files::private::FILE_MODE;
-use kraft_bridge_health::Phase;
-use kraft_bridge_plan::generate::{BrokerFile, Generated, Options};
+use kraft_bridge_plan::generate::{BrokerFile, Options};
 use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 
-use super::{PlanRequest, draft, write, write_draft};
+use super::{NewPlan, PlanRequest, draft, write};
 use crate::containers::deployment::{config_of, copy_of};
 use crate::containers::images::{ImageChoice, Images};
 use crate::containers::inspect::Inspected;
@@ -26,13 +25,11 @@ const FIRST_CONTROLLER_ID: i32 = 3000;
 const FIRST_CONTROLLER_PORT: u16 = 9093;
 
 /// Writes the plan for the brokers at `location`. Completes `request` with their files and the default controllers.
-/// Also returns the phase if the plan adopts a migration that has begun.
 pub(super) fn create(
     request: &mut PlanRequest,
     location: Location,
     directory: &Path,
-) -> anyhow::Result<(Plan, Generated, Option<Phase>)> {
-    write::check_unused(directory)?;
+) -> anyhow::Result<(Plan, NewPlan)> {
     let (deployment, inspected) = discover(request, location)?;
     let temporary = write::staging(directory)?;
     let staged = temporary.path().join("containers");
@@ -40,41 +37,28 @@ pub(super) fn create(
     deployment.attach(&staged, request.options.release)?;
 
     let from = staged.to_string_lossy();
-    let zookeeper_jaas = match request
-        .zookeeper_jaas
-        .clone()
-        .or_else(|| jaas_of(&staged, inspected.first()?))
-    {
-        Some(file) if has_zookeeper_credentials(&file)? => Some(file),
-        _ => None,
-    };
-    let (mut generated, mut draft, phase) = complete_request(request, &deployment, &inspected, &staged)
-        .and_then(|files| draft(request, files, zookeeper_jaas.as_deref()))
+    let in_container = || jaas_of(&staged, inspected.first()?);
+    let jaas = request.zookeeper_jaas.clone().or_else(in_container);
+    let mut new = complete_request(request, &deployment, &inspected, &staged)
+        .and_then(|files| draft(request, files, jaas.as_deref()))
         .map_err(|error| anyhow!(error_message(&error).replace(&format!("{from}/"), "")))?;
     // The operator has no file that could be edited later.
-    draft
-        .manifest
-        .nodes
-        .iter_mut()
-        .for_each(|node| node.original = None);
+    for node in &mut new.draft.manifest.nodes {
+        node.original = None;
+    }
     // A controller's container gets the files of a broker's.
-    generated
-        .findings
-        .retain(|it| it.code != Code::ControllerFilesRequired);
+    let findings = &mut new.generated.findings;
+    findings.retain(|it| it.code != Code::ControllerFilesRequired);
     let unwritten = Plan {
         path: path::absolute(directory)?,
-        manifest: draft.manifest.clone(),
+        manifest: new.draft.manifest.clone(),
     };
-    for finding in &mut generated.findings {
+    for finding in findings {
         finding.replace_path(&from, &unwritten.containers().to_string_lossy());
     }
-    let extras = write::Extras {
-        zookeeper_jaas: zookeeper_jaas.as_deref(),
-        containers: Some(&staged),
-    };
-    let plan = write_draft(request, directory, draft, &generated, phase.is_some(), extras)?;
+    let plan = write::write(directory, &new, &request.clients, Some(&staged))?;
     deployment.set_view(&plan.containers());
-    Ok((plan, generated, phase))
+    Ok((plan, new))
 }
 
 /// Reads the brokers. If their migration has begun, the original definitions come from the backup.

@@ -18,6 +18,7 @@ use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Generator, Options, ReportedVersions};
 use kraft_bridge_plan::{Plan, RunningConfig};
@@ -49,6 +50,16 @@ pub(crate) struct PlanRequest {
     pub(crate) clients: ClientOptions,
 }
 
+/// The content of a new plan.
+struct NewPlan {
+    generated: Generated,
+    draft: Draft,
+    /// The phase of the migration that the plan adopts; `None` if none has begun.
+    adopted_in: Option<Phase>,
+    /// The file with the credentials for ZooKeeper.
+    zookeeper_jaas: Option<PathBuf>,
+}
+
 /// Reads the cluster, writes the plan to `directory` completely or not at all, and checks it.
 ///
 /// # Errors
@@ -62,13 +73,14 @@ pub(crate) fn create_plan(
 ) -> anyhow::Result<Summary> {
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
-    let (mut plan, generated, adopted_in) = match location {
+    write::check_unused(directory)?;
+    let (mut plan, new) = match location {
         Some(location) => containers::create(&mut request, location, directory)?,
         None => create(&request, directory)?,
     };
+    let (generated, adopted_in) = (new.generated, new.adopted_in);
     plan.manifest.accepted = accepted;
-    let source = request.from.map_or_else(|| Source::for_plan(&plan), Source::new);
-    let mut report = check_plan_with(&plan, &source, &[]).with_context(|| {
+    let mut report = check_plan_with(&plan, request.from.map(Source::new), &[]).with_context(|| {
         format!(
             "cannot check the plan that was written to {}; run `kraft-bridge preflight` on it",
             plan.path.display()
@@ -92,61 +104,43 @@ pub(crate) fn create_plan(
     })
 }
 
-/// Writes the plan. Also returns the phase if it adopts a migration that has begun.
-fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, Generated, Option<Phase>)> {
-    write::check_unused(directory)?;
+/// Writes the plan for the brokers' files in `request`.
+fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, NewPlan)> {
     let jaas = request.zookeeper_jaas.as_deref();
-    let files = request
-        .broker_configs
-        .iter()
-        .map(|path| BrokerFile::load(path, jaas));
-    let files = files.collect::<Result<Vec<_>, _>>()?;
+    let files = load_files(&request.broker_configs, jaas)?;
+    let new = draft(request, files, jaas)?;
+    Ok((write::write(directory, &new, &request.clients, None)?, new))
+}
+
+fn load_files(paths: &[PathBuf], jaas: Option<&Path>) -> anyhow::Result<Vec<BrokerFile>> {
+    let files = paths.iter().map(|path| Ok(BrokerFile::load(path, jaas)?));
+    files.collect()
+}
+
+/// Generates the files, or adopts those of a migration that has begun.
+fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> anyhow::Result<NewPlan> {
     // The file may only have the credentials between brokers.
-    let zookeeper_jaas = match jaas {
+    let jaas = match jaas {
         Some(file) if has_zookeeper_credentials(file)? => Some(file),
         _ => None,
     };
-    let (generated, draft, phase) = draft(request, files, zookeeper_jaas)?;
-    let extras = write::Extras {
-        zookeeper_jaas,
-        containers: None,
+    let (generated, mut draft, adopted_in) = if let Some(node) = adopt::detect(request, &files) {
+        let (generated, draft, phase) = adopt::adopt(request, &files, node, jaas)?;
+        (generated, draft, Some(phase))
+    } else {
+        let generated = generate(request, files, jaas)?;
+        let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref());
+        (generated, draft, None)
     };
-    let plan = write_draft(request, directory, draft, &generated, phase.is_some(), extras)?;
-    Ok((plan, generated, phase))
-}
-
-/// Generates the files, or adopts those of a migration that has begun, whose phase it then returns.
-fn draft(
-    request: &PlanRequest,
-    files: Vec<BrokerFile>,
-    zookeeper_jaas: Option<&Path>,
-) -> anyhow::Result<(Generated, Draft, Option<Phase>)> {
-    if let Some(node) = adopt::detect(request, &files) {
-        let (generated, draft, phase) = adopt::adopt(request, &files, node, zookeeper_jaas)?;
-        return Ok((generated, draft, Some(phase)));
-    }
-    let generated = generate(request, files, zookeeper_jaas)?;
-    let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref());
-    Ok((generated, draft, None))
-}
-
-fn write_draft(
-    request: &PlanRequest,
-    directory: &Path,
-    mut draft: Draft,
-    generated: &Generated,
-    is_adopted: bool,
-    extras: write::Extras<'_>,
-) -> anyhow::Result<Plan> {
     if let Some(file) = &request.command_config {
         draft.broker_client = Document::load(file)?;
     }
-    let unwritten = Plan {
-        path: directory.to_owned(),
-        manifest: draft.manifest.clone(),
-    };
-    let clients = Clients::new(&unwritten, &request.clients, is_adopted)?;
-    write::write(directory, &draft, &generated.findings, &clients, extras)
+    Ok(NewPlan {
+        generated,
+        draft,
+        adopted_in,
+        zookeeper_jaas: jaas.map(Path::to_owned),
+    })
 }
 
 fn generate(
@@ -162,30 +156,24 @@ fn generate(
     for path in &request.broker_configs {
         ZkBrokerConfig::load(path)?;
     }
-    let cluster = source(request, zookeeper_jaas)?.read()?.cluster;
+    let first = request.broker_configs.first().context("pass --broker-config")?;
+    let cluster = read_cluster(first, request.from.clone(), zookeeper_jaas)?;
     let generator = Generator::new(files, &cluster)?;
     let client = match &request.command_config {
         Some(file) => Properties::load(file)?,
         None => generator.broker_client().values().clone().resolved(),
     };
-    let (releases, mut running, reason) = match request.from {
-        Some(_) => (
-            BTreeMap::new(),
-            BTreeMap::new(),
-            "--from does not connect to the brokers",
-        ),
-        None => {
-            // A broker in KRaft mode is not registered in ZooKeeper.
-            let registered = generator
-                .endpoints()
-                .filter(|(id, endpoint)| cluster.brokers.contains_key(id) || is_open(endpoint));
-            let running = running_configs(registered, ClientConfig::decode(&client));
-            (
-                versions::query(generator.endpoints(), &cluster, &client),
-                running,
-                "it is not running",
-            )
-        }
+    let (mut releases, mut running) = (BTreeMap::new(), RunningConfigs::new());
+    let reason = if request.from.is_some() {
+        "--from does not connect to the brokers"
+    } else {
+        // A broker in KRaft mode is not registered in ZooKeeper.
+        let registered = generator
+            .endpoints()
+            .filter(|(id, endpoint)| cluster.brokers.contains_key(id) || is_open(endpoint));
+        running = running_configs(registered, ClientConfig::decode(&client));
+        releases = versions::query(generator.endpoints(), &cluster, &client);
+        "it is not running"
     };
     require_zookeeper_mode(&running)?;
     let protocols: BTreeMap<_, KafkaVersion> = running
@@ -196,13 +184,8 @@ fn generate(
         generator.with_running(|id| running.remove(&id).unwrap_or_else(|| Err(reason.to_owned())))?;
     let reported = generator.endpoints().map(|(id, _)| {
         let release = request.source_release.or(releases.get(&id).copied());
-        (
-            id,
-            ReportedVersions {
-                release,
-                protocol: protocols.get(&id).copied(),
-            },
-        )
+        let protocol = protocols.get(&id).copied();
+        (id, ReportedVersions { release, protocol })
     });
     let reported = reported.collect();
     let mut random = [0; 32];
@@ -234,13 +217,14 @@ fn known(configs: RunningConfigs) -> BTreeMap<NodeId, RunningConfig> {
         .collect()
 }
 
-fn source(request: &PlanRequest, zookeeper_jaas: Option<&Path>) -> anyhow::Result<Source> {
-    let first = request.broker_configs.first().context("pass --broker-config")?;
+/// Reads `from`, or else the ensemble in a broker's ZooKeeper-mode `config`.
+fn read_cluster(config: &Path, from: Option<String>, jaas: Option<&Path>) -> anyhow::Result<LegacyCluster> {
     // The address is explicit, because `Source` recognizes a properties file only by its extension.
-    let live = || anyhow::Ok(ZkBrokerConfig::load(first)?.uri());
-    Ok(Source {
-        old_config: Some(first.clone()),
-        zookeeper_jaas: zookeeper_jaas.map(Path::to_owned),
-        ..Source::new(request.from.clone().map_or_else(live, Ok)?)
-    })
+    let live = || anyhow::Ok(ZkBrokerConfig::load(config)?.uri());
+    let source = Source {
+        old_config: Some(config.to_owned()),
+        zookeeper_jaas: jaas.map(Path::to_owned),
+        ..Source::new(from.map_or_else(live, Ok)?)
+    };
+    Ok(source.read()?.cluster)
 }

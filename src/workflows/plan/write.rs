@@ -5,14 +5,14 @@ use std::path::{self, Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Acceptance, Finding, Severity};
+use kraft_bridge_diagnostics::{Acceptance, Severity};
 use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, sync_directory, write_new};
 use kraft_bridge_files::private::create_directory;
-use kraft_bridge_plan::generate::Draft;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
+use super::NewPlan;
 use crate::observe::once::require_reliable_probes;
-use crate::workflows::clients::Clients;
+use crate::workflows::clients::{ClientOptions, Clients};
 
 pub(super) const ALERTS: &str = "alerts.yml";
 pub(super) const RUNBOOK: &str = "runbook.md";
@@ -30,15 +30,6 @@ pub(super) fn check_unused(directory: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The optional parts of a new plan.
-#[derive(Clone, Copy)]
-pub(super) struct Extras<'a> {
-    /// The file to copy.
-    pub(super) zookeeper_jaas: Option<&'a Path>,
-    /// The directory to move into the plan, from [`staging`].
-    pub(super) containers: Option<&'a Path>,
-}
-
 /// Creates a temporary directory on the file system of `directory`.
 pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
     let directory = path::absolute(directory)?;
@@ -54,48 +45,48 @@ pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
         .with_context(|| format!("cannot create a directory in {}", parent.display()))
 }
 
-/// Writes the plan.
+/// Reads the sources about `clients`, and writes the plan. `containers` is a directory in [`staging`] to move into it.
 pub(super) fn write(
     directory: &Path,
-    draft: &Draft,
-    findings: &[Finding],
-    clients: &Clients,
-    extras: Extras<'_>,
+    new: &NewPlan,
+    clients: &ClientOptions,
+    containers: Option<&Path>,
 ) -> anyhow::Result<Plan> {
+    let draft = &new.draft;
+    let target = Plan {
+        path: path::absolute(directory)?,
+        manifest: draft.manifest.clone(),
+    };
+    let clients = Clients::new(&target, clients, new.adopted_in.is_some())?;
     require_reliable_probes()?;
-    let directory = path::absolute(directory)?;
-    let temporary = staging(&directory)?;
+    let temporary = staging(directory)?;
     let plan = Plan {
         path: temporary.path().join("plan"),
         manifest: draft.manifest.clone(),
     };
     write_tree(&plan.path, &draft.files(None)?)?;
     let read = |file: &Path| fs::read(file).with_context(|| format!("cannot read {}", file.display()));
-    if let Some(file) = extras.zookeeper_jaas {
+    if let Some(file) = &new.zookeeper_jaas {
         write_new(&plan.zookeeper_jaas(), &read(file)?)?;
     }
     write_new(
         &plan.path.join(ALERTS),
         alert_rules(&plan.manifest, &draft.metrics_ports).as_bytes(),
     )?;
-    let mut warnings = findings.to_vec();
+    let mut warnings = new.generated.findings.clone();
     warnings.retain(|finding| finding.severity == Severity::Warning && !finding.code.info().is_for_one_run);
     write_new(&plan.warnings(), &serde_json::to_vec_pretty(&warnings)?)?;
     clients.save(&plan)?;
-    if let Some(staged) = extras.containers {
+    if let Some(staged) = containers {
         rename(staged, &plan.containers())?;
     }
-    let renamed = Plan {
-        path: directory.clone(),
-        ..plan.clone()
-    };
     write_new(
         &plan.path.join(RUNBOOK),
-        runbook(&renamed, plan.has_containers()).as_bytes(),
+        runbook(&target, plan.has_containers()).as_bytes(),
     )?;
     sync_directory(&plan.path)?;
-    rename(&plan.path, &directory)?;
-    Ok(Plan::load(&directory)?)
+    rename(&plan.path, &target.path)?;
+    Ok(Plan::load(&target.path)?)
 }
 
 /// Saves the plan's accepted blockers, except for those that last one run.

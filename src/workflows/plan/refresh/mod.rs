@@ -21,13 +21,13 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use self::read::{Reader, Seen};
 use self::summary::Refreshed;
-use super::{changes, containers};
+use super::{changes, containers, load_files};
 use crate::containers::images::ImageChoice;
 use crate::journal::Journal;
 use crate::observe::once::require_reliable_probes;
 use crate::workflows::Source;
 use crate::workflows::clients::{ClientOptions, Clients};
-use crate::workflows::plan_check::{PlanReport, check_plan, check_plan_with};
+use crate::workflows::plan_check::check_plan_with;
 
 /// The inputs of [`refresh_plan`]. Each field is an option of `plan`.
 #[derive(Debug)]
@@ -129,7 +129,8 @@ pub(crate) fn refresh_plan(
     );
     // `revert` has its own checks.
     if position.revert.is_none() {
-        result.report = check(&plan, request)?;
+        result.report = check_plan_with(&plan, request.from.as_ref().map(Source::new), &[])
+            .context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")?;
         if position.goal == Goal::Migrate || position.next.is_none() {
             result
                 .report
@@ -187,14 +188,6 @@ fn lost_partitions(
     Vec::from_iter(removed.filter_map(|id| removal::only_copies(new, cluster, *id)))
 }
 
-fn check(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<PlanReport> {
-    let report = match &request.from {
-        Some(from) => check_plan_with(plan, &Source::new(from), &[]),
-        None => check_plan(plan),
-    };
-    report.context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")
-}
-
 /// Reads the given files. Until `apply` replaces the brokers' own files, adds those that were edited.
 fn given_files(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<Vec<BrokerFile>> {
     let mut paths = request.broker_configs.clone();
@@ -208,9 +201,5 @@ fn given_files(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<Vec<Brok
             (fs::read(&path).ok()? != fs::read(plan.given(node.id)).ok()?).then_some(path)
         }));
     }
-    let jaas = plan.existing_zookeeper_jaas();
-    paths
-        .iter()
-        .map(|path| Ok(BrokerFile::load(path, jaas.as_deref())?))
-        .collect()
+    load_files(&paths, plan.existing_zookeeper_jaas().as_deref())
 }

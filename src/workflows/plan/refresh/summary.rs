@@ -149,10 +149,7 @@ impl Refreshed {
             0 => Diagnostic::ok(result),
             _ => Diagnostic::error(format!("{result}. It has {blockers} to fix first")),
         };
-        let conclusion = self
-            .next
-            .iter()
-            .fold(conclusion, |text, command| text.line("next", command));
+        let conclusion = conclusion.lines("next", &self.next);
         match self.position.goal {
             _ if self.needs_rollback => conclusion.line(
                 "afterwards",
