@@ -1,9 +1,9 @@
 //! Reads plain JMX with Kafka's `JmxTool`.
 
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
-use std::{env, fs};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
@@ -34,7 +34,7 @@ fn run_tool(kafka_home: Option<&Path>, url: &str, timeout: Duration) -> anyhow::
         .context("JMX needs Kafka's JmxTool; pass --kafka-home DIR")?
         .join("libs");
     let (output, errors) = (NamedTempFile::new()?, NamedTempFile::new()?);
-    let java = env::var_os("JAVA_HOME").map_or("java".into(), |home| PathBuf::from(home).join("bin/java"));
+    let java = crate::kafka::java();
     let mut child = Command::new(&java)
         .args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp"])
         .arg(libs.join("*"))
