@@ -175,6 +175,7 @@ fn data(result: &DataResult, findings: &[Notice]) -> (Status, String) {
         .sorted()
         .dedup()
         .count();
+    let is_warning = |it: &Notice| is_in("Data check", it) && status(it) == Status::Review;
     match result.check.problems.len() {
         count @ 1.. => (
             Status::Failed,
@@ -184,16 +185,10 @@ fn data(result: &DataResult, findings: &[Notice]) -> (Status, String) {
             Status::Review,
             "the check found problems that were accepted".to_owned(),
         ),
-        _ if result
-            .notices
-            .iter()
-            .any(|it| is_in("Data check", it) && status(it) == Status::Review) =>
-        {
-            (
-                Status::Review,
-                "the check found no loss, but has warnings".to_owned(),
-            )
-        }
+        _ if result.notices.iter().any(is_warning) => (
+            Status::Review,
+            "the check found no loss, but has warnings".to_owned(),
+        ),
         _ if gaps > 0 => incomplete(gaps),
         _ => (Status::Passed, summary::conclusion(Some(&result.check))),
     }

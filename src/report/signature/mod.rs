@@ -89,7 +89,7 @@ impl PrivateKey {
         let value = self.0.sign(&signed_bytes(canonical));
         Signature {
             algorithm: ALGORITHM.to_owned(),
-            public_key: STANDARD.encode(PublicKey(self.0.verifying_key()).der()),
+            public_key: STANDARD.encode(self.public_key().der()),
             value: STANDARD.encode(value.to_bytes()),
         }
     }

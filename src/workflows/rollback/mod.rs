@@ -8,9 +8,8 @@ use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::online::rollback_preview::{RollbackPreview, ZooKeeper};
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;
-use kraft_bridge_plan::sequencer::{Launch, position};
+use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage};
-use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigrationResponse};
 
 pub(crate) use self::output::RehearsedChanges;
@@ -66,13 +65,9 @@ pub(crate) fn rehearse(
 /// Fails if ZooKeeper or the quorum cannot be read.
 pub(crate) fn rehearse_plan(plan: &Plan) -> anyhow::Result<Option<RehearsedChanges>> {
     let running = position(&plan.manifest, &current_journal(plan)?)?.running;
-    let is_registered = |id: &NodeId, launch: &Launch| {
-        let is_broker = plan.manifest.brokers().any(|node| node.id == *id);
-        is_broker && matches!(launch.stage, Stage::Migration | Stage::Kraft | Stage::Final)
-    };
-    if plan.manifest.method == Method::Offline
-        || !running.iter().any(|(id, launch)| is_registered(id, launch))
-    {
+    let mut launches = plan.manifest.brokers().filter_map(|node| running.get(&node.id));
+    let is_registered = launches.any(|it| matches!(it.stage, Stage::Migration | Stage::Kraft | Stage::Final));
+    if plan.manifest.method == Method::Offline || !is_registered {
         return Ok(None);
     }
     let quorum = Quorum::for_plan(plan)?;

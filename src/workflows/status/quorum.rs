@@ -75,6 +75,7 @@ fn migration(
 
 /// The result of [`quorum_status`].
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 pub(crate) struct StatusOutput {
     #[serde(flatten)]
     quorum: QuorumStatus,
@@ -82,14 +83,13 @@ pub(crate) struct StatusOutput {
     #[serde(flatten)]
     brokers: Option<BrokersStatus>,
     /// The reason why the brokers are missing.
-    #[serde(rename = "brokersProblem", skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     brokers_problem: Option<String>,
-    #[serde(rename = "retiredControllers")]
     retired_controllers: Vec<RetiredController>,
     #[serde(skip_serializing_if = "Option::is_none")]
     migration: Option<MigrationSummary>,
-    /// Why the migration status could not be retrieved.
-    #[serde(rename = "migrationProblem", skip_serializing_if = "Option::is_none")]
+    /// The reason why the migration status could not be retrieved.
+    #[serde(skip_serializing_if = "Option::is_none")]
     migration_problem: Option<String>,
 }
 
