@@ -19,7 +19,7 @@ use kraft_bridge_protocol::rpc::{
 };
 use kraft_bridge_protocol::{NodeId, Offset, Timestamp, Uuid};
 
-use super::baseline::{Baseline, TopicPartition};
+use super::baseline::{Baseline, GroupBaseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
 
 /// Maximum number of topics, partitions or groups per request, so that responses stay small.
@@ -40,7 +40,6 @@ pub(super) type Results<K, T> = Vec<(K, Fetched<T>)>;
 
 pub(super) struct Fetcher<'a> {
     client: &'a mut BrokerClient,
-    baseline: &'a Baseline,
     /// Advertised endpoints of the unfenced brokers.
     endpoints: BTreeMap<NodeId, Endpoint>,
     /// Brokers whose connection failed. They get no further requests, each of which could time out.
@@ -62,7 +61,9 @@ pub(super) fn fetch(
     let leader = |partition: &TopicPartition| get(&live.partitions, partition).ok()?.leader;
     let groups = baseline.groups.iter();
     let coordinators = groups.filter_map(|(name, group)| Some((leader(&group.coordinator)?, name)));
-    live.groups = fetcher.in_batches(coordinators, Fetcher::group_offsets);
+    live.groups = fetcher.in_batches(coordinators, |fetcher, broker, names| {
+        fetcher.group_offsets(broker, names, &baseline.groups)
+    });
     // Releases before 3.0 lack the requests, so a revert reads the stopped brokers' directories instead.
     // An online migration has its own steps for transactions.
     if !baseline.is_revert
@@ -87,19 +88,18 @@ pub(super) fn fetch(
 pub(super) fn fetch_offsets<'a>(
     client: &'a mut BrokerClient,
     bootstrap: &[Endpoint],
-    baseline: &'a Baseline,
+    baseline: &Baseline,
 ) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
     let (server, endpoints) = connect(client, bootstrap, baseline)?;
     let mut live = partitions(client, server, baseline)?;
     live.brokers = endpoints.keys().copied().collect();
-    let mut fetcher = Fetcher::new(client, baseline, endpoints);
+    let mut fetcher = Fetcher::new(client, endpoints);
     // Deleting old records raises the end of an old epoch, so the log start offset is read after it.
-    live.epoch_end_offsets = fetcher.in_batches(live.leaders(), Fetcher::epoch_end_offsets);
-    [live.log_start_offsets, live.high_watermarks] = [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map(|time| {
-        fetcher.in_batches(live.leaders(), |fetcher, broker, partitions| {
-            fetcher.list_offsets(broker, partitions, time, READ_UNCOMMITTED)
-        })
+    live.epoch_end_offsets = fetcher.in_batches(live.leaders(), |fetcher, broker, keys| {
+        fetcher.epoch_end_offsets(broker, keys, baseline)
     });
+    [live.log_start_offsets, live.high_watermarks] = [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP]
+        .map(|time| fetcher.list_offsets(live.leaders(), time, READ_UNCOMMITTED));
     let topics = live.leaders().map(|(broker, (topic, _))| (broker, topic));
     live.retention = fetcher.in_batches(topics.dedup_by(|a, b| a.1 == b.1), Fetcher::retention);
     Ok((fetcher, live))
@@ -218,14 +218,9 @@ impl LiveCluster {
 }
 
 impl<'a> Fetcher<'a> {
-    pub(super) fn new(
-        client: &'a mut BrokerClient,
-        baseline: &'a Baseline,
-        endpoints: BTreeMap<NodeId, Endpoint>,
-    ) -> Fetcher<'a> {
+    pub(super) fn new(client: &'a mut BrokerClient, endpoints: BTreeMap<NodeId, Endpoint>) -> Fetcher<'a> {
         Fetcher {
             client,
-            baseline,
             endpoints,
             failed: BTreeMap::new(),
         }
@@ -278,10 +273,11 @@ impl<'a> Fetcher<'a> {
         &mut self,
         broker: NodeId,
         keys: &[&TopicPartition],
+        baseline: &Baseline,
     ) -> Fetched<Results<TopicPartition, Offset>> {
         let partition = |key: &&TopicPartition| OffsetForLeaderPartition {
             partition: key.1,
-            leader_epoch: self.baseline.partitions[*key].leader_epoch,
+            leader_epoch: baseline.partitions[*key].leader_epoch,
             ..Default::default()
         };
         let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| OffsetForLeaderTopic {
@@ -306,14 +302,16 @@ impl<'a> Fetcher<'a> {
         Ok(results.collect())
     }
 
-    pub(super) fn list_offsets(
+    /// Returns each partition's offset for `timestamp`.
+    pub(super) fn list_offsets<'k>(
         &mut self,
-        broker: NodeId,
-        keys: &[&TopicPartition],
+        leaders: impl Iterator<Item = (NodeId, &'k TopicPartition)>,
         timestamp: Timestamp,
         isolation_level: i8,
-    ) -> Fetched<Results<TopicPartition, Offset>> {
-        self.search(broker, keys, timestamp, isolation_level, |found| found.offset)
+    ) -> BTreeMap<TopicPartition, Fetched<Offset>> {
+        self.in_batches(leaders, |fetcher, broker, keys| {
+            fetcher.search(broker, keys, timestamp, isolation_level, |found| found.offset)
+        })
     }
 
     /// Sends ListOffsets, and returns one field of each result.
@@ -370,11 +368,12 @@ impl<'a> Fetcher<'a> {
             .collect())
     }
 
-    /// Requests the offsets in the baseline, or all offsets of a group that it does not contain.
+    /// Requests the offsets in `recorded`, or all offsets of a group that it does not contain.
     pub(super) fn group_offsets(
         &mut self,
         broker: NodeId,
         groups: &[&String],
+        recorded: &BTreeMap<String, GroupBaseline>,
     ) -> Fetched<Results<String, GroupOffsets>> {
         // Naming the partitions makes a missing permission an error. Otherwise the broker omits the topic.
         let topic = |(name, partitions): (&String, &BTreeMap<_, _>)| OffsetFetchRequestTopic {
@@ -384,9 +383,7 @@ impl<'a> Fetcher<'a> {
         };
         let groups = groups.iter().map(|&name| OffsetFetchRequestGroup {
             group_id: name.clone(),
-            topics: self
-                .baseline
-                .groups
+            topics: recorded
                 .get(name)
                 .map(|group| group.offsets.iter().map(topic).collect()),
             ..Default::default()

@@ -40,16 +40,14 @@ pub(crate) fn find_hanging<'a>(
     partitions: impl Iterator<Item = &'a PartitionHealth>,
     point: RestartPoint,
 ) -> anyhow::Result<Vec<Finding>> {
-    let (mut client, baseline) = (BrokerClient::new(config)?, Baseline::default());
-    let (_, endpoints) = connect(&mut client, servers, &baseline)?;
+    let mut client = BrokerClient::new(config)?;
+    let (_, endpoints) = connect(&mut client, servers, &Baseline::default())?;
     let leaders = partitions.filter_map(|partition| {
         let (topic, index) = partition.name.rsplit_once('-')?;
         Some(((topic.to_owned(), index.parse().ok()?), partition.leader))
     });
     let mut findings = Vec::new();
-    for ((topic, index), result) in
-        Fetcher::new(&mut client, &baseline, endpoints).hanging(&leaders.collect())
-    {
+    for ((topic, index), result) in Fetcher::new(&mut client, endpoints).hanging(&leaders.collect()) {
         let name = format!("{topic}-{index}");
         match result {
             Ok(open) => findings.extend(
@@ -79,11 +77,8 @@ impl Fetcher<'_> {
             .iter()
             .all(|((topic, _), leader)| topic != TRANSACTIONS_TOPIC || leader.is_some());
         // Unlike DescribeProducers, this needs no permission to read the topics.
-        let [ends, stable] = [READ_UNCOMMITTED, READ_COMMITTED].map(|isolation| {
-            self.in_batches(leaders.clone(), |fetcher, broker, keys| {
-                fetcher.list_offsets(broker, keys, LATEST_TIMESTAMP, isolation)
-            })
-        });
+        let [ends, stable] = [READ_UNCOMMITTED, READ_COMMITTED]
+            .map(|isolation| self.list_offsets(leaders.clone(), LATEST_TIMESTAMP, isolation));
         let is_stable = |key: &TopicPartition| matches!((get(&stable, key), get(&ends, key)), (Ok(stable), Ok(end)) if stable >= end);
         let unstable = leaders.filter(|(_, key)| !is_stable(key));
         let before = self.in_batches(unstable.clone(), Fetcher::open_transactions);

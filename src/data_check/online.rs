@@ -105,9 +105,10 @@ impl Fetcher<'_> {
             // ListGroups omits the groups that the principal may not describe, without an error.
             let mut names = vec![PROBE_GROUP.to_owned()];
             result = result.and(listed.map(|listed| names.extend(listed.into_iter().map(|it| it.group_id))));
-            for (name, offsets) in
-                self.in_batches(names.iter().map(|name| (broker, name)), Fetcher::group_offsets)
-            {
+            let read = self.in_batches(names.iter().map(|name| (broker, name)), |fetcher, _, names| {
+                fetcher.group_offsets(broker, names, &BTreeMap::new())
+            });
+            for (name, offsets) in read {
                 match offsets {
                     Err(FetchError::Code(ErrorCode::NotCoordinator)) if name == PROBE_GROUP => {}
                     Err(error) => result = Err(error),

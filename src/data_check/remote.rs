@@ -21,9 +21,7 @@ impl Fetcher<'_> {
     /// broker reads one such partition per request, and downloads its indexes first.
     pub(super) fn remote_reads(&mut self, live: &LiveCluster) -> BTreeMap<TopicPartition, Fetched<()>> {
         let tiered = live.leaders().filter(|(_, key)| live.is_tiered(&key.0));
-        let local_starts = self.in_batches(tiered.clone(), |fetcher, broker, keys| {
-            fetcher.list_offsets(broker, keys, EARLIEST_LOCAL_TIMESTAMP, READ_UNCOMMITTED)
-        });
+        let local_starts = self.list_offsets(tiered.clone(), EARLIEST_LOCAL_TIMESTAMP, READ_UNCOMMITTED);
         let remote = tiered.filter_map(|(broker, key)| {
             let start = *get(&live.log_start_offsets, key).ok()?;
             match get(&local_starts, key) {

@@ -40,11 +40,7 @@ impl Sampler {
     pub(crate) fn new(plan: &Plan) -> anyhow::Result<Sampler> {
         Ok(Sampler {
             client: BrokerClient::new(&ClientConfig::load(&plan.broker_client())?)?,
-            bootstrap: plan
-                .manifest
-                .brokers()
-                .filter_map(|node| node.broker.clone())
-                .collect(),
+            bootstrap: plan.manifest.bootstrap_servers(),
             clock: Clock::start(),
             interval: Duration::ZERO,
         })
@@ -75,9 +71,8 @@ impl Sampler {
         subjects: impl Iterator<Item = &'s Subject>,
     ) -> BTreeMap<Subject, History> {
         let mut histories = BTreeMap::from_iter(subjects.map(|it| (it.clone(), History::default())));
-        let empty = Baseline::default();
         if !histories.is_empty()
-            && let Ok((mut fetcher, mut live)) = self.locate(&empty)
+            && let Ok((mut fetcher, mut live)) = self.locate()
         {
             live.partitions
                 .retain(|key, _| histories.contains_key(&partition(key)));
@@ -99,8 +94,8 @@ impl Sampler {
     }
 
     /// Finds all partitions and their leaders.
-    fn locate<'a>(&'a mut self, empty: &'a Baseline) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
-        let (server, endpoints) = connect(&mut self.client, &self.bootstrap, empty)?;
+    fn locate(&mut self) -> anyhow::Result<(Fetcher<'_>, LiveCluster)> {
+        let (server, endpoints) = connect(&mut self.client, &self.bootstrap, &Baseline::default())?;
         ensure!(!endpoints.is_empty(), "{server} has no metadata yet");
         let request = MetadataRequest {
             topics: None,
@@ -115,16 +110,13 @@ impl Sampler {
             .topics
             .into_iter()
             .for_each(|topic| live.add_topic(topic));
-        Ok((Fetcher::new(&mut self.client, empty, endpoints), live))
+        Ok((Fetcher::new(&mut self.client, endpoints), live))
     }
 
     /// Adds what can be read, and fails if that is not everything.
     fn read(&mut self, readings: &mut BTreeMap<Subject, Reading>) -> anyhow::Result<()> {
-        let empty = Baseline::default();
-        let (mut fetcher, mut live) = self.locate(&empty)?;
-        live.high_watermarks = fetcher.in_batches(live.leaders(), |fetcher, broker, keys| {
-            fetcher.list_offsets(broker, keys, LATEST_TIMESTAMP, READ_UNCOMMITTED)
-        });
+        let (mut fetcher, mut live) = self.locate()?;
+        live.high_watermarks = fetcher.list_offsets(live.leaders(), LATEST_TIMESTAMP, READ_UNCOMMITTED);
         let mut groups = BTreeMap::new();
         let mut result = fetcher
             .add_groups(&live, &mut groups)
