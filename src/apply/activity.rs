@@ -67,7 +67,8 @@ impl Driver<'_> {
             .recording
             .take()
             .map_or_else(|| Recording::start(self.plan), Ok)?;
-        files::write_json(&files::activity(self.plan), &recording.finish(self.watch)?)
+        let baseline = recording.finish(self.options.watch)?;
+        files::write_json(&files::activity(self.plan), &baseline)
     }
 
     /// Compares the activity with the baseline. The run pauses if a client has stopped.

@@ -2,7 +2,7 @@
 
 use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers, downgrade_blockers};
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Timeline, position};
+use kraft_bridge_plan::sequencer::Timeline;
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, Findings, files};
@@ -19,7 +19,7 @@ impl Driver<'_> {
         let mut findings = check_clients(self.plan, is_selected)?.findings;
         accept(&mut findings, &manifest.accepted);
         // A client must not keep a stopped broker down. A rolling restart is blocked before its next stop.
-        let down = position(manifest, self.journal.entries())?.down;
+        let down = self.position()?.down;
         if manifest.brokers().any(|node| down.contains(&node.id)) {
             downgrade_blockers(&mut findings);
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use kraft_bridge_diagnostics::accept;
 use kraft_bridge_network::clock::{Clock, pause};
-use kraft_bridge_plan::sequencer::{Ending, Input, Position, Progress, Scope, position};
+use kraft_bridge_plan::sequencer::{Ending, Input, Progress, Scope};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
@@ -33,26 +33,11 @@ pub(super) struct ContainerWatch {
     /// The time since each node that was ready went missing.
     missing: BTreeMap<NodeId, Clock>,
     last_poll: Option<Clock>,
-    /// The value of `--timeout`.
-    timeout: Duration,
-}
-
-impl ContainerWatch {
-    pub(super) fn new(timeout: Duration) -> ContainerWatch {
-        ContainerWatch {
-            timeout,
-            ..ContainerWatch::default()
-        }
-    }
 }
 
 impl Driver<'_> {
     fn cluster(&self) -> Option<Cluster<'_>> {
         self.executor.containers.as_ref().map(Containers::cluster)
-    }
-
-    fn position(&self) -> anyhow::Result<Position> {
-        Ok(position(&self.plan.manifest, self.journal.entries())?)
     }
 
     /// Reports the platform's blockers. It precedes each check of the programs.
@@ -165,7 +150,7 @@ impl Driver<'_> {
         let mut has_waited = false;
         loop {
             self.find_missing()?;
-            let mut awaited = self.missing_for(|time| time < timeout.min(self.containers.timeout));
+            let mut awaited = self.missing_for(|time| time < timeout.min(self.options.timeout));
             awaited.retain(|id| self.containers.running.contains(id) || self.may_return(*id));
             if awaited.is_empty() || interrupt::is_requested() {
                 return Ok(has_waited);
@@ -226,14 +211,12 @@ impl Driver<'_> {
 
     /// Returns the problem that ends a wait, if a container has exited.
     pub(super) fn exited_containers(&mut self) -> anyhow::Result<Option<String>> {
-        if self.cluster().is_none()
-            || self
-                .containers
-                .last_poll
-                .get_or_insert_with(Clock::start)
-                .elapsed()
-                < POLL_INTERVAL
-        {
+        let waited = self
+            .containers
+            .last_poll
+            .get_or_insert_with(Clock::start)
+            .elapsed();
+        if self.cluster().is_none() || waited < POLL_INTERVAL {
             return Ok(None);
         }
         self.containers.last_poll = None;

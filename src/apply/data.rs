@@ -16,13 +16,14 @@ use kraft_bridge_diagnostics::{Code, Finding, accept};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan};
 
 use super::task::Response;
 use super::{Driver, files, plain_text, record};
 use crate::data_check::{DataChecker, Listing, Listings, PlanInputs};
-use crate::{DataCheckOptions, Source, clock};
+use crate::{DataCheckOptions, Source};
 
 const OFFSETS: &str = "offsets.json";
 const RUNNING: &str = "running.json";
@@ -41,7 +42,7 @@ impl Driver<'_> {
     pub(super) fn record_data(&mut self, responses: &Responses<'_>) -> anyhow::Result<()> {
         let (plan, directory) = (self.plan, files::data(self.plan));
         files::recreate(&directory)?;
-        files::write_json(&directory.join(RUNNING), &listing(responses)?)?;
+        files::write_json(&directory.join(RUNNING), &listing(responses))?;
         if plan.manifest.method == Method::Offline {
             return Ok(());
         }
@@ -70,7 +71,7 @@ impl Driver<'_> {
     /// Fails if a stored listing is invalid.
     pub(super) fn check_stopped_segments(&mut self, responses: &Responses<'_>) -> anyhow::Result<()> {
         let listings = Listings {
-            latest: listing(responses)?,
+            latest: listing(responses),
             ..read_listings(&files::data(self.plan))?
         };
         let mut findings = listings.check_stopped();
@@ -101,7 +102,7 @@ impl Driver<'_> {
                 self.note_failure("the segments could not be listed", &error);
                 Vec::new()
             });
-        files::write_json(&directory.join(LATEST), &listing(&responses)?)
+        files::write_json(&directory.join(LATEST), &listing(&responses))
     }
 
     /// Runs the data check of an online migration.
@@ -156,11 +157,7 @@ pub(super) fn options(
 ) -> anyhow::Result<DataCheckOptions> {
     Ok(DataCheckOptions {
         offsets: Vec::from_iter(offsets),
-        bootstrap_servers: plan
-            .manifest
-            .brokers()
-            .filter_map(|node| node.broker.clone())
-            .collect(),
+        bootstrap_servers: plan.manifest.bootstrap_servers(),
         command_config: Some(plan.broker_client()),
         plan: PlanInputs {
             online: files::read_json(&directory.join(OFFSETS))?,
@@ -176,7 +173,7 @@ pub(super) fn options(
 ///
 /// Fails if the file is invalid or cannot be written.
 pub(super) fn store_stopped(directory: &Path, responses: &Responses<'_>) -> anyhow::Result<()> {
-    let mut stopped = listing(responses)?;
+    let mut stopped = listing(responses);
     if stopped.brokers.is_empty() {
         return Ok(());
     }
@@ -209,14 +206,14 @@ pub(super) fn findings(check: &DataCheck, gaps: &[Notice], notices: &[Notice]) -
     listed.chain(gaps).chain(passed).collect()
 }
 
-fn listing(responses: &Responses<'_>) -> anyhow::Result<Listing> {
+fn listing(responses: &Responses<'_>) -> Listing {
     let brokers = responses
         .iter()
         .filter_map(|(node, response)| Some((node.id, response.segments.clone()?)));
-    Ok(Listing {
-        time: rfc3339(clock::now()?),
+    Listing {
+        time: rfc3339(wall()),
         brokers: brokers.collect(),
-    })
+    }
 }
 
 fn read_listing(directory: &Path, name: &str) -> anyhow::Result<Listing> {

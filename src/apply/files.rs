@@ -78,13 +78,21 @@ pub(super) fn config_digest(plan: &Plan) -> anyhow::Result<String> {
     let mut digest = Sha256::new();
     for node in &plan.manifest.nodes {
         for stage in plan.manifest.stages(node) {
-            let path = plan.config(node, stage);
-            digest.update(Sha256::digest(
-                fs::read(&path).map_err(FileError::at(&path, "read"))?,
-            ));
+            digest.update(Sha256::digest(read(&plan.config(node, stage))?));
         }
     }
     Ok(hex::encode(digest.finalize()))
+}
+
+/// Reads a file.
+pub(super) fn read(path: &Path) -> Result<Vec<u8>, FileError> {
+    fs::read(path).map_err(FileError::at(path, "read"))
+}
+
+/// Removes a file if it exists.
+pub(super) fn remove(path: &Path) -> Result<(), FileError> {
+    if_exists(fs::remove_file(path)).map_err(FileError::at(path, "remove"))?;
+    Ok(())
 }
 
 /// Creates a directory without the files that it had.

@@ -46,7 +46,7 @@ use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::activity::Extent;
 use kraft_bridge_plan::sequencer::{
-    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Progress, Remedy,
+    self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Position, Progress, Remedy,
     RevertOperation, RevertTask, Sequencer, Task,
 };
 use kraft_bridge_plan::{Node, Plan, Stage};
@@ -90,6 +90,7 @@ pub(crate) struct ApplyOptions {
 
 struct Driver<'a> {
     plan: &'a Plan,
+    options: &'a ApplyOptions,
     journal: Journal,
     observer: Observer,
     executor: Executor<'a>,
@@ -106,7 +107,6 @@ struct Driver<'a> {
     containers: ContainerWatch,
     /// The activity of the clients since the beginning of the run, until its step has saved it.
     recording: Option<Recording>,
-    watch: Duration,
     has_stopped_clients: bool,
 }
 
@@ -207,13 +207,13 @@ impl<'a> Driver<'a> {
             .transpose()?;
         let driver = Driver {
             plan,
+            options,
             reported_clients: Vec::new(),
             read_nodes: BTreeSet::new(),
             capture: CaptureParts::default(),
-            containers: ContainerWatch::new(options.timeout),
+            containers: ContainerWatch::default(),
             recording: None,
             has_stopped_clients: false,
-            watch: options.watch,
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
             executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
@@ -327,25 +327,15 @@ impl<'a> Driver<'a> {
                     Goal::UndoRevert => Task::Revert(RevertTask::CheckStopped),
                     _ => Task::CheckUnstarted,
                 };
-                self.run_task(task, self.plan.manifest.brokers().map(|node| node.id).collect())
+                self.run_task(task, self.broker_ids())
             }
             Check::Edits => {
                 // An invalid plan is an error of the command, not of a step.
-                edits::check(self.plan, &mut self.observer, &mut self.console.findings)?;
+                self.check_edits()?;
                 Ok(())
             }
         };
         self.conclude(result)
-    }
-
-    fn check_topic_configs(&mut self, with_batches: bool) -> anyhow::Result<()> {
-        if with_batches {
-            self.run_task(
-                Task::CheckKraft,
-                self.plan.manifest.brokers().map(|node| node.id).collect(),
-            )?;
-        }
-        operations::check_topic_configs(self.plan, &mut self.console.findings)
     }
 
     fn execute(&mut self, action: Action) -> anyhow::Result<Input> {
@@ -354,9 +344,9 @@ impl<'a> Driver<'a> {
         }
         let result = match action {
             Action::Stop(nodes) => self.stop(&nodes),
-            Action::Start(launches) => {
-                edits::record(self.plan, &launches).and_then(|()| self.control(Verb::Start, &launches))
-            }
+            Action::Start(launches) => self
+                .keep_started_files(&launches)
+                .and_then(|()| self.control(Verb::Start, &launches)),
             Action::Run(task, nodes) => self.run_task(task, nodes),
             Action::Cluster(Operation::CheckTransactions(point)) => return self.check_transactions(point),
             Action::Cluster(Operation::CheckActivity) => return self.check_activity(Extent::All),
@@ -371,7 +361,7 @@ impl<'a> Driver<'a> {
     }
 
     fn stop(&mut self, nodes: &[NodeId]) -> anyhow::Result<()> {
-        let running = sequencer::position(&self.plan.manifest, self.journal.entries())?.running;
+        let running = self.position()?.running;
         let launches: Vec<Launch> = nodes.iter().filter_map(|id| running.get(id).copied()).collect();
         self.control(Verb::Stop, &launches)
     }
@@ -405,15 +395,22 @@ impl<'a> Driver<'a> {
     fn services(&self, launches: &[Launch]) -> anyhow::Result<Vec<Service<'a>>> {
         let service = |launch: &Launch| {
             let node = self.node(launch.node)?;
-            let (program, config) = (launch.program, self.plan.config(node, launch.stage));
             Ok(Service {
                 node,
-                program,
+                program: launch.program,
                 stage: launch.stage,
-                config,
+                config: self.plan.config(node, launch.stage),
             })
         };
         launches.iter().map(service).collect()
+    }
+
+    fn position(&self) -> anyhow::Result<Position> {
+        Ok(sequencer::position(&self.plan.manifest, self.journal.entries())?)
+    }
+
+    fn broker_ids(&self) -> Vec<NodeId> {
+        self.plan.manifest.brokers().map(|node| node.id).collect()
     }
 
     fn nodes(&self, ids: impl IntoIterator<Item = NodeId>) -> anyhow::Result<Vec<&'a Node>> {

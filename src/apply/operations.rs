@@ -1,6 +1,5 @@
 //! Operations on the cluster as a whole, which run on this host.
 
-use std::fs;
 use std::path::Path;
 
 use anstream::adapter::strip_str;
@@ -8,12 +7,12 @@ use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{unregister_brokers, upgrade_features};
 use kraft_bridge_diagnostics::{Blocker, Code, Finding, Severity};
-use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names};
+use kraft_bridge_files::atomic_file::{self, list_names};
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::Verdict;
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_plan::sequencer::{Operation, Progress, Remedy};
+use kraft_bridge_plan::sequencer::{Operation, Progress, Remedy, Task};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
@@ -72,6 +71,17 @@ impl Driver<'_> {
         }
     }
 
+    /// Reports the topic configs with which a broker of the target release cannot start.
+    pub(super) fn check_topic_configs(&mut self, with_batches: bool) -> anyhow::Result<()> {
+        if with_batches {
+            self.run_task(Task::CheckKraft, self.broker_ids())?;
+        }
+        let mut rejected = check_plan(self.plan)?.findings;
+        rejected.retain(|finding| finding.code == Code::TopicConfigRejected);
+        self.console.findings.replace("topic configs", rejected);
+        Ok(())
+    }
+
     fn verify(&mut self, with_data: bool) -> anyhow::Result<()> {
         let warning = verify(self.plan, with_data, &mut self.console.findings)?;
         warning.map_or(Ok(()), |warning| self.report(Progress::Warning(warning)))
@@ -104,21 +114,9 @@ pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<
     )?)
 }
 
-/// Reports the topic configs with which a broker of the target release cannot start.
-///
-/// # Errors
-///
-/// Fails if ZooKeeper cannot be read.
-pub(super) fn check_topic_configs(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
-    let mut rejected = check_plan(plan)?.findings;
-    rejected.retain(|finding| finding.code == Code::TopicConfigRejected);
-    findings.replace("topic configs", rejected);
-    Ok(())
-}
-
 /// Captures the live ensemble to `file`, replacing an earlier capture.
 pub(super) fn capture(plan: &Plan, file: &Path) -> anyhow::Result<()> {
-    if_exists(fs::remove_file(file)).map_err(FileError::at(file, "remove"))?;
+    files::remove(file)?;
     let output = workflows::capture::capture(&Source::for_plan(plan), file, SecretsMode::Included)?;
     ensure!(
         output.unreadable.is_empty(),

@@ -1,11 +1,9 @@
 //! The parts of a capture that the brokers' tasks receive.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 
 use itertools::Itertools;
-use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::capture::CaptureFileWriter;
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::capture::parts::BrokerParts;
@@ -34,7 +32,7 @@ impl CaptureParts {
     ///
     /// Fails if the capture is unreadable, or if a part cannot be written.
     pub(super) fn load(&mut self, plan: &Plan, capture: &Path, nodes: &[&Node]) -> anyhow::Result<()> {
-        let whole = read(capture)?;
+        let whole = files::read(capture)?;
         if whole != self.whole {
             (self.whole, self.parts) = (whole, BTreeMap::new());
         }
@@ -78,11 +76,7 @@ fn split(
     let summary = source.open()?.read(&mut parts)?;
     let finish = |(id, writer): (NodeId, CaptureFileWriter)| {
         writer.finish(&summary)?;
-        Ok((id, read(&path(id))?))
+        Ok((id, files::read(&path(id))?))
     };
     parts.sinks.into_par_iter().map(finish).collect()
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, FileError> {
-    fs::read(path).map_err(FileError::at(path, "read"))
 }

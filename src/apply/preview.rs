@@ -53,12 +53,10 @@ impl Preview {
         if goal == Goal::RollBack && result.problem.is_none() {
             rehearsal = rehearse_plan(plan)?;
             result.problem = rehearsal.as_ref().and_then(RehearsedChanges::problem);
-            result.next.extend(
-                result
-                    .problem
-                    .iter()
-                    .map(|_| format!("if a broker is down, `{command}` starts it first")),
-            );
+            if result.problem.is_some() {
+                let next = format!("if a broker is down, `{command}` starts it first");
+                result.next.push(next);
+            }
         }
         Ok(Preview {
             result,

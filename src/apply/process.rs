@@ -9,7 +9,7 @@ use std::fs;
 use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, ExitStatus};
+use std::process::{Child, Command};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -19,6 +19,7 @@ use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use super::files;
 use crate::containers::exec::quote_end;
 use crate::journal::open_for_append;
 
@@ -114,7 +115,7 @@ impl Supervisor {
             .filter_map(Result::err)
             .map(|error| format!("{error:#}"))
             .join("\n");
-        if_exists(fs::remove_file(&self.list)).map_err(FileError::at(&self.list, "remove"))?;
+        files::remove(&self.list)?;
         ensure!(failures.is_empty(), "{failures}");
         Ok(())
     }
@@ -157,7 +158,7 @@ impl Supervisor {
                 )
             }
         };
-        let log = fs::read(&job.log).map_err(FileError::at(&job.log, "read"))?;
+        let log = files::read(&job.log)?;
         let own = log.get(usize::try_from(job.log_start)?..).unwrap_or_default();
         let quoted = quote_end(own);
         bail!(
@@ -168,24 +169,16 @@ impl Supervisor {
     }
 }
 
-/// Returns the exit status; `None` after `timeout`.
-fn wait(child: &mut Child, timeout: Duration) -> anyhow::Result<Option<ExitStatus>> {
-    let clock = Clock::start();
-    loop {
-        match child.try_wait()? {
-            None if clock.elapsed() < timeout => pause(POLL_INTERVAL),
-            status => return Ok(status),
-        }
-    }
-}
-
 /// Sends SIGTERM to the job's process group, which can include a node that it has started, and SIGKILL only to
 /// the job itself.
 fn terminate(child: &mut Child) -> anyhow::Result<()> {
     kill_process_group(Pid::from_child(child), Signal::TERM)?;
-    if wait(child, Duration::from_secs(5))?.is_none() {
-        child.kill()?;
-        child.wait()?;
+    let clock = Clock::start();
+    while child.try_wait()?.is_none() {
+        if clock.elapsed() >= Duration::from_secs(5) {
+            child.kill()?;
+        }
+        pause(POLL_INTERVAL);
     }
     Ok(())
 }

@@ -1,10 +1,8 @@
 //! Keeps the results that the journal lacks, and writes the migration report from both.
 
-use std::fs;
 use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::{Finding, Notice};
-use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_migration::parity::{DataCheck, ParityReport};
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_plan::document::Document;
@@ -63,9 +61,7 @@ pub(super) fn save_data(
 ///
 /// Fails if the plan cannot be written.
 pub(super) fn discard_data(plan: &Plan) -> anyhow::Result<()> {
-    let path = plan.state().join(DATA);
-    if_exists(fs::remove_file(&path)).map_err(FileError::at(&path, "remove"))?;
-    Ok(())
+    Ok(files::remove(&plan.state().join(DATA))?)
 }
 
 /// The recorder of one run.
@@ -123,9 +119,8 @@ impl Recorder {
     ) -> anyhow::Result<MigrationReport> {
         let (page, json) = (page(plan), page(plan).with_extension("json"));
         // After an error, no report is better than an outdated one.
-        for file in [&page, &json] {
-            if_exists(fs::remove_file(file)).map_err(FileError::at(file, "remove"))?;
-        }
+        files::remove(&page)?;
+        files::remove(&json)?;
         let path = plan.runs();
         let mut runs: Vec<Run> = files::read_json(&path)?.unwrap_or_default();
         runs.pop_if(|run| run.began == self.began);
@@ -148,14 +143,11 @@ impl Recorder {
 
 fn evidence(plan: &Plan, runs: Vec<Run>) -> anyhow::Result<Evidence> {
     let entries = journal::read(plan)?;
-    let (timeline, position) = (
-        Timeline::new(&plan.manifest, &entries)?,
-        position(&plan.manifest, &entries)?,
-    );
+    let timeline = Timeline::new(&plan.manifest, &entries)?;
+    let position = position(&plan.manifest, &entries)?;
     if position.goal == Goal::RollBack {
         // The next attempt may end before its first step drops these findings.
-        let file = files::findings(plan, Goal::Migrate);
-        if_exists(fs::remove_file(&file)).map_err(FileError::at(&file, "remove"))?;
+        files::remove(&files::findings(plan, Goal::Migrate))?;
     }
     let findings = Findings::load(&files::findings(plan, position.goal))?.seen();
     Ok(Evidence {

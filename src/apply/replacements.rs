@@ -6,7 +6,7 @@ use kraft_bridge_admin::describe_quorum;
 use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
 use kraft_bridge_health::ClusterHealth;
 use kraft_bridge_plan::Node;
-use kraft_bridge_plan::sequencer::{Progress, Task, position};
+use kraft_bridge_plan::sequencer::{Progress, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
@@ -20,7 +20,7 @@ impl Driver<'_> {
         let plan = self.plan;
         if let Some((node, _)) = responses.iter().find(|(_, response)| response.is_reverted) {
             ensure!(
-                !position(&plan.manifest, self.journal.entries())?.is_past_rollback,
+                !self.position()?.is_past_rollback,
                 "a revert that the journal does not record has converted the directories of broker {}; run \
                  `kraft-bridge step revert-broker --undo --config FILE` on each broker, with its KRaft-mode file. If \
                  a broker has run in ZooKeeper mode since, that fails, and the quorum's metadata is out of date: \
@@ -45,7 +45,7 @@ impl Driver<'_> {
                 node.id
             );
             self.report(Progress::Warning(warning))?;
-            tasks::exchange(plan, &self.executor, &[node], &request, &mut self.console)?;
+            tasks::exchange(plan, &self.executor, &[node], request, &mut self.console)?;
         }
         Ok(())
     }

@@ -19,9 +19,6 @@ use super::{Driver, data, files, in_revert, operations};
 use crate::Source;
 use crate::apply::task::{Request, Response, blocker_report};
 
-/// Creates a node's request.
-pub(super) type RequestFactory<'a> = &'a dyn Fn(&Node) -> anyhow::Result<Request>;
-
 impl Driver<'_> {
     /// Runs a task on the nodes' hosts.
     ///
@@ -34,7 +31,7 @@ impl Driver<'_> {
             return in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console);
         }
         let responses = self.send_task(task, &nodes)?;
-        self.confirm_blockers(task, &responses)?;
+        self.confirm_findings(task, &responses)?;
         match task {
             Task::Check => {
                 check_owners(&responses)?;
@@ -53,8 +50,8 @@ impl Driver<'_> {
         }
     }
 
-    /// Repeats a task with a new capture where it has unconfirmed blockers, and reports those that it finds again.
-    fn confirm_blockers(&mut self, task: Task, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    /// Repeats a task with a new capture where it has unconfirmed findings, and reports those that it finds again.
+    fn confirm_findings(&mut self, task: Task, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
         let doubtful = responses
             .iter()
             .filter(|(_, response)| !response.unconfirmed.is_empty());
@@ -65,9 +62,12 @@ impl Driver<'_> {
             return Ok(());
         }
         let mut repeated = self.send_task(task, &nodes)?;
-        for ((_, second), first) in repeated.iter_mut().zip(first) {
-            second.problem =
-                blocker_report(&Vec::from_iter(first.intersection(&second.unconfirmed).cloned()));
+        for ((node, second), first) in repeated.iter_mut().zip(first) {
+            let confirmed = Vec::from_iter(first.intersection(&second.unconfirmed).cloned());
+            second.problem = blocker_report(&confirmed);
+            if second.problem.is_none() {
+                self.console.findings.add(Some(node.id), confirmed);
+            }
         }
         require_success(&repeated)
     }
@@ -86,7 +86,7 @@ impl Driver<'_> {
         }
         let parts = capture.and(Some(&self.capture));
         let request = |node: &Node| Request::new(plan, task, node, parts.map(|parts| parts.get(node)));
-        exchange(plan, &self.executor, nodes, &request, &mut self.console)
+        exchange(plan, &self.executor, nodes, request, &mut self.console)
     }
 
     /// Returns those of the nodes whose processes run.
@@ -104,7 +104,7 @@ impl Driver<'_> {
     }
 }
 
-/// Sends a request to each node, through the directory [`files::tasks`], which must have no earlier responses.
+/// Sends a request to each node, through the directory [`files::tasks`].
 ///
 /// # Errors
 ///
@@ -113,10 +113,11 @@ pub(super) fn exchange<'a>(
     plan: &Plan,
     executor: &Executor<'_>,
     nodes: &[&'a Node],
-    request: RequestFactory<'_>,
+    request: impl Fn(&Node) -> anyhow::Result<Request>,
     console: &mut Console,
 ) -> anyhow::Result<Vec<(&'a Node, Response)>> {
     let directory = files::tasks(plan);
+    files::recreate(&directory)?;
     let exchanges = write_requests(&directory, nodes, request)?;
     executor.deliver(&exchanges, console)?;
     let mut responses = Vec::new();
@@ -166,7 +167,7 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
 fn write_requests<'a>(
     directory: &Path,
     nodes: &[&'a Node],
-    request: RequestFactory<'_>,
+    request: impl Fn(&Node) -> anyhow::Result<Request>,
 ) -> anyhow::Result<Vec<Exchange<'a>>> {
     let exchange = |node: &&'a Node| {
         let request = request(node)?;

@@ -1,12 +1,10 @@
 //! The executor of a plan for Docker Compose or a StatefulSet.
 
 use std::cell::{Cell, RefCell};
-use std::fs;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_files::private::write_transient;
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
@@ -111,8 +109,7 @@ impl<'a> Containers<'a> {
     }
 
     fn job(&self, exchange: &Exchange<'_>, container: &TaskContainer) -> anyhow::Result<Job> {
-        let path = &exchange.response;
-        if_exists(fs::remove_file(path)).map_err(FileError::at(path, "remove"))?;
+        files::remove(&exchange.response)?;
         let title = format!("kraft-bridge run-task for node {}", exchange.node.id);
         task_job(self.plan, title, container.kraft_bridge(["run-task"]), exchange)
     }
@@ -178,7 +175,7 @@ impl Services for &Containers<'_> {
     }
 }
 
-impl Transport for &Containers<'_> {
+impl Transport for Containers<'_> {
     fn deliver(
         &self,
         executor: &Executor<'_>,

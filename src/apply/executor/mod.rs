@@ -116,23 +116,6 @@ impl Verb {
 }
 
 impl ExecutorOptions {
-    fn services(&self) -> Box<dyn Services + '_> {
-        match (&self.ansible, &self.hook) {
-            (Some(inventory), _) => Box::new(ansible::Ansible(inventory)),
-            (_, Some(script)) => Box::new(hook::Hook(script)),
-            _ => Box::new(manual::Manual),
-        }
-    }
-
-    fn transport(&self) -> Box<dyn Transport + '_> {
-        match (&self.ansible, &self.node_hook) {
-            (Some(inventory), _) => Box::new(ansible::Ansible(inventory)),
-            (_, Some(script)) => Box::new(hook::NodeHook(script)),
-            _ if self.is_manual() => Box::new(manual::Manual),
-            _ => Box::new(local::Local),
-        }
-    }
-
     /// Returns true if the operator stops and starts the nodes.
     pub(crate) fn is_manual(&self) -> bool {
         self.hook.is_none() && self.ansible.is_none()
@@ -211,16 +194,11 @@ impl<'a> Executor<'a> {
     }
 
     fn services(&self) -> Box<dyn Services + '_> {
-        match &self.containers {
-            Some(containers) => Box::new(containers),
-            None => self.options.services(),
-        }
-    }
-
-    fn transport(&self) -> Box<dyn Transport + '_> {
-        match &self.containers {
-            Some(containers) => Box::new(containers),
-            None => self.options.transport(),
+        match (&self.containers, &self.options.ansible, &self.options.hook) {
+            (Some(containers), ..) => Box::new(containers),
+            (_, Some(inventory), _) => Box::new(ansible::Ansible(inventory)),
+            (.., Some(script)) => Box::new(hook::Hook(script)),
+            _ => Box::new(manual::Manual),
         }
     }
 
@@ -256,7 +234,15 @@ impl<'a> Executor<'a> {
 
     /// Delivers each request to its node, and returns when all responses have been written.
     pub(super) fn deliver(&self, exchanges: &[Exchange<'_>], console: &mut Console) -> anyhow::Result<()> {
-        self.transport().deliver(self, exchanges, console)
+        let transport: &dyn Transport =
+            match (&self.containers, &self.options.ansible, &self.options.node_hook) {
+                (Some(containers), ..) => containers,
+                (_, Some(inventory), _) => &ansible::Ansible(inventory),
+                (.., Some(script)) => &hook::NodeHook(script),
+                _ if self.options.is_manual() => &manual::Manual,
+                _ => &local::Local,
+            };
+        transport.deliver(self, exchanges, console)
     }
 }
 

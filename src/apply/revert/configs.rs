@@ -12,7 +12,7 @@ use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::generate::{BrokerFile, revert_config};
 use kraft_bridge_plan::{Node, Plan, Stage};
 
-use super::Revert;
+use super::{Revert, files};
 use crate::apply::task::revert::exports;
 
 /// Prefixes of the keys that the written data, or its checks, depend on.
@@ -57,8 +57,7 @@ impl Revert<'_> {
     /// Keeps a copy of each file as it is when the data is written.
     pub(super) fn keep_configs(&self) -> anyhow::Result<()> {
         for node in self.plan.manifest.brokers() {
-            let path = self.plan.config(node, self.stage());
-            let content = fs::read(&path).map_err(FileError::at(&path, "read"))?;
+            let content = files::read(&self.plan.config(node, self.stage()))?;
             atomic_file::replace_with_mode(&self.copy(node), &content, FILE_MODE)?;
         }
         Ok(())

@@ -172,8 +172,7 @@ impl<'a> Revert<'a> {
         let plan = self.plan;
         let directory = exports(plan, !matches!(task, RevertTask::Export | RevertTask::Check));
         let request = |node: &Node| self.request(task, node, &directory);
-        files::recreate(&files::tasks(plan))?;
-        let responses = tasks::exchange(plan, executor, nodes, &request, console)?;
+        let responses = tasks::exchange(plan, executor, nodes, request, console)?;
         match task {
             RevertTask::Export => store_exports(&directory, &responses)?,
             RevertTask::ExportFinal => {

@@ -56,7 +56,6 @@ fn read(
         );
     }
     fs::create_dir_all(files::logs(plan))?;
-    files::recreate(&files::tasks(plan))?;
     let mut console = Console {
         lines: out.lines(),
         is_confirmed: false,
@@ -81,7 +80,7 @@ pub(super) fn request(
         request.last_command_line = last.get(&node.id).cloned();
         Ok(request)
     };
-    let responses = tasks::exchange(plan, executor, nodes, &request, console)?.into_iter();
+    let responses = tasks::exchange(plan, executor, nodes, request, console)?.into_iter();
     Ok(responses
         .filter_map(|(node, response)| Some((node.id, response.settings?)))
         .collect())

@@ -207,7 +207,6 @@ impl Driver<'_> {
         if nodes.is_empty() || (self.plan.has_containers() && !last.is_empty()) {
             return Ok(Processes::new());
         }
-        files::recreate(&files::tasks(self.plan))?;
         let result = processes::request(self.plan, &self.executor, nodes, last, &mut self.console);
         Ok(result.unwrap_or_else(|error| {
             nodes

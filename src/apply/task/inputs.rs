@@ -1,20 +1,18 @@
 //! Selects the files that a task reads, so that a host receives no secrets that only other nodes need.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::keys::{CONFIG_PROVIDERS, SASL_JAAS_CONFIG};
 use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
-use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::capture::redact::is_secret_config;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::properties::escape;
 
-use crate::apply::files::samples;
+use crate::apply::files::{read, samples};
 
 /// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
 const REQUIRED_KEYS: [&str; 5] = [
@@ -109,10 +107,6 @@ fn without_secrets(other: &Properties, own: &Properties) -> String {
 /// Reads a file without resolving config providers, which would add this host's secrets.
 pub(super) fn unresolved(path: &Path) -> anyhow::Result<Properties> {
     Ok(Properties::decode(path, &read(path)?)?)
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, FileError> {
-    fs::read(path).map_err(FileError::at(path, "read"))
 }
 
 #[cfg(test)]

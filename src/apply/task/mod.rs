@@ -103,7 +103,7 @@ pub(crate) struct Response {
     /// The findings that the run shows to the operator. A blocker fails the step.
     #[serde(default)]
     pub(crate) findings: Vec<Finding>,
-    /// The blockers that a topic's creation, deletion or reassignment since a live capture can also cause.
+    /// The findings that a topic's creation, deletion or reassignment since a live capture can also cause.
     #[serde(default)]
     pub(crate) unconfirmed: BTreeSet<Finding>,
     /// The remedies for the blockers in `problem`.
@@ -196,17 +196,12 @@ impl Request {
     }
 
     fn run_in(self, path: PathBuf, node: &Node) -> Response {
-        let plan = Plan {
-            path,
-            manifest: self.manifest,
-        };
-        let mut response = Response::default();
-        let result = Runner::new(&plan, node, &mut response).run(
-            self.task,
-            self.revert,
-            self.last_command_line,
-            self.may_format,
-        );
+        let manifest = self.manifest.clone();
+        let plan = &Plan { path, manifest };
+        let response = Response::default();
+        let mut runner = Runner { plan, node, response };
+        let result = runner.run(&self);
+        let mut response = runner.response;
         // Messages name the files that the operator can edit, not the temporary copies.
         let (copy, original) = (plan.path.to_string_lossy(), self.plan.to_string_lossy());
         for finding in &mut response.findings {

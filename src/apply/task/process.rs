@@ -26,8 +26,6 @@ pub(super) struct NodeProcess {
     /// The configuration file as the command line names it. `None` if the command line has an unknown form, in
     /// which case the overrides are unknown too.
     pub(super) config_path: Option<PathBuf>,
-    /// The path under which this process can read that file, even if the node runs in a container.
-    pub(super) readable_path: Option<PathBuf>,
     /// The keys and values of `--override`, in order. The last value of a key applies.
     pub(super) overrides: Vec<(String, String)>,
 }
@@ -111,17 +109,16 @@ impl NodeProcess {
         Ok(NodeProcess {
             pid,
             config_path: file.map(PathBuf::from),
-            readable_path: file.map(|file| resolve(pid, Path::new(file))),
             overrides: overrides.unwrap_or_default(),
         })
     }
 
     /// Returns the ids of the log directories in the configuration; none if the process is not a node.
     fn directory_ids(&self) -> anyhow::Result<Vec<String>> {
-        let (Some(name), Some(path)) = (&self.config_path, &self.readable_path) else {
+        let Some(name) = &self.config_path else {
             return Ok(Vec::new());
         };
-        let content = fs::read(path).map_err(FileError::at(name, "read"))?;
+        let content = fs::read(resolve(self.pid, name)).map_err(FileError::at(name, "read"))?;
         let overrides = self.overrides.iter();
         let overrides = overrides.map(|(key, value)| (key.as_str(), value.as_str()));
         let directories = log_dirs(&Properties::decode(name, &content)?.with_overrides(overrides))?;
@@ -129,8 +126,8 @@ impl NodeProcess {
     }
 }
 
-/// Returns the path under which this process finds a path of the process `pid`.
-fn resolve(pid: u32, path: &Path) -> PathBuf {
+/// Returns the path under which this process finds a path of the process `pid`, even in a container.
+pub(super) fn resolve(pid: u32, path: &Path) -> PathBuf {
     match path.strip_prefix("/") {
         Ok(path) => PathBuf::from(format!("/proc/{pid}/root")).join(path),
         Err(_) => PathBuf::from(format!("/proc/{pid}/cwd")).join(path),

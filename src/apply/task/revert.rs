@@ -18,7 +18,7 @@ use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::{Deserialize, Serialize};
 
-use super::runner::{Runner, read};
+use super::runner::Runner;
 use super::{directories, process};
 use crate::clock::report_time;
 use crate::workflows::revert::MetadataExport;
@@ -73,8 +73,7 @@ impl Runner<'_> {
                 self.check_broker(task, input)?;
                 // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
                 let offsets = BrokerOffsets::record(&self.config(input.stage), report_time()?, |_| Ok(()))?;
-                let file = offsets.write_into(&self.plan.path.join("offsets"))?;
-                self.response.offsets = Some(read(&file)?);
+                self.response.offsets = Some(serde_json::to_string_pretty(&offsets)?);
             }
             RevertTask::CheckStopped => self.stamp(&config, Duration::ZERO)?,
             RevertTask::Apply => {
@@ -102,7 +101,7 @@ impl Runner<'_> {
              this node's host",
             config.metadata_log_dir.display()
         );
-        self.response.export = Some(read(&export.write_into(&self.plan.path.join("export"))?)?);
+        self.response.export = Some(serde_json::to_string_pretty(&export)?);
         Ok(())
     }
 

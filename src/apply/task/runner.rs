@@ -1,15 +1,13 @@
 //! The work of each task on a broker, a controller or a combined node.
 
 use std::fmt::Display;
-use std::fs;
 use std::net::TcpListener;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
-use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::{Remedy, Task};
@@ -17,8 +15,7 @@ use kraft_bridge_plan::{Method, Node, Plan, Stage, Upgrade};
 use kraft_bridge_raft::format::FormatError;
 
 use super::inputs::voter_configs;
-use super::revert::RevertInput;
-use super::{CommandLine, Response, directories, process, start};
+use super::{Request, Response, directories, process, start};
 use crate::output::{FindingsText, error_message, needs_review};
 use crate::workflows::migrate_in_plan;
 use crate::workflows::prepare_broker::{PrepareMode, undo_prepare};
@@ -28,22 +25,13 @@ use crate::{MigrateOptions, Source};
 pub(super) struct Runner<'a> {
     pub(super) plan: &'a Plan,
     pub(super) node: &'a Node,
-    pub(super) response: &'a mut Response,
+    pub(super) response: Response,
 }
 
-impl<'a> Runner<'a> {
-    pub(super) fn new(plan: &'a Plan, node: &'a Node, response: &'a mut Response) -> Runner<'a> {
-        Runner { plan, node, response }
-    }
-
+impl Runner<'_> {
     /// Runs the task, and adds its output to the response.
-    pub(super) fn run(
-        mut self,
-        task: Task,
-        revert: Option<RevertInput>,
-        last: Option<CommandLine>,
-        may_format: bool,
-    ) -> anyhow::Result<()> {
+    pub(super) fn run(&mut self, request: &Request) -> anyhow::Result<()> {
+        let task = request.task;
         match task {
             Task::Check => self.check().map(|()| self.defer_voter_check()),
             Task::Recheck => self.recheck(),
@@ -57,16 +45,16 @@ impl<'a> Runner<'a> {
                 Ok(())
             }
             Task::Format => self.format(),
-            Task::Join => self.join(may_format),
+            Task::Join => self.join(request.may_format),
             Task::CheckKraft => self.check_before_kraft(self.first_kraft_stage(), PrepareMode::Online),
             Task::Undo => self.undo(),
             Task::ReadSettings => {
-                let settings = self.read_settings(last);
+                let settings = self.read_settings(request.last_command_line.clone());
                 self.response.settings = Some(settings.map_err(|error| error_message(&error)));
                 Ok(())
             }
             Task::FindProcess => self.find_process(),
-            Task::Revert(task) => self.revert(task, revert.context("the request has no release")?),
+            Task::Revert(task) => self.revert(task, request.revert.context("the request has no release")?),
             Task::ListSegments => Ok(()),
         }?;
         if task.row().lists_segments && self.node.broker.is_some() {
@@ -275,8 +263,4 @@ impl<'a> Runner<'a> {
 pub(crate) fn blocker_report(findings: &[Finding]) -> Option<String> {
     (count_blockers(findings) > 0)
         .then(|| format!("blockers were found:\n{}", FindingsText::for_run(findings)))
-}
-
-pub(super) fn read(file: &Path) -> Result<String, FileError> {
-    fs::read_to_string(file).map_err(FileError::at(file, "read"))
 }

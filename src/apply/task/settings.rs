@@ -56,18 +56,13 @@ impl Runner<'_> {
         let (command_line, readable, start) = match (found, last) {
             (Ok(Some(process)), _) => {
                 let (pid, overrides) = (process.pid, process.overrides);
-                let (path, readable) = (process.config_path.zip(process.readable_path))
+                let path = process
+                    .config_path
                     .with_context(|| format!("the command line of process {pid} has an unknown form"))?;
                 let directory = fs::read_link(format!("/proc/{pid}/cwd"))
                     .with_context(|| format!("cannot read process {pid}"))?;
-                (
-                    CommandLine {
-                        path: directory.join(path),
-                        overrides,
-                    },
-                    readable,
-                    start_time(pid),
-                )
+                let (readable, path) = (process::resolve(pid, &path), directory.join(path));
+                (CommandLine { path, overrides }, readable, start_time(pid))
             }
             (_, Some(last)) => (last.clone(), last.path, None),
             (Ok(None), None) => bail!("no process uses its log directories"),
