@@ -23,6 +23,9 @@ const CHANGED_REPLICAS: [Code; 5] = [
     Code::TopicIdDiffers,
 ];
 
+/// The warnings that a replica causes if it was created since the capture.
+const NEW_REPLICAS: [Code; 2] = [Code::NotAReplica, Code::TopicUnknown];
+
 impl Runner<'_> {
     /// Checks a running broker that has yet to start in KRaft mode.
     pub(super) fn check_before_kraft(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
@@ -94,8 +97,10 @@ impl Runner<'_> {
             formats,
         )?;
         if matches!(mode, PrepareMode::Preview | PrepareMode::Online) {
-            let may_be_outdated =
-                |it: &mut Finding| it.severity == Severity::Blocker && CHANGED_REPLICAS.contains(&it.code);
+            let may_be_outdated = |it: &mut Finding| match it.severity {
+                Severity::Blocker => CHANGED_REPLICAS.contains(&it.code),
+                _ => NEW_REPLICAS.contains(&it.code),
+            };
             self.response
                 .unconfirmed
                 .extend(output.plan.findings.extract_if(.., may_be_outdated));
