@@ -201,7 +201,9 @@ mod tests {
         let key =
             aws_lc_rs::sign::any_supported_type(&PrivateKeyDer::from_pem_slice(key.as_bytes()).unwrap());
         let resolver = SingleCertAndKey::from(CertifiedKey::new(pem_certificates(&chain), key.unwrap()));
-        let config = ServerConfig::builder()
+        let config = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
+            .with_safe_default_protocol_versions()
+            .unwrap()
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(resolver));
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
