@@ -107,7 +107,7 @@ fn describe(partition: &Partition) -> String {
 }
 
 fn has_duplicates(ids: &[NodeId]) -> bool {
-    ids.iter().tuple_combinations().any(|(a, b)| a == b)
+    ids.iter().array_combinations().any(|[a, b]| a == b)
 }
 
 fn is_subset<'a>(mut ids: impl Iterator<Item = &'a NodeId>, superset: &[NodeId]) -> bool {

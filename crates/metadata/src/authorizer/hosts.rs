@@ -37,7 +37,7 @@ impl HostMatching {
         let mut supports_ranges = brokers.map(|broker| {
             *supported_levels(&broker.features, METADATA_VERSION).end() >= MetadataVersion::CIDR_ACLS.0
         });
-        match supports_ranges.all_equal_value() {
+        match supports_ranges.all_equal_value().map_err(|error| error.0) {
             Ok(true) => Some(HostMatching::Ranges),
             Ok(false) => Some(HostMatching::Text),
             Err(Some(_)) => Some(HostMatching::Mixed),
