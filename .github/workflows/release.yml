@@ -44,7 +44,7 @@ jobs:
           curl --proto '=https' -sSf https://sh.rustup.rs | sh -s -- -y --default-toolchain none
           echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - run: rustup toolchain install
-      - run: packaging/dist --kerberos
+      - run: KRAFT_BRIDGE_COMMIT=$(echo "$GITHUB_SHA" | cut -c -12) packaging/dist --kerberos
       - uses: actions/upload-artifact@v4
         with:
           name: kerberos-${{ matrix.runner }}
@@ -64,7 +64,7 @@ jobs:
       - name: Build and push the image
         run: |
           image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
-          docker build --file packaging/Containerfile --tag "$image" .
+          docker build --build-arg KRAFT_BRIDGE_COMMIT="${GITHUB_SHA::12}" --file packaging/Containerfile --tag "$image" .
           docker run --rm "$image" --version
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           docker push "$image"

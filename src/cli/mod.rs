@@ -61,11 +61,7 @@ Environment: RUST_LOG sets the log level (default: warn). NO_COLOR turns colors 
 /// Few steps have more independent parts than this, and the host's other cores belong to Kafka.
 const WORKERS_MAX: usize = 4;
 
-const LONG_VERSION: &str = if cfg!(feature = "kerberos") {
-    concat!(env!("CARGO_PKG_VERSION"), " (with Kerberos)")
-} else {
-    concat!(env!("CARGO_PKG_VERSION"), " (without Kerberos)")
-};
+const LONG_VERSION: &str = env!("KRAFT_BRIDGE_VERSION");
 
 /// Migrate an Apache Kafka cluster from ZooKeeper to KRaft without losing metadata.
 #[derive(Debug, Parser)]

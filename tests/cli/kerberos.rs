@@ -9,14 +9,16 @@ const JAAS: &str = "Client { com.sun.security.auth.module.Krb5LoginModule requir
                     keyTab=\"/no/such.keytab\" principal=\"kafka@R\"; };";
 
 #[test]
-fn version_shows_whether_the_build_has_kerberos() {
+fn version_shows_the_commit_and_whether_the_build_has_kerberos() {
     let output = kraft_bridge().arg("--version").output().unwrap();
-    let expected = if HAS_KERBEROS {
-        "(with Kerberos)\n"
-    } else {
-        "(without Kerberos)\n"
-    };
-    assert!(output.stdout.ends_with(expected.as_bytes()), "{output:?}");
+    let kerberos = if HAS_KERBEROS { "with" } else { "without" };
+    let pattern = format!(r"\(commit ([0-9a-f]{{12,}}(-dirty)?|unknown), {kerberos} Kerberos\)\n$");
+    assert!(
+        regex::bytes::Regex::new(&pattern)
+            .unwrap()
+            .is_match(&output.stdout),
+        "{output:?}"
+    );
 }
 
 #[test]
