@@ -1,4 +1,4 @@
-//! The baseline binary and the generated clusters. Each is created on first use and then cached.
+//! The generated clusters. Each is created on first use and then cached.
 
 use std::fs::{self, File};
 use std::io;
@@ -12,27 +12,23 @@ use tempfile::TempDir;
 
 use crate::process::run;
 
-/// The last commit before the commands were optimized as a whole.
-pub(crate) const BASELINE_COMMIT: &str = "f32121a";
 /// Number of brokers in `Generate.java`.
 pub(crate) const BROKERS: i32 = 100;
 const GENERATOR: &str = "tests/benches/commands/Generate.java";
 
-/// The cache directory and the baseline binary.
+/// The cache directory.
 pub(crate) struct Inputs {
     dir: PathBuf,
-    pub(crate) baseline: PathBuf,
 }
 
 impl Inputs {
-    /// Opens the cache in `dir`, and builds the baseline binary unless one is given.
-    pub(crate) fn new(dir: PathBuf, baseline: Option<PathBuf>) -> anyhow::Result<Inputs> {
-        let baseline = baseline.map_or_else(|| cached(&dir, BASELINE_COMMIT, build_baseline), Ok)?;
+    /// Opens the cache in `dir`.
+    pub(crate) fn new(dir: &Path) -> anyhow::Result<Inputs> {
         // A changed generator invalidates the clusters.
         let generator = format!("{:x}", Sha256::digest(fs::read(GENERATOR)?));
         let dir = dir.join(&generator[..8]);
         fs::create_dir_all(&dir)?;
-        Ok(Inputs { dir, baseline })
+        Ok(Inputs { dir })
     }
 
     /// Creates a directory for outputs, on the same disk as the inputs.
@@ -49,10 +45,10 @@ impl Inputs {
         Ok(dir)
     }
 
-    /// Returns the baseline's capture of [`Inputs::data_dir`], in the page cache.
+    /// Returns a capture of [`Inputs::data_dir`], in the page cache.
     pub(crate) fn capture(&self, partitions: u32) -> anyhow::Result<PathBuf> {
         let file = cached(&self.dir, &format!("{partitions}.capture"), |output| {
-            let mut capture = Command::new(&self.baseline);
+            let mut capture = Command::new(crate::KRAFT_BRIDGE);
             capture.arg("capture").arg("--output").arg(output);
             run(capture.arg("--from").arg(self.data_dir(partitions)?)).map(drop)
         })?;
@@ -105,18 +101,6 @@ fn cached(
         rustix::fs::sync();
     }
     Ok(path)
-}
-
-fn build_baseline(binary: &Path) -> anyhow::Result<()> {
-    let (archive, source) = (binary.with_extension("tar"), binary.with_extension("source"));
-    fs::create_dir(&source)?;
-    let mut git = Command::new("git");
-    run(git.args(["archive", BASELINE_COMMIT, "--output"]).arg(&archive))?;
-    run(Command::new("tar").arg("-xf").arg(archive).current_dir(&source))?;
-    let mut cargo = Command::new("cargo");
-    cargo.args(["build", "--release", "--locked", "--target-dir", "target"]);
-    run(cargo.args(["--bin", "kraft-bridge"]).current_dir(&source))?;
-    Ok(fs::rename(source.join("target/release/kraft-bridge"), binary)?)
 }
 
 fn preload(file: &Path) -> io::Result<()> {

@@ -1,4 +1,4 @@
-//! Measures whole commands as separate processes, next to a baseline binary and Kafka's own migration.
+//! Measures whole commands as separate processes, next to Kafka's own migration.
 //!
 //! ```text
 //! cargo bench --bench commands                                        everything
@@ -6,7 +6,7 @@
 //! cargo bench --bench commands -- --help                              all options
 //! ```
 //!
-//! Each result replaces the earlier one of its row and size in `results.json`, from which the table and the
+//! Each result replaces the earlier one of its row and size in `docs/benchmarks.json`, from which the table and the
 //! plot in `docs/benchmarks.md` are generated. That page describes the method.
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
@@ -37,7 +37,7 @@ use std::path::{PathBuf, absolute};
 use anyhow::Context;
 use clap::{Parser, ValueEnum};
 use inputs::Inputs;
-use measure::Comparison;
+use measure::Benchmark;
 use results::Results;
 use row::Row;
 
@@ -52,15 +52,12 @@ struct Options {
     /// Rows to measure [default: all]
     #[arg(long, value_delimiter = ',')]
     rows: Vec<Row>,
-    /// Runs of each binary [default: 5 below a million partitions, 3 at a million, 1 above]
+    /// Runs of each command [default: 5 below a million partitions, 3 at a million, 1 above]
     #[arg(long)]
     runs: Option<NonZeroUsize>,
     /// Binary to measure
     #[arg(long, default_value = KRAFT_BRIDGE)]
     binary: PathBuf,
-    /// Release build of the baseline commit [default: build it once]
-    #[arg(long)]
-    baseline: Option<PathBuf>,
     /// Directory for the cached inputs and for the outputs
     #[arg(long, default_value = concat!(env!("CARGO_TARGET_TMPDIR"), "/commands"))]
     dir: PathBuf,
@@ -72,19 +69,19 @@ struct Options {
 fn main() -> anyhow::Result<()> {
     let options = Options::parse();
     let mut results = Results::load()?;
-    let inputs = Inputs::new(absolute(&options.dir)?, options.baseline)?;
+    let inputs = Inputs::new(&absolute(&options.dir)?)?;
     let is_selected = |row: &&Row| options.rows.is_empty() || options.rows.contains(row);
     for &partitions in &options.sizes {
-        let comparison = Comparison {
+        let benchmark = Benchmark {
             inputs: &inputs,
-            current: &options.binary,
+            binary: &options.binary,
             partitions,
             runs: options.runs.map_or(default_runs(partitions), NonZeroUsize::get),
         };
         let rows = Row::value_variants().iter().filter(is_selected);
         for &row in rows.filter(|row| partitions <= row.max_partitions()) {
             let context = || format!("{}, {partitions} partitions", row.label());
-            let measurement = comparison.measure(row).with_context(context)?;
+            let measurement = benchmark.measure(row).with_context(context)?;
             println!("{measurement}");
             results.insert(measurement);
             results.save()?;

@@ -2,7 +2,6 @@
 
 use itertools::Itertools;
 
-use crate::inputs::BASELINE_COMMIT;
 use crate::process::Cost;
 use crate::results::{Measurement, size_label};
 use crate::row::Row;
@@ -17,7 +16,6 @@ const SERIES: [(Row, &str); 4] = [
 /// Size of a panel, in pixels.
 const WIDTH: f64 = 340.0;
 const HEIGHT: f64 = 280.0;
-const DASHED: &str = r#"stroke-dasharray="5 4""#;
 
 /// A logarithmic axis, with the decimal logarithms of its ends.
 struct Axis {
@@ -60,9 +58,7 @@ pub(crate) fn render(results: &[Measurement]) -> String {
 }
 
 fn panel(results: &[Measurement], left: u32, title: &str, get: fn(&Cost) -> f64) -> String {
-    let runs = results
-        .iter()
-        .flat_map(|result| result.baseline.iter().chain(&result.current));
+    let runs = results.iter().flat_map(|result| &result.runs);
     let sizes = results.iter().map(|result| result.partitions).sorted().dedup();
     let x_axis = Axis::covering(sizes.clone().map(f64::from));
     let y_axis = Axis::covering(runs.map(get));
@@ -83,34 +79,27 @@ fn panel(results: &[Measurement], left: u32, title: &str, get: fn(&Cost) -> f64)
         elements.push(text(-6.0, y(power) + 4.0, "end", &power.to_string()));
     }
     for (row, colour) in SERIES {
-        let (mut baseline, mut current) = (Vec::new(), Vec::new());
-        for result in results.iter().filter(|result| result.row == row) {
-            let point = |runs: &[Cost]| (x(result.partitions), y(get(&Cost::median(runs))));
-            baseline.extend((!result.baseline.is_empty()).then(|| point(&result.baseline)));
-            current.push(point(&result.current));
-        }
-        elements.extend([line(&baseline, colour, DASHED), line(&current, colour, "")]);
+        let series = results.iter().filter(|result| result.row == row);
+        let points = series.map(|result| (x(result.partitions), y(get(&Cost::median(&result.runs)))));
+        elements.push(line(&points.collect_vec(), colour));
     }
     elements.join("\n") + "\n</g>"
 }
 
 fn legend() -> String {
-    let rows = SERIES.map(|(row, colour)| (row.label().replace('`', ""), colour, ""));
-    let baseline = (format!("baseline ({BASELINE_COMMIT})"), "gray", DASHED);
-    let entries = rows.into_iter().chain([baseline]).zip(0..);
-    let mut entries = entries.map(|((label, colour, style), index)| {
-        let left = 10.0 + 170.0 * f64::from(index);
-        line(&[(left, 388.0), (left + 22.0, 388.0)], colour, style)
-            + &text(left + 28.0, 392.0, "start", &label)
+    let mut entries = SERIES.into_iter().zip(0..).map(|((row, colour), index)| {
+        let label = row.label().replace('`', "");
+        let left = 60.0 + 200.0 * f64::from(index);
+        line(&[(left, 388.0), (left + 22.0, 388.0)], colour) + &text(left + 28.0, 392.0, "start", &label)
     });
     entries.join("\n")
 }
 
-fn line(points: &[(f64, f64)], colour: &str, style: &str) -> String {
+fn line(points: &[(f64, f64)], colour: &str) -> String {
     let path = points.iter().map(|(x, y)| format!("{x},{y}")).join(" ");
     let dot = |(x, y): &(f64, f64)| format!(r#"<circle cx="{x}" cy="{y}" r="2.5" fill="{colour}"/>"#);
     let dots = points.iter().map(dot).join("");
-    format!(r#"<polyline points="{path}" fill="none" stroke="{colour}" stroke-width="2" {style}/>{dots}"#)
+    format!(r#"<polyline points="{path}" fill="none" stroke="{colour}" stroke-width="2"/>{dots}"#)
 }
 
 fn text(x: f64, y: f64, anchor: &str, content: &str) -> String {

@@ -1,14 +1,5 @@
 //! Measures the downtime of an offline migration with `apply`, relative to a plain restart.
 //!
-//! ```text
-//! cargo bench --bench downtime                       three runs, each on a new cluster
-//! cargo bench --bench downtime -- --runs N           another number of runs
-//! cargo bench --bench downtime -- --controllers N    controllers per cluster (default 3)
-//! cargo bench --profile dev --bench downtime         with the debug build of kraft-bridge
-//! cargo bench --profile dev --bench downtime -- --baseline BINARY --binary BINARY [--runs N]
-//!                                                    compares the steps of two builds; see `steps`
-//! ```
-//!
 //! Downtime is the longest gap between two acknowledgements for a producer that writes 100 records per second
 //! with `acks=all` to three secured brokers, and retries within 200 ms. The baseline is the least that any offline
 //! migration takes: it stops the same brokers together, and then starts all controllers and brokers at once on an
@@ -16,16 +7,14 @@
 
 #![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
-mod steps;
-mod timings;
-
 use std::fs;
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::ensure;
+use clap::Parser;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{HookedCluster, HookedOptions, Tool, Tools};
@@ -34,40 +23,27 @@ const KRAFT_BRIDGE: &str = env!("CARGO_BIN_EXE_kraft-bridge");
 const BROKERS: usize = 3;
 const APPLY: &str = "apply plan --hook ./hook";
 
-fn main() -> anyhow::Result<()> {
-    let (mut runs, mut controllers) = (None, 3);
-    let (mut baseline, mut candidate) = (None, None);
-    // `cargo bench` passes --bench to every benchmark.
-    let mut arguments = std::env::args().skip(1).filter(|argument| argument != "--bench");
-    while let Some(name) = arguments.next() {
-        let text = arguments.next().unwrap_or_default();
-        let path = fs::canonicalize(&text).with_context(|| format!("{name} needs an existing path"));
-        let value = text.parse::<NonZeroUsize>();
-        let value = value.with_context(|| format!("{name} needs a positive number"));
-        match name.as_str() {
-            "--runs" => runs = Some(value?.get()),
-            "--baseline" => baseline = Some(path?),
-            "--binary" => candidate = Some(path?),
-            "--evict" => return steps::evict(&path?),
-            "--controllers" => controllers = value?.get(),
-            _ => {
-                bail!("unknown option {name}; the options are --runs, --controllers, --baseline and --binary")
-            }
-        }
-    }
-    match (baseline, candidate) {
-        (Some(baseline), Some(candidate)) => steps::compare([&baseline, &candidate], runs.unwrap_or(1)),
-        (None, None) => compare_with_restart(runs.unwrap_or(3), controllers),
-        _ => bail!("--baseline and --binary require each other"),
-    }
+/// Measure the downtime of an offline migration
+#[derive(Parser)]
+struct Options {
+    /// Runs, each on a new cluster
+    #[arg(long, default_value = "3")]
+    runs: NonZeroUsize,
+    /// Controllers per cluster
+    #[arg(long, default_value = "3")]
+    controllers: NonZeroUsize,
+    /// Passed by `cargo bench`
+    #[arg(long = "bench", hide = true)]
+    _bench: bool,
 }
 
-fn compare_with_restart(runs: usize, controllers: usize) -> anyhow::Result<()> {
-    let controllers: Vec<i32> = (3000..).take(controllers).collect();
+fn main() -> anyhow::Result<()> {
+    let options = Options::parse();
+    let controllers: Vec<i32> = (3000..).take(options.controllers.get()).collect();
 
     println!("| run | baseline | `apply` | ratio |\n|---|---|---|---|");
     let mut ratios = Vec::new();
-    for run in 1..=runs {
+    for run in 1..=options.runs.get() {
         // Use a real disk: /tmp may be a tmpfs.
         let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR"))?;
         let options = HookedOptions::new(KAFKA_3_9, BROKERS);

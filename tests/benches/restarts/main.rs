@@ -1,9 +1,5 @@
-//! Measures a whole online `apply --parallel rack`, relative to a baseline that restarts one broker at a time.
-//!
-//! ```text
-//! cargo bench --bench restarts -- --baseline OLD
-//! cargo bench --profile dev --bench restarts -- --baseline OLD --binary NEW    with two existing release builds
-//! ```
+//! Measures a whole online `apply --parallel rack`, relative to the order of Apache Kafka's procedure: three
+//! restarts of each broker, one broker at a time.
 //!
 //! Each run migrates a new cluster of six secured brokers in three racks from Kafka 3.9 to the newest release. The
 //! binary under test writes the plan, and is also the controller. A round is a set of brokers that stop together.
@@ -25,16 +21,13 @@ use kraft_bridge_harness::{HookedCluster, HookedOptions, timed};
 const BROKERS: usize = 6;
 const RACKS: usize = 3;
 
-/// Measure the online migration of six brokers with two binaries, alternately
+/// Measure the online migration of six brokers in both orders, alternately
 #[derive(Parser)]
 struct Options {
-    /// Release build of the baseline commit
-    #[arg(long, value_parser = existing_file)]
-    baseline: PathBuf,
-    /// Binary to measure with `--parallel rack`
+    /// Binary to measure
     #[arg(long, value_parser = existing_file, default_value = env!("CARGO_BIN_EXE_kraft-bridge"))]
     binary: PathBuf,
-    /// Runs of each binary
+    /// Runs of each order
     #[arg(long, default_value = "1")]
     runs: NonZeroUsize,
     /// Seconds by which the hook delays each broker's start, to model log loading
@@ -57,13 +50,13 @@ fn main() -> anyhow::Result<()> {
     println!("| run | broker restarts | rounds | `apply` |\n|---|---|---|---|");
     let mut ratios = Vec::new();
     for run in 1..=options.runs.get() {
-        let parallel = measure(
+        let parallel = measure(&options, &format!("parallel-{run}"), "", "--parallel rack")?;
+        let baseline = measure(
             &options,
-            &format!("parallel-{run}"),
-            &options.binary,
-            "--parallel rack",
+            &format!("baseline-{run}"),
+            "--upgrade-after-finalize",
+            "",
         )?;
-        let baseline = measure(&options, &format!("baseline-{run}"), &options.baseline, "")?;
         ratios.push(baseline.div_duration_f64(parallel));
     }
     ratios.sort_by(f64::total_cmp);
@@ -72,7 +65,12 @@ fn main() -> anyhow::Result<()> {
 }
 
 /// Migrates a new cluster, prints its row, checks the result, and returns the duration of `apply`.
-fn measure(options: &Options, name: &str, binary: &Path, arguments: &str) -> anyhow::Result<Duration> {
+fn measure(
+    options: &Options,
+    name: &str,
+    plan_options: &str,
+    apply_options: &str,
+) -> anyhow::Result<Duration> {
     // The directory is kept, because the output of `apply` has the duration of each step.
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("restarts").join(name);
     if dir.exists() {
@@ -82,12 +80,13 @@ fn measure(options: &Options, name: &str, binary: &Path, arguments: &str) -> any
         racks: RACKS,
         ..HookedOptions::new(KAFKA_3_9, BROKERS)
     };
-    let cluster = HookedCluster::start(&dir, binary, shape)?;
+    let cluster = HookedCluster::start(&dir, &options.binary, shape)?;
     write_slow_hook(&dir.join("slow-hook"), options.delay)?;
     let controllers: Vec<i32> = (3000..).take(options.controllers.get()).collect();
-    kraft_bridge(&cluster, &cluster.plan_arguments("online", &controllers)?)?;
+    let plan = cluster.plan_arguments("online", &controllers)?;
+    kraft_bridge(&cluster, &format!("{plan} {plan_options}"))?;
 
-    let apply = format!("apply plan --hook ./slow-hook --timeout 5m --yes {arguments}");
+    let apply = format!("apply plan --hook ./slow-hook --timeout 5m --yes {apply_options}");
     let (result, elapsed) = timed(|| kraft_bridge(&cluster, &apply));
     result?;
 
