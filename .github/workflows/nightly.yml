@@ -44,7 +44,6 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
-      - run: cargo install --locked cargo-fuzz
       # Each run continues from the corpus of the previous one.
       - uses: actions/cache@v4
         with:

@@ -1,0 +1,51 @@
+# Formats the sections of docs/test-report.md.
+#
+# The first input is docs/support.md. Each line of the second has a suite, a state, a duration in seconds, the number
+# of failed runs and a test, or only the name of a shard that has not run.
+
+function section(title, items) {
+  printf "\n## %s\n\n%s", title, items ? items : "None.\n"
+}
+
+FILENAME == ARGV[1] {
+  if (/^\|.*` \|$/ && !listed[$(NF - 1)]++) matrix[++entries] = $(NF - 1)
+  next
+}
+
+NF == 1 {
+  items["skipped"] = items["skipped"] "- all of the shard `" $1 "`\n"
+  next
+}
+
+{
+  test = $5
+  for (i = 6; i <= NF; i++) test = test " " $i
+  suite = "./test " $1
+  if ($1 == "fast") suite = "./test"
+  if ($1 == "soak") suite = suite " " substr(test, 1, index(test, "::") + 1)
+  if ($1 == "scripts") suite = test
+  if (!(suite in seconds)) suites[++rows] = suite
+  seconds[suite] += $3
+  count[suite, $2]++
+  state["`" test "`"] = $2
+  if ($2 != "passed" || $4) items[$2] = items[$2] "- `" test "`\n"
+}
+
+END {
+  print "A duration is the sum for the suite's tests, which can overlap. `./test simulation` includes the mutants.\n"
+  print "| suite | passed | failed | not run | minutes |\n|---|--:|--:|--:|--:|"
+  for (i = 1; i <= rows; i++) {
+    suite = suites[i]
+    printf "| `%s` | %d | %d | %d | %.1f |\n", suite, count[suite, "passed"], count[suite, "failed"],
+      count[suite, "skipped"], seconds[suite] / 60
+  }
+  section("Failed", items["failed"])
+  section("Passed after a failed run", items["passed"])
+  section("Not run", items["skipped"])
+  section("Support matrix", "[support.md](support.md) has the entries of each test, and the cases that have no test.\n")
+  print "\n| test | result |\n|---|---|"
+  for (i = 1; i <= entries; i++) {
+    result = state[matrix[i]]
+    print "| " matrix[i] " | " (result ~ /passed|failed/ ? result : "not run") " |"
+  }
+}
