@@ -31,6 +31,7 @@ mod plan_containers;
 mod preflight;
 mod prepare_broker;
 mod private_files;
+mod readme;
 mod record_offsets;
 mod recovery_tasks;
 mod revert_broker;

@@ -3,10 +3,26 @@
 mod soak {
     use std::process::Command;
 
+    fn run(scenario: &str) {
+        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kafka/setup/minimal_debian.sh");
+        assert!(Command::new(script).arg(scenario).status().unwrap().success());
+    }
+
     #[test]
     #[ignore = "installs Debian, and needs root"]
     fn setup_suffices_on_a_minimal_debian() {
-        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kafka/setup/minimal_debian.sh");
-        assert!(Command::new(script).status().unwrap().success());
+        run("setup");
+    }
+
+    #[test]
+    #[ignore = "installs Debian, and needs root"]
+    fn readme_commands_pass_as_root() {
+        run("readme_as_root");
+    }
+
+    #[test]
+    #[ignore = "installs Debian, and needs root"]
+    fn readme_commands_pass_without_root() {
+        run("readme_as_user");
     }
 }
