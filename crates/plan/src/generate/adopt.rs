@@ -59,7 +59,7 @@ impl<'a> Adoption<'a> {
         if listener.protocol != "PLAINTEXT" && listener.user.is_empty() {
             return Err(invalid(format!(
                 "{}: a plan can only adopt a controller listener with PLAINTEXT or with PLAIN credentials, which {} \
-                 does not have; restore the plan from a backup, or continue as in docs/online-migration.md",
+                 does not have; restore the plan from a backup, or continue as in docs/manual-migration.md",
                 node.path().display(),
                 listener.name
             )));
