@@ -155,7 +155,10 @@ impl StatefulSet {
 
     /// Returns the domain of the namespace's Services, such as `default.svc.cluster.local`.
     fn domain(&self) -> anyhow::Result<String> {
-        let broker = self.running_brokers()?.pop().context("no broker is running")?;
+        let Some(broker) = self.running_brokers()?.pop() else {
+            // A rollback must work without brokers. A pod's search list completes this name.
+            return Ok(format!("{}.svc", self.kubectl.namespace));
+        };
         let file = broker.exec.run(&["cat", "/etc/resolv.conf"])?;
         let prefix = format!("{}.svc.", self.kubectl.namespace);
         let domain = file
