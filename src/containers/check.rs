@@ -166,7 +166,7 @@ fn release_problem(
 }
 
 /// Returns Apache Kafka's version for that of a jar. Confluent's jars have the version of its platform.
-pub(super) fn apache_version(jar: &str) -> Option<KafkaVersion> {
+pub(crate) fn apache_version(jar: &str) -> Option<KafkaVersion> {
     let is_confluent = jar.contains("-ccs") || jar.contains("-ce");
     Some(match jar.parse().ok()? {
         KafkaVersion(5, minor, patch) if is_confluent => KafkaVersion(2, minor, patch),

@@ -7,11 +7,12 @@ use std::{env, fs};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_metadata::version::release_line;
+use kraft_bridge_metadata::version::KafkaVersion;
 
 use super::inspector;
 use super::process::Process;
 use super::scratch::Scratch;
+use crate::containers::check::apache_version;
 use crate::kafka::jar_version;
 
 /// Options for fast startup and low memory use. Without perf data, the JVM writes nothing to `/tmp`.
@@ -74,17 +75,14 @@ impl Installation {
         let version = versions.next();
         let version =
             version.with_context(|| format!("{} has no kafka_2.13-VERSION.jar; {fix}", libs.display()))?;
+        let line = apache_version(&version).map(KafkaVersion::line);
         ensure!(
-            release_line(&version) >= Some(release.line()),
+            line >= Some(release.line()),
             "{} contains Kafka {version}, but the plan is for Kafka {release}; {fix}",
             libs.display()
         );
         // Kafka 3 also runs on Java 8, which ignores jdk.net.hosts.file.
-        let required = if release_line(&version) >= Some((4, 0)) {
-            17
-        } else {
-            11
-        };
+        let required = if line >= Some((4, 0)) { 17 } else { 11 };
         let java = find_java(required)?;
         Ok(Installation { version, libs, java })
     }
@@ -205,5 +203,8 @@ mod tests {
         fs::write(home.path().join("libs/kafka_2.13-4.0.2.jar"), "").unwrap();
         let expected = "contains Kafka 4.0.2, but the plan is for Kafka 4.1";
         assert!(error().contains(expected), "{}", error());
+        fs::remove_file(home.path().join("libs/kafka_2.13-4.0.2.jar")).unwrap();
+        fs::write(home.path().join("libs/kafka_2.13-7.9.0-ccs.jar"), "").unwrap();
+        assert!(error().contains("7.9.0-ccs, but the plan"), "{}", error());
     }
 }
