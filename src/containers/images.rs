@@ -55,8 +55,11 @@ impl FromStr for ImageChoice {
 
 impl Images {
     /// Adds choices, which replace the earlier ones for the same release.
-    pub(crate) fn add(&mut self, choices: &[ImageChoice]) {
+    pub(crate) fn add(&mut self, choices: &[ImageChoice], target: Release) {
         for ImageChoice { release, image } in choices.iter().cloned() {
+            if release.is_some_and(|it| it.line() == target.line()) {
+                self.target = None;
+            }
             match release {
                 Some(release) => self.releases.insert(release.to_string(), image),
                 None => self.target.replace(image),
@@ -91,10 +94,15 @@ mod tests {
         let mut images = Images::default();
         assert_eq!(images.target(Release::V4_4), "apache/kafka:4.4.0");
         assert_eq!(images.other(KafkaVersion(3, 4, 0)), None);
-        images.add(&["new:1", "3.4.1=old:1"].map(|text| text.parse().unwrap()));
+        images.add(
+            &["new:1", "3.4.1=old:1"].map(|text| text.parse().unwrap()),
+            Release::V4_4,
+        );
         assert_eq!(images.target(Release::V4_4), "new:1");
         assert_eq!(images.other(KafkaVersion(3, 4, 0)).unwrap(), "old:1");
         assert_eq!(images.other(KafkaVersion(3, 9, 0)).unwrap(), "apache/kafka:3.9.2");
+        images.add(&["4.4=new:2".parse().unwrap()], Release::V4_4);
+        assert_eq!(images.target(Release::V4_4), "new:2");
     }
 
     #[test]

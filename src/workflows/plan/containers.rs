@@ -83,7 +83,7 @@ fn discover(request: &mut PlanRequest, location: Location) -> anyhow::Result<(De
         !inspected.is_empty(),
         "no running container has a Kafka broker; start the cluster, and run this command again"
     );
-    deployment.images.add(&request.images);
+    deployment.images.add(&request.images, request.options.release);
     Ok((deployment, inspected))
 }
 
@@ -198,7 +198,7 @@ pub(super) fn refresh(plan: &Plan, images: &[ImageChoice]) -> anyhow::Result<boo
         );
         return Ok(false);
     };
-    deployment.images.add(images);
+    deployment.images.add(images, plan.manifest.release);
     if let Location::StatefulSet(set) = &mut deployment.location {
         set.refresh()?;
     }
