@@ -122,6 +122,12 @@ pub(super) fn inherited(process: &Variables, chosen: &[String]) -> Variables {
         .collect()
 }
 
+/// Returns the names of the variables that a shell script exports.
+pub(super) fn exported(script: &str) -> Vec<String> {
+    let name = |line: &str| Some(line.strip_prefix("export ")?.split_once('=')?.0.to_owned());
+    script.lines().filter_map(name).collect()
+}
+
 fn is_inheritable(name: &str) -> bool {
     let is_for_entrypoint =
         ENTRYPOINT_PREFIXES.iter().any(|it| name.starts_with(it)) || name.ends_with("_COMMAND");
@@ -228,6 +234,14 @@ mod tests {
         assert_eq!(heap("-Xms8g -Xmx8g", false), "-Xmx2G");
         assert_eq!(heap("-XX:MaxRAMPercentage=75", false), "-Xmx2G");
         assert_eq!(heap("-Xmx256M", false), "-Xmx256M");
+    }
+
+    #[test]
+    fn only_exported_names_are_listed() {
+        assert_eq!(
+            exported("export A='b=c'\n# export D=1\nE=2\nexport F="),
+            ["A", "F"]
+        );
     }
 
     #[test]

@@ -13,8 +13,8 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 
 use super::engine::Container;
 use super::{CONFIG_MOUNT, PRIVATE_DIRECTORY, Project};
-use crate::containers::Workload;
 use crate::containers::deployment::create_directories;
+use crate::containers::{Workload, variables};
 
 pub(super) const PROPERTIES: &str = "server.properties";
 const ENVIRONMENT: &str = "environment.sh";
@@ -110,8 +110,7 @@ pub(super) fn variable_names(container: &Container) -> anyhow::Result<Vec<String
     };
     let path = Path::new(&mount.source).join(ENVIRONMENT);
     let script = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let name = |line: &str| Some(line.strip_prefix("export ")?.split_once('=')?.0.to_owned());
-    Ok(script.lines().filter_map(name).collect())
+    Ok(variables::exported(&script))
 }
 
 fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {

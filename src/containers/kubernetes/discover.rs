@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail};
+use base64::prelude::{BASE64_STANDARD, Engine};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde_json::Value;
@@ -15,6 +16,7 @@ use super::state::{Assignment, State};
 use super::template::FILES_VOLUME;
 use super::{Role, StatefulSet};
 use crate::containers::json::{entries, items, text};
+use crate::containers::variables::exported;
 use crate::containers::workload::FIND_KAFKA;
 use crate::containers::{Broker, Candidate};
 
@@ -102,12 +104,25 @@ impl StatefulSet {
                     name: name(&pod).to_owned(),
                     image: text(&named(&pod["spec"]["containers"], &container)["image"]).to_owned(),
                     exec: self.kubectl.exec(name(&pod), &container, &[]),
-                    variables: Assignment::of(&pod)?.map_or_else(|| variables.clone(), |own| own.variables),
+                    variables: match Assignment::of(&pod)? {
+                        Some(own) => self.assigned_variables(own)?,
+                        None => variables.clone(),
+                    },
                     volumes: volumes.clone(),
                 });
             }
         }
         Ok(candidates)
+    }
+
+    /// Returns the names of a managed pod's variables, including those that the operator has added to its Secret.
+    fn assigned_variables(&self, own: Assignment) -> anyhow::Result<Vec<String>> {
+        let secret = self
+            .kubectl
+            .get(&format!("secret/{}", own.secret))?
+            .unwrap_or_default();
+        let script = BASE64_STANDARD.decode(text(&secret["data"]["environment"]))?;
+        Ok([own.variables, exported(&String::from_utf8_lossy(&script))].concat())
     }
 
     /// Returns the names of the variables that the original template sets.
