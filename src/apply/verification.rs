@@ -49,7 +49,13 @@ pub(super) fn verify(
     let page = page.display();
     // The error below shows the problems.
     if let Some(check) = report.data.as_ref().filter(|check| check.problems.is_empty()) {
-        findings.add(None, data::findings(check, &[], &report.notices));
+        // An outdated comparison passes despite its gaps.
+        let gaps: &[_] = if is_outdated(plan, &report) {
+            &report.not_compared
+        } else {
+            &[]
+        };
+        findings.add(None, data::findings(check, gaps, &report.notices));
     }
     match report.verdict {
         Verdict::Equal => Ok(None),
