@@ -202,15 +202,22 @@ pub(super) fn refresh(plan: &Plan, images: &[ImageChoice]) -> anyhow::Result<boo
     if let Location::StatefulSet(set) = &mut deployment.location {
         set.refresh()?;
     }
+    // A file that no broker has is from --zookeeper-jaas.
+    let is_explicit = fs::read(plan.zookeeper_jaas()).is_ok_and(|own| {
+        let mut files = deployment.brokers.values().flat_map(|it| it.files.values());
+        !files.any(|file| file.content == own)
+    });
     let (directory, inspected) = (plan.containers(), add_brokers(&mut deployment)?);
     let has_changed = deployment.save(&directory, &inspected)?;
-    deployment.attach(&directory, plan.manifest.release)?;
-    if let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))
+    deployment.set_view(&directory);
+    if !is_explicit
+        && let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))
         && has_zookeeper_credentials(&file)?
     {
         let content = fs::read(&file).map_err(FileError::at(&file, "read"))?;
         replace_with_mode(&plan.zookeeper_jaas(), &content, FILE_MODE)?;
     }
+    deployment.attach(&directory, plan.manifest.release)?;
     Ok(has_changed)
 }
 
