@@ -129,12 +129,12 @@ pub(crate) fn refresh_plan(
     );
     // `revert` has its own checks.
     if position.revert.is_none() {
-        result.report = check_plan_with(&plan, request.from.as_ref().map(Source::new), &[])
+        result.report = check_plan_with(&plan, request.from.as_ref().map(Source::new), &changes.accepted)
             .context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")?;
         if position.goal == Goal::Migrate || position.next.is_none() {
             result
                 .report
-                .add_clients(clients.assess(&plan), &plan.manifest.accepted);
+                .add_clients(clients.assess(&plan), &changes.accepted);
         }
     }
     findings.extend([new.pending(&changes.running), new.findings, seen.findings].concat());
