@@ -25,7 +25,7 @@ use super::source::{CapturedCluster, Source, SourceLocation};
 use super::zookeeper_sessions;
 use crate::containers::Deployment;
 use crate::journal;
-use crate::observe::once::{QuorumState, has_exited, is_open};
+use crate::observe::once::{QuorumState, has_exited, is_open, require_reliable_probes};
 use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
 const METADATA: &str = "cluster metadata";
@@ -313,11 +313,13 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
         let error = client.connect(endpoint).err()?;
         let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
         // A broker that `apply` has just stopped stays registered until its session expires.
-        Some(if is_started && !is_open(endpoint) {
-            finding.with_severity(Severity::Warning)
-        } else {
-            finding
-        })
+        Some(
+            if is_started && !is_open(endpoint) && require_reliable_probes().is_ok() {
+                finding.with_severity(Severity::Warning)
+            } else {
+                finding
+            },
+        )
     });
     failures.collect()
 }
