@@ -230,10 +230,11 @@ fn options(
     options.upgrades_after_finalize |= quorum.phase == Phase::Finalized;
     options.has_dynamic_quorum |= quorum.is_dynamic;
     // For the controllers that are down. The others get the directory that they report.
-    let mut dedicated = running
+    let dedicated = running
         .iter()
         .filter(|(id, _)| !quorum.image.brokers.contains_key(id));
-    if let Some(pattern) = dedicated.find_map(|(id, config)| log_dir_pattern(*id, &config.properties())) {
+    let files = Vec::from_iter(dedicated.map(|(id, config)| (*id, config.properties())));
+    if let Some(pattern) = log_dir_pattern(&files) {
         options.controller_log_dir = pattern;
     }
     Ok(options)

@@ -18,10 +18,15 @@ use crate::generate::{BrokerFile, DEFAULT_CONTROLLER_LOG_DIR, GenerateError, inv
 use crate::running::is_opaque;
 use crate::{Node, Stage};
 
-/// Returns the `--controller-log-dir` that results in the directory of controller `id`.
-pub fn log_dir_pattern(id: NodeId, file: &Properties) -> Option<String> {
-    let directory = file.non_empty(LOG_DIRS)?;
-    let start = directory.strip_suffix(&id.to_string());
+/// Returns the `--controller-log-dir` that results in the first controller's directory.
+pub fn log_dir_pattern(files: &[(NodeId, Properties)]) -> Option<String> {
+    let mut directories = files
+        .iter()
+        .filter_map(|(id, file)| Some((id, file.non_empty(LOG_DIRS)?)));
+    let (id, directory) = directories.next()?;
+    // The number in a path that several controllers use is not an id.
+    let is_own = directories.all(|(_, other)| other != directory);
+    let start = directory.strip_suffix(&id.to_string()).filter(|_| is_own);
     Some(start.map_or_else(|| directory.to_owned(), |start| format!("{start}{{id}}")))
 }
 
@@ -169,8 +174,9 @@ impl Draft {
     /// Gives each new or moved controller a log directory and a metrics port that no other one on its host has.
     pub(super) fn place_controllers(&mut self, old: &Draft, pattern: Option<&str>) {
         let is_dedicated = |node: &&Node| node.broker.is_none();
-        let mut peers = old.manifest.nodes.iter().filter(is_dedicated);
-        let of_peer = peers.find_map(|node| log_dir_pattern(node.id, old.first_file(node.id)?));
+        let peers = old.manifest.nodes.iter().filter(is_dedicated);
+        let files = peers.filter_map(|node| Some((node.id, old.first_file(node.id)?.clone())));
+        let of_peer = log_dir_pattern(&files.collect_vec());
         let dedicated = self.manifest.nodes.iter().filter(is_dedicated).cloned();
         let (mut placed, moved): (Vec<Node>, Vec<_>) =
             dedicated.partition(|node| old.manifest.nodes.contains(node));
@@ -227,5 +233,19 @@ impl Draft {
             .get(KRAFT_BRIDGE_METRICS_ADDRESS)?
             .parse()
             .ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn number_in_a_common_directory_is_not_an_id() {
+        let file = |text: &str| Properties::decode("file".as_ref(), text.as_bytes()).unwrap();
+        for (second, expected) in [("log.dirs=/disk1", "/disk1"), ("log.dirs=/disk2", "/disk{id}")] {
+            let files = [(NodeId(1), file("log.dirs=/disk1")), (NodeId(2), file(second))];
+            assert_eq!(log_dir_pattern(&files).unwrap(), expected);
+        }
     }
 }
