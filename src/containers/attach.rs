@@ -12,7 +12,7 @@ use kraft_bridge_config::view;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::BrokerFile;
-use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 use kraft_bridge_tunnel::Target;
 
 use super::deployment::{VIEW, config_of};
@@ -115,10 +115,6 @@ fn needs_alias(advertised: &Endpoint, bound: &Endpoint, is_compose: bool) -> boo
 
 fn is_wildcard(host: &str) -> bool {
     host.is_empty() || host.parse().is_ok_and(|address: IpAddr| address.is_unspecified())
-}
-
-pub(super) fn is_loopback(host: &str) -> bool {
-    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
 #[cfg(test)]

@@ -10,9 +10,9 @@ use kraft_bridge_config::{ClientConfig, ClientTls, KafkaConfig, Properties, lega
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_plan::{Method, Node, Program, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::is_loopback;
 use kraft_bridge_protocol::text::short_list;
 
-use super::attach::is_loopback;
 use super::check::check_workload;
 use super::deployment::copy_of;
 use super::inspect::{Inspected, inspect};

@@ -1,6 +1,7 @@
 //! Network address of a broker or controller.
 
 use std::fmt;
+use std::net::IpAddr;
 use std::str::FromStr;
 
 /// The host and port of a listener, written as `host:port` or `[ipv6]:port`.
@@ -23,6 +24,11 @@ impl fmt::Display for Endpoint {
 }
 
 crate::serde_as_text!(Endpoint);
+
+/// Returns true if `host` is `localhost` or a loopback address.
+pub fn is_loopback(host: &str) -> bool {
+    host.eq_ignore_ascii_case("localhost") || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
+}
 
 /// Error for a string that is not an [`Endpoint`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

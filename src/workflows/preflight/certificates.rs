@@ -4,7 +4,6 @@
 //! present the certificate in their default key store if that listener requires one.
 
 use std::collections::BTreeMap;
-use std::thread;
 use std::time::Duration;
 
 use kraft_bridge_config::keystore::{
@@ -18,10 +17,10 @@ use kraft_bridge_migration::legacy::{Broker, Endpoint};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_tunnel::dial_blocking;
 
+use crate::containers::concurrently;
+
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// Number of listeners that are checked concurrently.
-const CONNECTIONS_MAX: usize = 32;
 
 /// A TLS listener of a live broker.
 struct Listener<'a> {
@@ -93,22 +92,13 @@ fn tls_listeners(brokers: &BTreeMap<NodeId, Broker>) -> Vec<Listener<'_>> {
 }
 
 fn check_listeners(listeners: &[Listener<'_>], trusted: &[Vec<u8>]) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for batch in listeners.chunks(CONNECTIONS_MAX) {
-        thread::scope(|scope| {
-            let checks = batch
-                .iter()
-                .map(|listener| scope.spawn(|| check_listener(listener, trusted)));
-            for check in checks.collect::<Vec<_>>() {
-                findings.extend(
-                    check
-                        .join()
-                        .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
-                );
-            }
-        });
-    }
-    findings
+    let results = concurrently(listeners, |listener| Ok(check_listener(listener, trusted)));
+    let not_checked =
+        |error: anyhow::Error| Some(Code::CertificateNotChecked.at("/brokers/ids", error.to_string()));
+    results
+        .into_iter()
+        .filter_map(|result| result.unwrap_or_else(not_checked))
+        .collect()
 }
 
 fn check_listener(listener: &Listener<'_>, trusted: &[Vec<u8>]) -> Option<Finding> {
@@ -174,6 +164,7 @@ mod tests {
     use std::net::TcpListener;
     use std::path::Path;
     use std::sync::Arc;
+    use std::thread;
 
     use kraft_bridge_protocol::BrokerEpoch;
     use tokio_rustls::rustls::crypto::aws_lc_rs;

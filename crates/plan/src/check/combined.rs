@@ -1,12 +1,12 @@
 //! Combined nodes whose controller address is not on the broker's host.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_protocol::endpoint::is_loopback;
 
 use super::addresses;
 use super::controllers::known_brokers;
@@ -61,8 +61,4 @@ pub(super) fn finding(manifest: &Manifest, file: &File<'_>, cluster: &LegacyClus
              {unused}@{endpoint}. Accept this blocker if the address belongs to the broker's host"
         ),
     ))
-}
-
-fn is_loopback(host: &str) -> bool {
-    host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
