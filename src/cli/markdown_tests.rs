@@ -99,7 +99,9 @@ fn check_all(
 
 /// Parses the arguments, and returns the error unless it is a request for help or the version.
 fn parse_error(arguments: &str) -> Option<clap::Error> {
-    let words = ["kraft-bridge"].into_iter().chain(arguments.split_whitespace());
+    let word = Regex::new(r#""[^"]*"|\S+"#).unwrap();
+    let words = word.find_iter(arguments).map(|found| found.as_str());
+    let words = ["kraft-bridge"].into_iter().chain(words);
     Cli::try_parse_from(words).err().filter(clap::Error::use_stderr)
 }
 
