@@ -22,6 +22,8 @@ pub(crate) struct Candidate {
     pub(crate) variables: Vec<String>,
     /// The mount points whose content outlives the container, and that the new container also gets.
     pub(crate) volumes: Vec<PathBuf>,
+    /// The values that the platform passes to it and that differ on another host, each after the name of its source.
+    pub(crate) placement: Vec<(&'static str, String)>,
 }
 
 /// A container that has the kraft-bridge bundle.
@@ -40,6 +42,8 @@ pub(crate) struct Deliverables {
     pub(crate) public: Vec<PathBuf>,
     /// The files and directories with secrets.
     pub(crate) secret: Vec<PathBuf>,
+    /// The directories from which Compose services read their settings.
+    pub(crate) settings: Vec<PathBuf>,
     /// The directory with the definitions from before the migration.
     pub(crate) originals: PathBuf,
     /// The remaining manual work, such as a service that still refers to ZooKeeper.

@@ -81,6 +81,7 @@ pub(super) fn candidates(project: &Project) -> anyhow::Result<Vec<Candidate>> {
             exec: engine.exec(&container.id, &[]),
             variables,
             volumes: mounts.into_iter().map(|mount| mount.destination).collect(),
+            placement: Vec::new(),
         });
     }
     Ok(candidates)

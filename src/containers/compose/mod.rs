@@ -254,9 +254,11 @@ impl Platform for Project {
         } else {
             zookeeper::remove(self, cluster)?
         };
+        let settings = definition::config_directories(&self.read()?.documents, &self.directory);
         Ok(Deliverables {
             public: self.files.clone(),
             secret: vec![self.directory.join(PRIVATE_DIRECTORY)],
+            settings,
             originals: self.originals.clone(),
             findings,
         })

@@ -97,6 +97,11 @@ fn read_broker(candidate: &Candidate, process: &KafkaProcess) -> anyhow::Result<
         id,
         findings: findings
             .chain(own_addresses(name, &resolved, &process.addresses))
+            .chain(placement_values(
+                candidate,
+                chain(&resolved, &environment),
+                &process.addresses,
+            ))
             .collect(),
         broker: Broker {
             name: name.clone(),
@@ -263,6 +268,28 @@ fn own_addresses(name: &str, settings: &Settings, addresses: &[String]) -> Vec<F
         ))
     };
     settings.iter().filter_map(finding).collect()
+}
+
+/// Returns a blocker for each setting or variable with a value of [`Candidate::placement`], other than `addresses`.
+fn placement_values<'a>(
+    candidate: &Candidate,
+    entries: impl Iterator<Item = (&'a String, &'a String)>,
+    addresses: &[String],
+) -> Vec<Finding> {
+    let finding = |(key, text): (&String, &String)| {
+        let mut values = candidate
+            .placement
+            .iter()
+            .filter(|(_, it)| !addresses.contains(it));
+        let (field, value) = values.find(|(_, value)| {
+            text.split(value.as_str()).tuple_windows().any(|(before, after)| {
+                !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+            })
+        })?;
+        let problem = format!("{value} is the pod's {field}");
+        Some(Code::PodPlacementInConfig.at_key(&candidate.name, key, problem))
+    };
+    entries.filter_map(finding).collect()
 }
 
 #[cfg(test)]

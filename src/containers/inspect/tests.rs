@@ -40,6 +40,7 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
         exec: Exec::new(["env"]),
         variables: Vec::new(),
         volumes: vec![root.join("data")],
+        placement: Vec::new(),
     };
 
     let Inspected {
@@ -88,4 +89,26 @@ fn refresh_takes_a_new_image_only_from_the_user() {
         broker.keep_origin(&earlier);
         assert_eq!(broker.image, expected);
     }
+}
+
+#[test]
+fn value_that_depends_on_the_pods_host_is_a_blocker() {
+    let candidate = Candidate {
+        name: "kafka-0".to_owned(),
+        image: "old".to_owned(),
+        exec: Exec::new(["env"]),
+        variables: Vec::new(),
+        volumes: Vec::new(),
+        placement: vec![
+            ("status.hostIP", "10.0.0.2".into()),
+            ("spec.nodeName", "worker-1".into()),
+        ],
+    };
+    let file =
+        b"a=A://10.0.0.2:31090\nb=worker-1\nc=-Dhost=worker-1.example\nd=110.0.0.2,10.0.0.21,worker-12";
+    let findings = placement_values(&candidate, properties::decode(file).unwrap().iter(), &[]);
+    assert_eq!(
+        findings.iter().map(|it| (it.code, it.key())).collect_vec(),
+        ["a", "b", "c"].map(|key| (Code::PodPlacementInConfig, Some(key)))
+    );
 }

@@ -10,7 +10,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use serde_json::Value;
 
 use super::kubectl::Kubectl;
-use super::object::{name, named, pod_spec, reference};
+use super::object::{is_placement_variable, name, named, placement, pod_spec, reference};
 use super::pods::is_running;
 use super::state::{Assignment, State};
 use super::template::FILES_VOLUME;
@@ -109,6 +109,7 @@ impl StatefulSet {
                         None => variables.clone(),
                     },
                     volumes: volumes.clone(),
+                    placement: placement(&pod),
                 });
             }
         }
@@ -125,10 +126,11 @@ impl StatefulSet {
         Ok([own.variables, exported(&String::from_utf8_lossy(&script))].concat())
     }
 
-    /// Returns the names of the variables that the original template sets.
-    fn variables(&self) -> anyhow::Result<Vec<String>> {
+    /// Returns the names of the variables that the original template sets, except those that stay in the template.
+    pub(super) fn variables(&self) -> anyhow::Result<Vec<String>> {
         let container = self.original_container();
         let mut names: Vec<String> = items(&container["env"])
+            .filter(|it| !is_placement_variable(it))
             .map(|it| text(&it["name"]).to_owned())
             .collect();
         for source in items(&container["envFrom"]) {

@@ -50,6 +50,7 @@ impl StatefulSet {
         Ok(Deliverables {
             public,
             secret,
+            settings: Vec::new(),
             originals,
             findings,
         })

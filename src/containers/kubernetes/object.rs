@@ -81,3 +81,30 @@ pub(super) fn mentions_zookeeper(value: &Value) -> bool {
         .iter()
         .any(|word| content.contains(word))
 }
+
+/// The downward API's fields that change when a pod moves, each with the JSON pointer to a value.
+#[rustfmt::skip]
+const PLACEMENT_FIELDS: [(&str, &str); 6] = [
+    ("spec.nodeName", "/spec/nodeName"),
+    ("status.hostIP", "/status/hostIP"),
+    ("status.hostIPs", "/status/hostIPs/1/ip"),
+    ("status.podIP", "/status/podIP"),
+    ("status.podIPs", "/status/podIPs/1/ip"),
+    ("metadata.labels['topology.kubernetes.io/zone']", "/metadata/labels/topology.kubernetes.io~1zone"),
+];
+
+/// Returns true if an entry of `env` gets another value when the pod moves.
+pub(super) fn is_placement_variable(variable: &Value) -> bool {
+    let path = &variable["valueFrom"]["fieldRef"]["fieldPath"];
+    PLACEMENT_FIELDS.iter().any(|(field, _)| path == field)
+}
+
+/// Returns those of [`PLACEMENT_FIELDS`] that a pod reads, with their values. An init container may pass them on.
+pub(super) fn placement(pod: &Value) -> Vec<(&'static str, String)> {
+    let spec = pod["spec"].to_string();
+    let used = PLACEMENT_FIELDS
+        .into_iter()
+        .filter(|(field, _)| spec.contains(field));
+    used.filter_map(|(field, pointer)| Some((field, pod.pointer(pointer)?.as_str()?.to_owned())))
+        .collect()
+}

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 
 use super::StatefulSet;
-use super::object::{mentions_zookeeper, named, pick, pod_spec, retain};
+use super::object::{is_placement_variable, mentions_zookeeper, named, pick, pod_spec, retain};
 use super::state::{Assignment, EMPTY_KEY, ENVIRONMENT, State};
 use crate::containers::json::{entries, items, push, remove, text};
 use crate::containers::workload::{CONFIG, HOLD, command_line};
@@ -62,7 +62,7 @@ impl StatefulSet {
         });
         let mounts = container["volumeMounts"].to_string();
         retain(&mut container["env"], |variable| {
-            mounts.contains(&format!("$({})", text(&variable["name"])))
+            is_placement_variable(variable) || mounts.contains(&format!("$({})", text(&variable["name"])))
         });
         Base { spec, container }
     }

@@ -264,3 +264,19 @@ fn clients_of_zookeeper_are_reported_but_not_its_servers() {
         .collect();
     assert_eq!(problems, ["container console refers to ZooKeeper in args"]);
 }
+
+#[test]
+fn variable_with_the_hosts_address_stays_in_the_template() {
+    let env = json!([{"name": "HOST_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}}]);
+    let mut set = platform();
+    set.original["spec"]["template"]["spec"]["containers"][1]["env"] = env.clone();
+    let mut pod = json!({"spec": pod_spec(&set.original), "status": {"hostIP": "10.0.0.2"}});
+    pod["spec"]["nodeName"] = "unused".into();
+
+    assert_eq!(set.broker_base().container["env"], env);
+    assert_eq!(set.variables().unwrap(), [""; 0]);
+    assert_eq!(
+        object::placement(&pod),
+        [("status.hostIP", "10.0.0.2".to_owned())]
+    );
+}

@@ -18,7 +18,7 @@ macro_rules! containers { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a setting contains the IP address of the broker's container",
         impact: "a new container gets another address, so the broker would not start or not be reachable",
         fix: "use the DNS name of the service or pod, or 0.0.0.0 in listeners, and restart the broker. Accept this \
-            blocker if the address is static or the host's";
+            blocker if the address is static, or that of a host which the container cannot leave";
     ComposeUnsupported = "compose-unsupported", Blocker(Never("the project must be changed first")),
         summary: "the Compose project uses a feature that kraft-bridge cannot preserve",
         impact: "a recreated container could lose its data, its address or its phase",

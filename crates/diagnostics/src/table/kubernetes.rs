@@ -45,6 +45,12 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "a pod has a container for each image during a run, so a stopped broker might get no new pod",
         fix: "make room for twice the brokers' limits, the controllers and one temporary pod per node, and accept \
             this blocker";
+    PodPlacementInConfig = "pod-placement-in-config", Blocker(ByCode),
+        summary: "a setting or variable contains the address, name or zone of the pod's Kubernetes node",
+        impact: "the plan stores the current value, so a pod that moves would still advertise or use its former node",
+        fix: "change the StatefulSet to a value that is valid on every node, such as the DNS name of a load balancer \
+            for the broker's port. After the rollout, run `kraft-bridge plan --refresh PLAN`. Accept this blocker \
+            if the value cannot change, as with local volumes";
     PodTemplateReduced = "pod-template-reduced", Warning,
         summary: "probes, hooks or init containers depend on the old image or on ZooKeeper",
         impact: "probes become TCP probes, and the other parts are removed",

@@ -6,6 +6,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::engine::Mount;
@@ -203,6 +204,19 @@ pub(super) fn detach(service: &mut Value, others: &[&str]) {
 
 pub(super) fn is_managed(service: &Value) -> bool {
     items(&service["volumes"]).any(|entry| target(entry) == CONFIG_MOUNT)
+}
+
+/// Returns the directories with the settings of the managed services, in the directory of the `project`.
+pub(super) fn config_directories(documents: &[Value], project: &Path) -> Vec<PathBuf> {
+    documents
+        .iter()
+        .flat_map(|document| entries(&document["services"]))
+        .flat_map(|(_, service)| items(&service["volumes"]))
+        .filter(|entry| target(entry) == CONFIG_MOUNT)
+        .filter_map(|entry| entry["source"].as_str())
+        .map(|source| project.join(source.trim_start_matches("./")))
+        .unique()
+        .collect()
 }
 
 /// Returns true if the source of a mount is in the private directory.

@@ -107,3 +107,11 @@ fn broker_depends_on_a_controller_until_that_is_removed() {
         assert_eq!(document, json!({"services": {"b": {"depends_on": own}}}));
     }
 }
+
+#[test]
+fn config_directory_is_listed_once_for_all_files() {
+    let mut managed = document();
+    manage_with(&mut managed, "kafka", false);
+    let directories = config_directories(&[document(), managed.clone(), managed], Path::new("/app"));
+    assert_eq!(directories, [Path::new("/app/.kraft-bridge/p/1")]);
+}
