@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use kraft_bridge_diagnostics::accept;
 use kraft_bridge_network::clock::{Clock, pause};
-use kraft_bridge_plan::sequencer::{Ending, Input, Progress, Scope};
+use kraft_bridge_plan::sequencer::{Ending, Input, Observation, Progress, Scope};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
@@ -175,6 +175,15 @@ impl Driver<'_> {
             name.is_some_and(|name| cluster.platform().held().is_ok_and(|held| held.contains(name)))
         };
         self.failures(&[id]).is_empty() && !self.cluster().is_some_and(is_held)
+    }
+
+    /// Returns an observation for the sequencer's gates.
+    pub(super) fn observe(&mut self, scope: Scope) -> Observation {
+        let mut seen = self.observer.observe(scope);
+        if let Some(cluster) = self.cluster() {
+            cluster.deployment.exclude_terminating(&mut seen);
+        }
+        seen
     }
 
     fn find_missing(&mut self) -> anyhow::Result<()> {

@@ -269,7 +269,7 @@ impl<'a> Driver<'a> {
                 match effect {
                     Effect::Record(entry) => self.journal.append(entry)?,
                     Effect::Report(progress) => self.report(progress)?,
-                    Effect::Observe(scope) => input = Some(Input::Observed(self.observer.observe(scope))),
+                    Effect::Observe(scope) => input = Some(Input::Observed(self.observe(scope))),
                     Effect::FindProcesses(nodes) => {
                         let found = self.find_processes(nodes);
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));

@@ -19,6 +19,7 @@ mod platform;
 mod preflight;
 mod references;
 pub(crate) mod rehearse;
+mod terminating;
 mod threads;
 mod transfer;
 mod variables;

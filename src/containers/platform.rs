@@ -102,6 +102,11 @@ pub(crate) trait Platform: Sync {
     /// Returns the services, or the brokers' pods, that [`Platform::stop`] has stopped and still holds.
     fn held(&self) -> anyhow::Result<Vec<String>>;
 
+    /// Returns the brokers' pods that are being deleted. Their programs may still run.
+    fn terminating(&self) -> anyhow::Result<Vec<String>> {
+        Ok(Vec::new())
+    }
+
     /// Starts nodes, without waiting until they are ready.
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()>;
 

@@ -41,7 +41,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use self::kubectl::Kubectl;
-use self::object::{name, named, pod_spec};
+use self::object::{is_terminating, name, named, pod_spec};
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup, bundle};
 use crate::containers::json::{items, text};
 
@@ -220,6 +220,14 @@ impl Platform for StatefulSet {
         let state = self.snapshot(Role::Broker)?.state()?.unwrap_or_default();
         let held = state.pods.into_iter().filter(|(_, pod)| pod.is_held);
         Ok(held.map(|(name, _)| name).collect())
+    }
+
+    fn terminating(&self) -> anyhow::Result<Vec<String>> {
+        let pods = self.snapshot(Role::Broker)?.pods.into_iter();
+        Ok(pods
+            .filter(is_terminating)
+            .map(|pod| name(&pod).to_owned())
+            .collect())
     }
 
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {

@@ -65,7 +65,10 @@ impl Subject {
         entries.extend(catch_up(&plan.manifest, &entries, &seen, Vec::new(), wall())?);
         let position = position(&plan.manifest, &entries)?;
         let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
-        let seen = reconcile(seen, &plan.manifest, is_in_kraft, condition);
+        let mut seen = reconcile(seen, &plan.manifest, is_in_kraft, condition);
+        if let Some(deployment) = Deployment::load(plan)? {
+            deployment.exclude_terminating(&mut seen);
+        }
         Ok((seen, Some(position)))
     }
 
