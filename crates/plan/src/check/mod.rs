@@ -105,7 +105,7 @@ pub fn plan(
         findings.extend(hazards::findings(plan, file, &context));
         findings.extend(combined::finding(manifest, file, cluster));
     }
-    findings.extend(settings::changed_defaults(&files, &context));
+    findings.extend(settings::changed_defaults(&files, None, &context));
     findings.extend(settings::disagreements(&originals, cluster));
     findings.extend(topology::differing_controllers(&files, &context));
     findings.extend(topology::findings(manifest, &files, local_hosts));

@@ -210,7 +210,7 @@ impl<'a> RunningNode<'a> {
         findings.extend(other_id(&file));
         // `preflight` reports the defaults of a newer release.
         if file.line < self.release {
-            let defaults = settings::changed_defaults(&[file], &context);
+            let defaults = settings::changed_defaults(&[file], Some(old), &context);
             findings.extend(defaults.map(|finding| {
                 finding.with_advice("the old defaults apply", "to keep a default, set it in this file")
             }));

@@ -254,3 +254,15 @@ fn metrics_address_is_never_compared() {
         assert_eq!(node(&config).ineffective_edits(&file(next)), []);
     }
 }
+
+#[test]
+fn revert_reports_no_default_that_the_node_overrides() {
+    let key = "log.message.timestamp.after.max.ms";
+    let is_reported = |running: &str| {
+        let config = described(&format!("{BROKER}{running}"));
+        let findings = node(&config).compare(&file(BROKER), (3, 9), None);
+        findings.iter().any(|found| found.problem.contains(key))
+    };
+    assert!(is_reported(""));
+    assert!(!is_reported(&format!("{key}={}", i64::MAX)));
+}

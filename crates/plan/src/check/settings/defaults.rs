@@ -14,7 +14,12 @@ use crate::check::file::File;
 use crate::controller_keys::CONTROLLERS_ONLY;
 
 /// Summarizes the settings that no file sets, and whose default differs between the source and the target release.
-pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'_>) -> Option<Finding> {
+/// A setting that the `running` node sets has no default to lose.
+pub(in crate::check) fn changed_defaults(
+    files: &[File<'_>],
+    running: Option<&Properties>,
+    context: &Context<'_>,
+) -> Option<Finding> {
     let file = files
         .iter()
         .find(|file| file.is_broker && (file.stage == Stage::Final || context.scope == Scope::Restart))?;
@@ -37,6 +42,7 @@ pub(in crate::check) fn changed_defaults(files: &[File<'_>], context: &Context<'
         let is_changed = was != now
             && setting.exists(source)
             && is_used
+            && !running.is_some_and(is_set)
             && !deciders.any(|other| is_set(&other.properties));
         is_changed.then(|| {
             let [was, now] = [&was, &now].map(|value| if value.is_empty() { "none" } else { value.as_str() });

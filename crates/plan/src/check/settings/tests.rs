@@ -124,7 +124,7 @@ fn changed_defaults_are_one_warning() {
         Release::V4_4,
     );
 
-    let finding = changed_defaults(&[file], &context).unwrap();
+    let finding = changed_defaults(&[file], None, &context).unwrap();
 
     assert_eq!(finding.code, Code::DefaultChanged);
     assert_eq!(
