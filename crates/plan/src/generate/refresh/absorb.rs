@@ -81,7 +81,7 @@ impl Draft {
             findings.extend(differences.into_iter().map(|finding| {
                 finding.with_advice(
                     "the node runs with an earlier value until its next restart",
-                    "to keep a broker's running value instead, pass its file as --broker-config",
+                    "none if the change is intended. To cancel it, pass a --broker-config that has the running value",
                 )
             }));
         }
