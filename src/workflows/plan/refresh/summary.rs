@@ -114,8 +114,10 @@ impl Refreshed {
     /// Returns the command that continues the journal's goal. It names the direction, because a rollback or a revert
     /// that has changed nothing does not count.
     fn command(&self, plan: &Plan) -> String {
+        let status = format!("`kraft-bridge status {}`", quoted(&plan.path));
         let (purpose, goal) = match (self.position.goal, &self.position.next) {
-            (Goal::Revert(_), None) => return format!("`kraft-bridge status {}`", quoted(&plan.path)),
+            (Goal::Revert(_), None) => return status,
+            (Goal::Migrate, None) if self.nodes.is_empty() => return status,
             (goal @ Goal::RollBack, Some(_)) => ("to continue the rollback", goal),
             (goal @ Goal::Revert(_), Some(_)) => ("to continue the revert", goal),
             (goal @ Goal::UndoRevert, Some(_)) => ("to continue the undo", goal),
