@@ -218,17 +218,22 @@ fn require_success(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
 /// Fails if Kafka does not run as root, but a controller's files would belong to root.
 fn check_owners(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
     let owned_by_root = |is_broker: bool| {
-        responses.iter().find(|(node, response)| {
-            node.broker.is_some() == is_broker && response.is_owned_by_root == Some(true)
-        })
+        responses
+            .iter()
+            .find(|(node, response)| node.broker.is_some() == is_broker && !response.owned_by_root.is_empty())
     };
     match (owned_by_root(true), owned_by_root(false)) {
-        (None, Some((node, _))) => bail!(
+        (None, Some((node, response))) => bail!(
             "the log directory of controller {} on {} would belong to root, unlike those of the brokers, so the \
-             controller could not open it; create the directory there, owned by Kafka's user, or run the tasks as \
+             controller could not open it; create {} there, owned by Kafka's user, or run the tasks as \
              that user",
             node.id,
-            node.host
+            node.host,
+            response
+                .owned_by_root
+                .iter()
+                .map(|path| path.display())
+                .join(" and ")
         ),
         _ => Ok(()),
     }
@@ -314,20 +319,16 @@ pub(super) mod tests {
     #[test]
     fn controller_directory_may_belong_to_root_only_if_a_broker_directory_does() {
         let (broker, controller) = (node(1, true), node(9, false));
-        let owner = |is_root| Response {
-            is_owned_by_root: Some(is_root),
+        let owner = |is_root: bool| Response {
+            owned_by_root: Vec::from_iter(is_root.then(|| "/data".into())),
             ..Response::default()
         };
         let check = |of_broker, of_controller| {
             check_owners(&[(&broker, owner(of_broker)), (&controller, owner(of_controller))])
         };
         assert!(check(false, false).is_ok() && check(true, true).is_ok() && check(true, false).is_ok());
-        assert!(
-            check(false, true)
-                .unwrap_err()
-                .to_string()
-                .contains("controller 9")
-        );
+        let problem = check(false, true).unwrap_err().to_string();
+        assert!(problem.contains("controller 9") && problem.contains("create /data there"));
     }
 
     #[test]

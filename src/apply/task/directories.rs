@@ -47,10 +47,10 @@ pub(super) fn is_formatted(config: &KafkaConfig, cluster_id: &str) -> anyhow::Re
     Ok(identities.any(|(path, identity)| path == config.metadata_log_dir && identity.version == 1))
 }
 
-/// Checks that this process can write or create the node's directories. Returns true if the files that `user`
-/// creates in one of them would belong to root.
-pub(super) fn check_access(config: &KafkaConfig, user: Uid) -> anyhow::Result<bool> {
-    let mut is_owned_by_root = false;
+/// Checks that this process can write or create the node's directories. Returns those in which the files that
+/// `user` creates would belong to root.
+pub(super) fn check_access(config: &KafkaConfig, user: Uid) -> anyhow::Result<Vec<PathBuf>> {
+    let mut owned_by_root = Vec::new();
     for path in log_dir_paths(config) {
         let path = std::path::absolute(path)?;
         let existing = path.ancestors().find(|path| path.exists()).unwrap_or(&path);
@@ -64,9 +64,11 @@ pub(super) fn check_access(config: &KafkaConfig, user: Uid) -> anyhow::Result<bo
         );
         // Only root gives its files to the directory's owner. Any other user keeps them, as on a volume that
         // belongs to root and is group-writable.
-        is_owned_by_root |= user.is_root() && metadata.uid() == 0;
+        if user.is_root() && metadata.uid() == 0 {
+            owned_by_root.push(path);
+        }
     }
-    Ok(is_owned_by_root)
+    Ok(owned_by_root)
 }
 
 /// Moves the files of a stopped controller into a new subdirectory of each log directory, and returns those.
@@ -229,8 +231,8 @@ mod tests {
     fn files_in_a_shared_directory_belong_to_root_only_if_root_writes_them() {
         // Like a volume with an `fsGroup`, /tmp belongs to root and is writable for other users.
         let config = controller(7, Path::new("/tmp/kraft-bridge-absent/metadata"));
-        assert!(!check_access(&config, Uid::from_raw(1001)).unwrap());
-        assert!(check_access(&config, Uid::ROOT).unwrap());
+        assert!(check_access(&config, Uid::from_raw(1001)).unwrap().is_empty());
+        assert_eq!(check_access(&config, Uid::ROOT).unwrap(), config.log_dirs);
     }
 
     #[test]

@@ -76,8 +76,9 @@ pub(crate) struct Response {
     pub(crate) problem: Option<String>,
     /// The output of the commands.
     pub(crate) log: String,
-    /// [`Task::Check`]: whether the node's log directory belongs to root, or will when it is created.
-    pub(crate) is_owned_by_root: Option<bool>,
+    /// [`Task::Check`]: the node's log directories that belong to root, or will when they are created.
+    #[serde(default)]
+    pub(crate) owned_by_root: Vec<PathBuf>,
     /// [`Task::Check`] on a broker, offline: the samples of its segments, which [`Task::Prepare`] receives.
     pub(crate) samples: Option<String>,
     /// [`Task::Check`] and [`Task::Join`]: true if a controller's directory is formatted for it.

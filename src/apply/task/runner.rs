@@ -79,8 +79,7 @@ impl Runner<'_> {
         } else {
             directories::require_unused(&config)?;
         }
-        self.response.is_owned_by_root =
-            Some(directories::check_access(&config, rustix::process::geteuid())?);
+        self.response.owned_by_root = directories::check_access(&config, rustix::process::geteuid())?;
         if self.node.controller.is_some() && self.plan.manifest.method == Method::Offline {
             let is_occupied =
                 |error: &anyhow::Error| matches!(error.downcast_ref(), Some(FormatError::Occupied { .. }));
