@@ -159,7 +159,9 @@ impl<'a> Summary<'a> {
             "Apache Kafka"
         };
         let zookeeper = match self.sessions {
-            Some(Code::ZookeeperSessionsChecked) => "ZooKeeper is no longer used",
+            Some(Code::ZookeeperSessionsChecked) => {
+                "ZooKeeper is no longer used: a new check after the last step found no other session"
+            }
             Some(Code::ZookeeperInUse) => "other applications still use ZooKeeper; see the warning above",
             _ => "Kafka no longer uses ZooKeeper; whether other applications do was not checked",
         };
@@ -188,6 +190,8 @@ impl<'a> Summary<'a> {
         let Some(files) = &self.deliverables else {
             return diagnostic;
         };
+        let edit = "to change a setting, edit server.properties or environment.sh there and restart the service; \
+                    these files replace its `environment` and `env_file`";
         diagnostic
             .lines("commit", files.public.iter().map(|path| quoted(path)))
             .lines(
@@ -197,6 +201,8 @@ impl<'a> Summary<'a> {
                     .iter()
                     .map(|path| format!("keep {}, but do not commit it", quoted(path))),
             )
+            .lines("settings", files.settings.iter().map(|path| quoted(path)))
+            .lines("note", (!files.settings.is_empty()).then_some(edit))
             .line("originals", quoted(&files.originals))
     }
 
