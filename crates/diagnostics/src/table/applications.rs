@@ -64,7 +64,7 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
             remain, so accept this finding once the time of the last request no longer advances",
         note: "a negative timeout counts too. This is only a warning if the plan keeps kraft-bridge controllers";
     ZeroTimeoutNotChecked = "zero-timeout-not-checked", Warning,
-        summary: "a controller did not report its topic requests with timeout 0",
+        summary: "a controller's counts of topic requests with timeout 0 are missing or incomplete",
         impact: "Apache Kafka controllers do not perform such requests, and the client can still report success",
         fix: "search that controller's log for \"Received a topic request with timeout 0\"",
         is_inconclusive: true;
