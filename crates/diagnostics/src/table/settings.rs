@@ -151,7 +151,7 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
     FallbackCannotStart = "fallback-cannot-start", Warning,
         summary: "a program that only a rollback, a revert or an undo needs cannot start",
         impact: "this run does not need the program, but cannot be reversed without it",
-        fix: "install or repair the program";
+        fix: "install or repair the program, unless the check failed because a host was unreachable";
     PlanForOtherCluster = "plan-for-other-cluster", Blocker(Never("the plan describes other brokers")),
         summary: "the cluster id differs from the plan's",
         impact: "the plan does not describe this cluster",
