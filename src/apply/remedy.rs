@@ -25,9 +25,10 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
         Remedy::RemoveBroker(id) => {
             format!("if broker {id} is permanently gone, `{refresh} --remove-broker {id}`")
         }
-        Remedy::MoveController(id) => {
-            format!("if controller {id} needs another host, `{refresh} --controller {id}@HOST:PORT`")
-        }
+        Remedy::MoveController(id) => format!(
+            "if the host of controller {id} is lost, make sure that its service cannot start again, and name another \
+             host, even for a rollback: `{refresh} --controller {id}@HOST:PORT`"
+        ),
         Remedy::StopLeader(id) => format!(
             "if the log of broker {id} says that its alter-partition-channel-manager has stopped, it cannot change its \
              ISRs; shut it down, and the next run starts it again"
