@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, EncodingKey, Header};
-use rcgen::{KeyPair, PKCS_RSA_SHA256};
+use rcgen::{KeyPair, PKCS_ECDSA_P256_SHA256, PKCS_RSA_SHA256};
 use serde_json::{Value, json};
 
 use crate::Properties;
@@ -156,7 +156,7 @@ impl IdentityProvider {
     ///
     /// Fails if the key cannot be generated.
     pub fn rotate_key(&self) -> anyhow::Result<()> {
-        let key = EncodingKey::from_ec_der(&KeyPair::generate()?.serialize_der());
+        let key = EncodingKey::from_ec_der(&KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?.serialize_der());
         let mut state = lock(&self.state);
         let header = header(Algorithm::ES256, state.keys.len());
         state.keys.push((header, key));
