@@ -49,6 +49,11 @@
       ansible.builtin.add_host:
         name: "{{ item }}"
         groups: kraft_bridge_selected
+        # Keepalives end the shared connection to a host that has lost power. ssh uses the first value of an option.
+        ansible_ssh_args: >-
+          {{ hostvars[item].ansible_ssh_args
+          | default(lookup('ansible.builtin.config', 'ssh_args', plugin_type='connection', plugin_name='ssh')) }}
+          -o ServerAliveInterval=15
         kraft_bridge_host_nodes: "{{ kraft_bridge_matches | selectattr('hosts', 'contains', item) | map(attribute='node') | list }}"
       changed_when: false
       loop: "{{ kraft_bridge_matches | map(attribute='hosts') | flatten | unique | list }}"
