@@ -27,7 +27,7 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
         }
         Remedy::MoveController(id) => format!(
             "if the host of controller {id} is lost, make sure that its service cannot start again, and name another \
-             host, even for a rollback: `{refresh} --controller {id}@HOST:PORT`"
+             host: `{refresh} --controller {id}@HOST:PORT`. A rollback needs one too, and can use a broker's host"
         ),
         Remedy::StopLeader(id) => format!(
             "if the log of broker {id} says that its alter-partition-channel-manager has stopped, it cannot change its \
