@@ -26,6 +26,20 @@
   loop: "{{ kraft_bridge_host_nodes }}"
   loop_control: *each_node
 
+# Configuration management may have enabled it again. On a controller's host, it can belong to another node.
+- name: Stop and disable the broker's old unit
+  ansible.builtin.systemd:
+    name: "{{ kraft_bridge_units['kafka-old'] }}"
+    state: stopped
+    enabled: false
+  register: kraft_bridge_old_unit
+  failed_when: kraft_bridge_old_unit is failed and 'Could not find' not in kraft_bridge_old_unit.msg
+  when:
+    - kraft_bridge_start_command is falsy and kraft_bridge_node.is_broker | default(false)
+    - kraft_bridge_units['kafka-old'] | default(kraft_bridge_unit) != kraft_bridge_unit
+  loop: "{{ kraft_bridge_host_nodes }}"
+  loop_control: *each_node
+
 - name: Enable and start the unit
   ansible.builtin.systemd:
     name: "{{ kraft_bridge_unit }}"

@@ -106,6 +106,24 @@ fn role_passes_ansible_lint() {
 
 #[test]
 #[ignore = "soak test"]
+fn start_of_a_broker_disables_its_old_unit_if_that_exists() {
+    let fixture = Fixture::new("ansible-old-unit");
+    fixture
+        .play("start", &[fixture.node(1, "a", "kafka-old")], "")
+        .unwrap();
+    for host in ["a", "b"] {
+        fixture
+            .hosts
+            .install_unit(host, "kafka-new", "tail -f /etc/kafka/kafka-new.properties");
+        let mut broker = fixture.node(1, host, "kafka-new");
+        broker["is_broker"] = true.into();
+        fixture.play("start", &[broker], "").unwrap();
+        fixture.hosts.assert_runs(host, Some("kafka-new"));
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
 fn role_switches_systemd_units() {
     let fixture = Fixture::new("ansible-units");
     fixture.assert_switches_units(|action, program| {
