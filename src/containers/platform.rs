@@ -24,6 +24,8 @@ pub(crate) struct Candidate {
     pub(crate) volumes: Vec<PathBuf>,
     /// The values that the platform passes to it and that differ on another host, each after the name of its source.
     pub(crate) placement: Vec<(&'static str, String)>,
+    /// True if a rollback started it with the image and the settings of the user's own definition.
+    pub(crate) is_rolled_back: bool,
 }
 
 /// A container that has the kraft-bridge bundle.

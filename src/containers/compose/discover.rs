@@ -82,6 +82,8 @@ pub(super) fn candidates(project: &Project) -> anyhow::Result<Vec<Candidate>> {
             variables,
             volumes: mounts.into_iter().map(|mount| mount.destination).collect(),
             placement: Vec::new(),
+            // A rollback starts such a service from that definition.
+            is_rolled_back: false,
         });
     }
     Ok(candidates)

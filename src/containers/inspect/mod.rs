@@ -113,7 +113,7 @@ fn read_broker(candidate: &Candidate, process: &KafkaProcess) -> anyhow::Result<
             unused_stores: stores
                 .filter(|path| path.is_absolute() && !files.contains_key(path))
                 .collect(),
-            origin: read_origin(exec, process, properties::decode(&config)?)?,
+            origin: read_origin(candidate, process, properties::decode(&config)?)?,
         },
         config,
     }))
@@ -236,8 +236,8 @@ fn generated_id(exec: &Exec, log_dirs: &[PathBuf]) -> anyhow::Result<NodeId> {
     )
 }
 
-fn read_origin(exec: &Exec, process: &KafkaProcess, settings: Settings) -> anyhow::Result<Origin> {
-    let installation = check::installation(exec, process.home().as_deref())?;
+fn read_origin(candidate: &Candidate, process: &KafkaProcess, settings: Settings) -> anyhow::Result<Origin> {
+    let installation = check::installation(&candidate.exec, process.home().as_deref())?;
     // Docker's default host name is the start of the container's id.
     let name = &process.host_name;
     let is_random = name.len() == 12 && name.chars().all(|it| it.is_ascii_hexdigit());
@@ -247,7 +247,7 @@ fn read_origin(exec: &Exec, process: &KafkaProcess, settings: Settings) -> anyho
         home: installation.home,
         version: installation.version,
         // kraft-bridge replaces the file of a definition that it wrote.
-        is_repeatable: is_repeatable && !is_generated,
+        is_repeatable: is_repeatable && (!is_generated || candidate.is_rolled_back),
         settings,
         is_generated,
     })

@@ -40,6 +40,7 @@ fn broker_with_a_generated_id_is_read_with_its_files() {
         exec: Exec::new(["env"]),
         variables: Vec::new(),
         volumes: vec![root.join("data")],
+        is_rolled_back: false,
         placement: Vec::new(),
     };
 
@@ -99,6 +100,7 @@ fn value_that_depends_on_the_pods_host_is_a_blocker() {
         exec: Exec::new(["env"]),
         variables: Vec::new(),
         volumes: Vec::new(),
+        is_rolled_back: false,
         placement: vec![
             ("status.hostIP", "10.0.0.2".into()),
             ("spec.nodeName", "worker-1".into()),

@@ -96,15 +96,19 @@ impl StatefulSet {
         let lasting =
             mounts.filter(|mount| mount["name"] != FILES_VOLUME && !self.is_ephemeral(text(&mount["name"])));
         let volumes: Vec<PathBuf> = lasting.map(|mount| text(&mount["mountPath"]).into()).collect();
+        let is_users_template = State::of(&self.original["spec"]["template"])?.is_none();
         let mut candidates = Vec::new();
         for pod in self.snapshot(Role::Broker)?.pods {
             let container = self.active_container(&pod)?;
             if is_running(&pod, &container) {
+                let assignment = Assignment::of(&pod)?;
                 candidates.push(Candidate {
                     name: name(&pod).to_owned(),
                     image: text(&named(&pod["spec"]["containers"], &container)["image"]).to_owned(),
                     exec: self.kubectl.exec(name(&pod), &container, &[]),
-                    variables: match Assignment::of(&pod)? {
+                    is_rolled_back: is_users_template
+                        && assignment.as_ref().is_some_and(|own| own.is_original),
+                    variables: match assignment {
                         Some(own) => self.assigned_variables(own)?,
                         None => variables.clone(),
                     },

@@ -44,7 +44,9 @@ impl StatefulSet {
         if !is_restored {
             findings.extend(super::check::helm_ownership(&sets[0]));
         }
-        if !uses_zookeeper {
+        if uses_zookeeper {
+            findings.extend(not_restored(&sets[0])?);
+        } else {
             findings.extend(zookeeper_references(&objects));
         }
         Ok(Deliverables {
@@ -179,6 +181,12 @@ impl StatefulSet {
             name(&self.original)
         )
     }
+}
+
+/// Reports a set in ZooKeeper mode that still has a generated template.
+pub(super) fn not_restored(set: &Value) -> anyhow::Result<Option<Finding>> {
+    let state = State::of(&set["spec"]["template"])?;
+    Ok(state.map(|_| Code::TemplateNotRestored.summary_at(reference(set))))
 }
 
 /// Reports the pods that were created from an earlier template.

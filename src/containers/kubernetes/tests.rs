@@ -115,6 +115,9 @@ fn claim_template_differs_from_the_original_until_the_set_is_restored() {
         set["spec"]["volumeClaimTemplates"] == platform.original["spec"]["volumeClaimTemplates"]
     };
     assert!(!is_original(&set) && is_original(&platform.restored(Some(&set))));
+    let code = |set: &Value| finish::not_restored(set).unwrap().map(|finding| finding.code);
+    assert_eq!(code(&set), Some(Code::TemplateNotRestored));
+    assert_eq!(code(&platform.restored(Some(&set))), None);
 }
 
 #[test]

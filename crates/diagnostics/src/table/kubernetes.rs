@@ -25,8 +25,8 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
     StatefulSetChanged = "statefulset-changed", Blocker(ByCode),
         summary: "the pod template was changed after the plan was created",
         impact: "the next stop or start would discard the change",
-        fix: "before the first restart, run `kraft-bridge plan --refresh`. Later, accept this blocker, and repeat \
-            the change after the run";
+        fix: "before the migration's first restart, run `kraft-bridge plan --refresh`. Later, and for a revert, \
+            accept this blocker, and repeat the change after the run";
     RolloutInProgress = "rollout-in-progress", Blocker(ByCode),
         summary: "some pods do not have the StatefulSet's current template",
         impact: "Kubernetes may restart them, and their volumes and settings may differ from the template's",
@@ -59,4 +59,8 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a pod runs its final program, and was labelled as up to date instead of being restarted",
         impact: "until its next restart, it has no liveness probe, and may have an idle container",
         fix: "optionally delete one pod at a time, each when no partition is under-replicated";
+    TemplateNotRestored = "template-not-restored", Warning,
+        summary: "the set keeps a generated template, because a broker's release or settings are not the original ones",
+        impact: "Kubernetes can reject the old chart or manifest, which would discard those changes",
+        fix: "use the plan's manifests";
 }}}

@@ -56,6 +56,19 @@ fn sasl_set_migrates_online_while_pods_are_deleted() {
 
 #[test]
 #[ignore = "soak test"]
+fn rollback_of_a_second_plan_restores_the_template() {
+    let host = Host::start("kubernetes-second-plan", "cp-chart");
+    for _ in 0..2 {
+        host.run("rm -rf plan");
+        host.kraft_bridge("plan --statefulset cp-kafka --method offline --output plan", 0);
+        assert_contains(&host.kraft_bridge(APPLY, 1), PAUSED);
+        host.kraft_bridge(ROLLBACK, 0);
+        host.run("kubectl diff -f kafka.yaml");
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
 fn ordered_set_migrates_offline_and_reverts() {
     let host = Host::start("kubernetes-offline", "cp-chart");
     let claims = host.run(CLAIMS);
