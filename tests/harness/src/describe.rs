@@ -82,7 +82,13 @@ fn common_queries(brokers: &Brokers) -> Vec<Query> {
     let mut queries = vec![
         query(brokers, Tool::Topics, "--describe", partitions),
         query(brokers, Tool::Acls, "--list", acls),
-        query(brokers, Tool::Groups, "--describe --all-groups", groups),
+        // The default timeout can expire on a busy machine.
+        query(
+            brokers,
+            Tool::Groups,
+            "--describe --all-groups --timeout 120000",
+            groups,
+        ),
     ];
     if brokers.at_least(1, 1) {
         let owner = "--describe --owner-principal User:admin";
