@@ -145,7 +145,10 @@ fn merge(reported: Vec<Reported>) -> Vec<Finding> {
     let locate = |(mut finding, ids): (Finding, BTreeSet<Option<NodeId>>)| {
         if finding.path.starts_with('/') && !ids.contains(&None) {
             let noun = if ids.len() == 1 { "node" } else { "nodes" };
-            finding.problem = format!("{noun} {}: {}", short_list(ids.iter().flatten()), finding.problem);
+            let prefix = format!("{noun} {}: ", short_list(ids.iter().flatten()));
+            if !finding.problem.starts_with(&prefix) {
+                finding.problem.insert_str(0, &prefix);
+            }
         }
         finding
     };
@@ -168,6 +171,12 @@ mod tests {
             .map(|finding| finding.problem)
             .sorted()
             .collect()
+    }
+
+    #[test]
+    fn node_is_named_once() {
+        let reported = (warning("/data/a-0", "node 1: v0"), Some(NodeId(1)));
+        assert_eq!(problems(merge(vec![reported])), ["node 1: v0"]);
     }
 
     #[test]
