@@ -60,7 +60,7 @@ macro_rules! kubernetes { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "until its next restart, it has no liveness probe, and may have an idle container",
         fix: "optionally delete one pod at a time, each when no partition is under-replicated";
     TemplateNotRestored = "template-not-restored", Warning,
-        summary: "the set keeps a generated template, because a broker's release or settings are not the original ones",
-        impact: "Kubernetes can reject the old chart or manifest, which would discard those changes",
+        summary: "the set keeps a generated pod template instead of its original one",
+        impact: "Kubernetes can reject the old chart or manifest, which would discard any newer release or settings",
         fix: "use the plan's manifests";
 }}}
