@@ -5,7 +5,8 @@
 #   kraft_bridge_local_binary    the kraft-bridge binary on the control host
 #   kraft_bridge_zookeeper_jaas  the plan's JAAS file, or null
 #   kraft_bridge_nodes           the nodes of the action. Each has `id` and `host`, and
-#                                  for check, stop and start: `program`, `is_broker`, and `config`, the file in the plan
+#                                  for check, stop and start: `program`, and `config`, the file in the plan
+#                                  for start: `replaced`, the programs whose units must be disabled
 #                                  for run: the files `request` and `response`
 #                                  for check: the file `response`, which the role writes if it has checked the program
 #                                  with the program kafka-revert: `release`

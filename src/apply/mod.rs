@@ -395,11 +395,16 @@ impl<'a> Driver<'a> {
     fn services(&self, launches: &[Launch]) -> anyhow::Result<Vec<Service<'a>>> {
         let service = |launch: &Launch| {
             let node = self.node(launch.node)?;
+            let launches = self.journal.entries().iter().flat_map(|entry| entry.launches());
             Ok(Service {
                 node,
                 program: launch.program,
                 stage: launch.stage,
                 config: self.plan.config(node, launch.stage),
+                replaced: match node.broker {
+                    Some(_) => launch.replaced_programs(launches),
+                    None => Vec::new(),
+                },
             })
         };
         launches.iter().map(service).collect()

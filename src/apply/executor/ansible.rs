@@ -77,7 +77,7 @@ fn variables(service: &Service<'_>) -> Value {
     let (node, program) = (service.node, service.program);
     json!({
         "id": node.id, "host": node.host, "program": program.to_string(), "release": program.release(),
-        "config": service.config, "is_broker": node.broker.is_some(),
+        "config": service.config, "replaced": service.replaced.iter().map(ToString::to_string).collect_vec(),
     })
 }
 

@@ -51,6 +51,8 @@ pub(super) struct Service<'a> {
     pub(super) program: Program,
     pub(super) stage: Stage,
     pub(super) config: PathBuf,
+    /// The other programs that a broker has run. Empty for a controller, which can have moved to a broker's host.
+    pub(super) replaced: Vec<Program>,
 }
 
 /// The files through which one node receives a task and returns its result.

@@ -22,6 +22,19 @@ pub struct Entry {
     pub(super) event: Event,
 }
 
+impl Entry {
+    /// Returns the launches that this entry starts, or has found running.
+    pub fn launches(&self) -> &[Launch] {
+        match &self.event {
+            Event::Executing {
+                action: Action::Start(launches),
+            } => launches,
+            Event::Observed { running, .. } | Event::Changed { running } => running,
+            _ => &[],
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub(super) enum Event {

@@ -26,19 +26,23 @@
   loop: "{{ kraft_bridge_host_nodes }}"
   loop_control: *each_node
 
-# Configuration management may have enabled it again. On a controller's host, it can belong to another node.
-- name: Stop and disable the broker's old unit
+# Configuration management may have enabled one again.
+- name: Stop and disable the units of the replaced programs
   ansible.builtin.systemd:
-    name: "{{ kraft_bridge_units['kafka-old'] }}"
+    name: "{{ kraft_bridge_units[kraft_bridge_replaced.1] }}"
     state: stopped
     enabled: false
-  register: kraft_bridge_old_unit
-  failed_when: kraft_bridge_old_unit is failed and 'Could not find' not in kraft_bridge_old_unit.msg
+  vars:
+    kraft_bridge_node: "{{ kraft_bridge_replaced.0 }}"
+  register: kraft_bridge_stop
+  failed_when: kraft_bridge_stop is failed and 'Could not find' not in kraft_bridge_stop.msg
   when:
-    - kraft_bridge_start_command is falsy and kraft_bridge_node.is_broker | default(false)
-    - kraft_bridge_units['kafka-old'] | default(kraft_bridge_unit) != kraft_bridge_unit
-  loop: "{{ kraft_bridge_host_nodes }}"
-  loop_control: *each_node
+    - kraft_bridge_start_command is falsy
+    - kraft_bridge_units[kraft_bridge_replaced.1] | default(kraft_bridge_unit) != kraft_bridge_unit
+  loop: "{{ kraft_bridge_host_nodes | subelements('replaced', skip_missing=true) }}"
+  loop_control:
+    loop_var: kraft_bridge_replaced
+    label: node {{ kraft_bridge_node.id }} {{ kraft_bridge_replaced.1 }}
 
 - name: Enable and start the unit
   ansible.builtin.systemd:

@@ -106,19 +106,17 @@ fn role_passes_ansible_lint() {
 
 #[test]
 #[ignore = "soak test"]
-fn start_of_a_broker_disables_its_old_unit_if_that_exists() {
-    let fixture = Fixture::new("ansible-old-unit");
+fn start_disables_the_replaced_units_that_exist() {
+    let fixture = Fixture::new("ansible-replaced-units");
     fixture
-        .play("start", &[fixture.node(1, "a", "kafka-old")], "")
-        .unwrap();
-    for host in ["a", "b"] {
-        fixture
-            .hosts
-            .install_unit(host, "kafka-new", "tail -f /etc/kafka/kafka-new.properties");
-        let mut broker = fixture.node(1, host, "kafka-new");
-        broker["is_broker"] = true.into();
+        .hosts
+        .install_unit("a", "kafka-new", "tail -f /etc/kafka/kafka-new.properties");
+    let old = ("kafka-old", "kafka", "kafka-new");
+    for (program, unit, replaced) in [old, ("kafka-new", "kafka-new", "kafka-old"), old] {
+        let mut broker = fixture.node(1, "a", program);
+        broker["replaced"] = json!([replaced, "kafka-revert"]);
         fixture.play("start", &[broker], "").unwrap();
-        fixture.hosts.assert_runs(host, Some("kafka-new"));
+        fixture.hosts.assert_runs("a", Some(unit));
     }
 }
 
