@@ -42,7 +42,8 @@ impl RevertPlan<'_> {
             self.change(state, pending, files)?;
         }
         for (state, _) in &remaining {
-            let identity = reverted_identity(self.revert, &state.kraft_identity().unwrap_or_default());
+            let original = state.kraft_identity().unwrap_or_default();
+            let identity = reverted_identity(self.revert, &state.scan.path, &original);
             files.replace(&[(state.identity_path(), identity)])?;
         }
         Ok(())

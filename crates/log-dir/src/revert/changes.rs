@@ -42,7 +42,7 @@ impl<'a> Changes<'a> {
         findings: &mut Vec<Finding>,
     ) -> Result<RevertJournal, BrokerDirError> {
         let original = directory.meta_properties.as_deref().unwrap_or_default();
-        let identity = reverted_identity(revert, original);
+        let identity = reverted_identity(revert, &directory.path, original);
         let mut changes = Changes {
             revert,
             directory,

@@ -2,7 +2,7 @@
 //!
 //! | in a log directory | change |
 //! |---|---|
-//! | `meta.properties` | version 0, with `broker.id` |
+//! | `meta.properties` | version 0, with `broker.id` and without `cluster.id` |
 //! | replicas that the metadata does not assign to the broker, `-stray` and `-future` directories | set aside |
 //! | `__cluster_metadata-0`, `bootstrap.checkpoint` and the journal of `prepare-broker` | set aside |
 //! | `remote-log-index-cache`, before 3.6 | set aside |
@@ -34,6 +34,8 @@ mod state;
 mod tests;
 mod undo;
 
+use std::path::PathBuf;
+
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -50,6 +52,8 @@ use super::coordinator::Conversion;
 pub struct BrokerRevert<'a> {
     /// The broker to revert.
     pub node: BrokerNode,
+    /// Its `log.dirs`.
+    pub log_dirs: &'a [PathBuf],
     /// Id of the cluster.
     pub cluster_id: &'a str,
     /// The exported metadata.

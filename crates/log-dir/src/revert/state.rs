@@ -216,11 +216,14 @@ pub(super) fn check_stopped(directories: &[LogDir]) -> Vec<Finding> {
 
 /// Returns the content of `meta.properties` in ZooKeeper mode. The comment makes it differ from the `original`,
 /// even if an earlier revert wrote that.
-pub(super) fn reverted_identity(revert: &BrokerRevert<'_>, original: &[u8]) -> Vec<u8> {
+pub(super) fn reverted_identity(revert: &BrokerRevert<'_>, directory: &Path, original: &[u8]) -> Vec<u8> {
+    // With an empty metadata log, a broker in KRaft mode can treat its replicas as strays. That mode rejects a
+    // directory without a cluster id. ZooKeeper mode adds the id, except in a separate metadata log directory.
+    let is_separate = !revert.log_dirs.iter().any(|path| path == directory);
     let identity = MetaProperties {
         version: 0,
         node_id: Some(revert.node.id),
-        cluster_id: Some(revert.cluster_id.to_owned()),
+        cluster_id: is_separate.then(|| revert.cluster_id.to_owned()),
         directory_id: None,
     };
     let digest = hex::encode(Sha256::digest(original));

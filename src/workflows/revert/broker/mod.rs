@@ -70,6 +70,7 @@ pub(crate) fn revert_broker(options: &RevertOptions) -> anyhow::Result<RevertOut
     let metadata = CommittedMetadata::load(&options.from)?;
     let revert = BrokerRevert {
         node: broker_node(&config),
+        log_dirs: &config.log_dirs,
         cluster_id: &metadata.cluster_id,
         image: metadata.image(),
         end: metadata.end,

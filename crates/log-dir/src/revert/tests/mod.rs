@@ -181,6 +181,7 @@ impl Broker {
         let release = self.release.parse().unwrap();
         let revert = BrokerRevert {
             node: BROKER,
+            log_dirs: &[self.path("a"), self.path("b")],
             cluster_id: "cluster",
             image: &self.image,
             end: self.end,
@@ -275,9 +276,9 @@ fn only_assigned_and_deleted_replicas_remain() {
         broker.read(&format!("a/.kraft-bridge-aside.revert.deleted-0.{FIRST}.log")),
         batch(2, 0)
     );
-    for name in ["a", "b", "meta"] {
+    for (name, cluster_id) in [("a", ""), ("b", ""), ("meta", "cluster.id=cluster\n")] {
         let identity = broker.read(&format!("{name}/meta.properties"));
-        assert!(identity.ends_with(b"\nversion=0\ncluster.id=cluster\nbroker.id=1\n"));
+        assert!(identity.ends_with(format!("\nversion=0\n{cluster_id}broker.id=1\n").as_bytes()));
     }
 }
 
