@@ -96,6 +96,10 @@ impl Runner<'_> {
             mode,
             formats,
         )?;
+        if mode == PrepareMode::Preview {
+            // The brokers run at this step, even if a left-over metadata log resembles an online migration.
+            output.plan.findings.retain(|it| it.code != Code::BrokersRunning);
+        }
         if matches!(mode, PrepareMode::Preview | PrepareMode::Online) {
             let may_be_outdated = |it: &mut Finding| match it.severity {
                 Severity::Blocker => CHANGED_REPLICAS.contains(&it.code),

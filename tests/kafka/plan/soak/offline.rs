@@ -69,6 +69,8 @@ fn paused_migration_rolls_back_and_an_operator_repeats_it() {
     let tools = Tools::new(WITNESS).unwrap();
     let witness = |command| tools.run(&[cluster.clients.witness("admin", command)]).unwrap();
     witness("create late 1 2");
+    // An accidental start in KRaft mode leaves this behind.
+    std::fs::create_dir(cluster.brokers[0].log_dir.join("__cluster_metadata-0")).unwrap();
     apply_as_operator(cluster);
     assert!(witness("partitions").concat().contains("\nlate\t0\t"));
     migration.assert_complete();
