@@ -10,6 +10,7 @@ use std::path::Path;
 
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_config::Properties;
+use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_plan::sequencer::{Launch, Restart};
 use kraft_bridge_plan::{Node, RunningConfig};
@@ -66,6 +67,29 @@ impl Reading {
             doubt,
             is_assumed,
         }
+    }
+
+    /// Adds the changes that the host of a stopped node shows.
+    fn add_edits(&mut self, current: Result<ProcessConfig, String>) {
+        let Some(before) = &mut self.process else {
+            return;
+        };
+        let is_kraft =
+            |process: &ProcessConfig| process.settings.properties().non_empty(PROCESS_ROLES).is_some();
+        let reason = match current {
+            Ok(after) if is_kraft(&after) == is_kraft(before) => {
+                self.config.apply_edits(&before.settings, &after.settings);
+                *before = after;
+                return;
+            }
+            Ok(after) => format!(
+                "{} is for the other mode; stop any process that uses it",
+                after.command_line.path.display()
+            ),
+            Err(reason) => reason,
+        };
+        let impact = "changes since the plan stopped the node are not compared";
+        self.doubt = Some(not_checked(format!("node {}", self.launch.node), reason, impact));
     }
 }
 
@@ -182,17 +206,8 @@ impl Driver<'_> {
         let nodes = self.nodes(last.keys().copied())?;
         let mut current = self.read_processes(&nodes, &last)?;
         for reading in readings {
-            let id = reading.launch.node;
-            match (current.remove(&id), &mut reading.process) {
-                (Some(Ok(after)), Some(before)) => {
-                    reading.config.apply_edits(&before.settings, &after.settings);
-                    *before = after;
-                }
-                (Some(Err(reason)), _) => {
-                    let impact = "changes since the plan stopped the node are not compared";
-                    reading.doubt = Some(not_checked(format!("node {id}"), reason, impact));
-                }
-                _ => {}
+            if let Some(process) = current.remove(&reading.launch.node) {
+                reading.add_edits(process);
             }
         }
         Ok(())
@@ -240,5 +255,39 @@ impl Driver<'_> {
                 is_assumed: false,
             }),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_plan::{Program, Stage};
+
+    use super::*;
+
+    fn process(entries: &[(&str, &str)]) -> Result<ProcessConfig, String> {
+        Ok(ProcessConfig {
+            command_line: serde_json::from_str(r#"{"path": "/file", "overrides": []}"#).unwrap(),
+            settings: RunningConfig::from_file(
+                &Properties::default().with_overrides(entries.iter().copied()),
+            ),
+            is_modified: false,
+        })
+    }
+
+    #[test]
+    fn file_of_the_other_mode_is_not_an_edit() {
+        let launch = Launch {
+            node: NodeId(1),
+            program: Program::KafkaOld,
+            stage: Stage::Original,
+        };
+        let mut reading = Reading::new(launch, &Properties::default(), Err(String::new()), process(&[]));
+
+        reading.add_edits(process(&[("super.users", "User:a")]));
+        assert!(reading.doubt.is_none());
+        reading.add_edits(process(&[("super.users", "User:b"), (PROCESS_ROLES, "broker")]));
+
+        assert_eq!(reading.config.properties().get("super.users"), Some("User:a"));
+        assert!(reading.doubt.is_some());
     }
 }
