@@ -324,7 +324,7 @@ impl<'a> Driver<'a> {
             Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),
             Check::Unstarted => {
                 let task = match goal {
-                    Goal::UndoRevert => Task::Revert(RevertTask::CheckStopped),
+                    Goal::UndoRevert => Task::Revert(RevertTask::CheckUndo),
                     _ => Task::CheckUnstarted,
                 };
                 self.run_task(task, self.broker_ids())

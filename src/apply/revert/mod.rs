@@ -184,6 +184,7 @@ impl<'a> Revert<'a> {
                 data::store_stopped(&files::revert_data(plan), &responses)?;
             }
             RevertTask::CheckStopped => stamps::compare(&directory, &responses)?,
+            RevertTask::CheckUndo => stamps::compare_reverted(&directory, &responses)?,
             RevertTask::Apply => stamps::store_reverted(&directory, &responses)?,
             RevertTask::Check => {
                 let changes = responses.into_iter().map(|(_, response)| response.directories);

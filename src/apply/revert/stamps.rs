@@ -8,7 +8,7 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_plan::Node;
 
 use crate::apply::task::Response;
-use crate::apply::task::revert::Stamp;
+use crate::apply::task::revert::{HAS_RUN_IN_ZOOKEEPER_MODE, Stamp};
 
 const EXPORTED: &str = "exported";
 const REVERTED: &str = "reverted";
@@ -31,6 +31,8 @@ pub(super) fn store_reverted(directory: &Path, responses: &[(&Node, Response)]) 
 
 /// Fails if a node has run since its stamps were stored.
 pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    // This comes first, because the other error recommends an undo.
+    compare_reverted(directory, responses)?;
     for (node, response) in responses {
         let exported = load(&file(directory, node, EXPORTED))?.unwrap_or_default();
         // `revert-broker` sets the files of a broker's metadata log aside, and may have been interrupted.
@@ -42,12 +44,17 @@ pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyh
             node.id,
             node.host
         );
+    }
+    Ok(())
+}
+
+/// Fails if a broker has run since its directories were reverted.
+pub(super) fn compare_reverted(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+    for (node, response) in responses {
         let reverted = load(&file(directory, node, REVERTED))?;
         ensure!(
             reverted.is_none_or(|stamp| stamp == response.broker_stamp),
-            "broker {} on {} has run in ZooKeeper mode, so neither an undo nor writing the metadata again is safe; \
-             keep the controllers stopped, and continue with `kraft-bridge revert PLAN --apply`. If the broker was \
-             started without this plan, start the others in ZooKeeper mode by hand instead",
+            "broker {} on {} {HAS_RUN_IN_ZOOKEEPER_MODE}",
             node.id,
             node.host
         );

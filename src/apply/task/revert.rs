@@ -10,7 +10,8 @@ use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
-use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
+use kraft_bridge_log_dir::revert::RevertUndo;
+use kraft_bridge_log_dir::{BrokerOffsets, LogDir, log_dir_paths, log_dirs};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
@@ -31,6 +32,11 @@ const REWRITTEN_FILES: [&str; 2] = [".kafka_cleanshutdown", "replication-offset-
 
 /// The findings of `revert-broker` about its two files. A plan compares the running broker instead.
 const FILE_DIFFERENCES: [Code; 2] = [Code::RestartChangesSetting, Code::SettingsNotChecked];
+
+/// The problem and the fix for a broker that has used its reverted directories.
+pub(crate) const HAS_RUN_IN_ZOOKEEPER_MODE: &str = "has run in ZooKeeper mode, so neither an undo nor writing the \
+    metadata again is safe; keep the controllers stopped, and continue with `kraft-bridge revert PLAN --apply`. If \
+    the broker was started without this plan, start all brokers in ZooKeeper mode by hand instead";
 
 /// The parameters of a [`RevertTask`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -82,6 +88,7 @@ impl Runner<'_> {
                 self.log(&output);
                 self.stamp(&config, Duration::ZERO)?;
             }
+            RevertTask::CheckUndo => self.check_undo(&config)?,
             RevertTask::Undo => {
                 let output = undo_revert(&self.config(input.stage))?;
                 ensure!(output.findings.is_empty(), "blockers were found:\n{output}");
@@ -119,6 +126,16 @@ impl Runner<'_> {
         self.response.directories = changes.collect();
         let stage = self.plan.manifest.revert_stage(input.release);
         self.require_no_blockers(stores_on_host(self.plan, self.node, stage))
+    }
+
+    fn check_undo(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
+        self.stamp(config, Duration::ZERO)?;
+        let mut directories = log_dirs(config)?;
+        directories.iter_mut().try_for_each(LogDir::scan)?;
+        let blockers = RevertUndo::new(&directories)?.blockers;
+        let has_run = blockers.iter().any(|it| it.code == Code::RevertNotInKraftMode);
+        ensure!(!has_run, "the broker {HAS_RUN_IN_ZOOKEEPER_MODE}");
+        self.require_no_blockers(blockers)
     }
 
     fn revert_broker(&self, task: RevertTask, input: RevertInput) -> anyhow::Result<RevertOutput> {

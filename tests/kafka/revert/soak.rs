@@ -19,6 +19,60 @@ if grep -qx version=0 "$(dirname "$0")/data/broker-1/a/meta.properties"; then
 fi
 "#;
 
+fn interrupt_revert(scenario: &Scenario) {
+    let migration = &scenario.migration;
+    migration.write_script(
+        "failing-node-hook",
+        &FAILING_NODE_HOOK.replace("@PROGRAM@", PROGRAM),
+    );
+    scenario.run("--apply --yes --node-hook ./failing-node-hook", 1);
+    fs::remove_file(migration.cluster.dir.join("failing-node-hook.failed")).unwrap();
+    migration.assert_running(&[1, 2, 3000], None);
+}
+
+/// Starts a node without the plan, as configuration management would.
+fn start(migration: &Migration, id: i32, program: &str, file: &str) {
+    let config = migration
+        .cluster
+        .dir
+        .join(format!("plan/nodes/{id}/{file}.properties"));
+    migration.cluster.hook.start(id, program, &config).unwrap();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn undo_is_possible_until_a_broker_has_run_in_zookeeper_mode() {
+    let scenario = Scenario::start("revert-restarted", options(KAFKA_3_9, 2), "offline", &[3000]);
+    let (migration, cluster) = (&scenario.migration, &scenario.migration.cluster);
+    let before = checks::describe(cluster, KAFKA_NEWEST);
+
+    interrupt_revert(&scenario);
+    start(migration, 3000, "kafka-new", "server");
+    start(migration, 1, "kafka-new", "server");
+    cluster.hook.wait_until_started(1).unwrap_err();
+    assert!(cluster.hook.output(1).unwrap().contains("cluster ID not found"));
+    cluster.hook.wait_until_started(3000).unwrap();
+    assert!(scenario.run("--apply --yes", 1).contains("undo the revert"));
+    scenario.run("--undo --yes", 0);
+    scenario.assert_unchanged(&before, KAFKA_NEWEST);
+
+    interrupt_revert(&scenario);
+    let other = || fs::read(cluster.brokers[1].log_dir.join("a/meta.properties")).unwrap();
+    let reverted = other();
+    start(migration, 1, "kafka-old", "original");
+    cluster.hook.wait_until_started(1).unwrap();
+    cluster.hook.stop(&[1]).unwrap();
+    assert!(scenario.run("--undo --yes", 1).contains("by hand"));
+    assert_eq!(other(), reverted);
+    start(migration, 1, "kafka-old", "original");
+    start(migration, 2, "kafka-old", "original");
+    for id in [1, 2] {
+        cluster.hook.wait_until_started(id).unwrap();
+    }
+    scenario.assert_unchanged(&before, KAFKA_3_9);
+    assert!(String::from_utf8(other()).unwrap().contains("cluster.id"));
+}
+
 #[test]
 #[ignore = "soak test"]
 fn combined_nodes_are_reverted_to_3_9_and_an_emptied_chroot() {
@@ -38,13 +92,7 @@ fn interrupted_revert_to_1_1_is_undone_and_repeated() {
     let before = checks::describe(&scenario.migration.cluster, KAFKA_NEWEST);
 
     let migration = &scenario.migration;
-    migration.write_script(
-        "failing-node-hook",
-        &FAILING_NODE_HOOK.replace("@PROGRAM@", PROGRAM),
-    );
-    scenario.run("--apply --yes --node-hook ./failing-node-hook", 1);
-    assert!(migration.cluster.dir.join("failing-node-hook.failed").exists());
-    migration.assert_running(&[1, 2, 3000], None);
+    interrupt_revert(&scenario);
 
     scenario.run("--undo --yes", 0);
     migration.assert_running(&[1, 2, 3000], Some("kafka-new"));

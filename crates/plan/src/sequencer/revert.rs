@@ -160,6 +160,11 @@ impl History {
         self.revert.take_if(|revert| is_undone || !revert.has_acted);
     }
 
+    /// Returns true if a broker can have started in ZooKeeper mode, also without the plan, and no undo has begun.
+    pub(super) fn has_reverted_brokers(&self) -> bool {
+        self.goal() != Goal::UndoRevert && self.revert.as_ref().is_some_and(|it| it.has_written_brokers)
+    }
+
     /// Returns why the migration can be neither continued nor rolled back; `None` if there is no revert.
     pub(super) fn revert_rejection(&self) -> Option<Rejection> {
         let release = self.revert.as_ref()?.state.release;

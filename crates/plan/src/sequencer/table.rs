@@ -100,6 +100,8 @@ steps! {
     CheckStopped = "check-stopped" => check("Check that no node has run since the export"),
     /// A stopped broker: `revert-broker --apply`.
     Apply = "apply" => change("Prepare the brokers' directories for ZooKeeper mode"),
+    /// A broker: fail if it runs, or if `Undo` would be blocked.
+    CheckUndo = "check-undo" => check("Check that no broker has run in ZooKeeper mode"),
     /// A stopped broker: `revert-broker --undo`.
     Undo = "undo" => change("Restore the brokers' directories"),
     /// A stopped controller that is not a broker: set its files aside.

@@ -64,7 +64,7 @@ pub struct Sequencer {
     is_complete: bool,
     /// True if the last action of an earlier run did not report success.
     was_interrupted: bool,
-    /// True for a rollback or an undo after an attempt to start the brokers, until none is known to have run.
+    /// True for a rollback or an undo after the brokers may have started, until a check shows that none has run.
     reverses_start: bool,
     reconciled: Reconciled,
     remedies: Vec<Remedy>,
@@ -106,7 +106,11 @@ impl Sequencer {
         check_goal(manifest, &history, goal)?;
         let is_complete = history.goal() == goal && history.step().is_none();
         let was_interrupted = history.in_doubt.is_some();
-        let reverses_start = matches!(goal, Goal::RollBack | Goal::UndoRevert) && history.is_start_in_doubt();
+        let reverses_start = match goal {
+            Goal::RollBack => history.is_start_in_doubt(),
+            Goal::UndoRevert => history.has_reverted_brokers(),
+            Goal::Migrate | Goal::Revert(_) => false,
+        };
         if !is_complete {
             history.begin(manifest, goal, None);
         }

@@ -82,7 +82,7 @@ impl Cluster {
     pub(super) fn run_revert(&mut self, task: RevertTask, nodes: &[NodeId]) -> Result<(), String> {
         let is_stopped = nodes.iter().all(|node| !self.processes.contains_key(node));
         match task {
-            RevertTask::Export | RevertTask::Check => {}
+            RevertTask::Export | RevertTask::Check | RevertTask::CheckUndo => {}
             RevertTask::ExportFinal => {
                 self.check(is_stopped, Violation::RunningProcess);
                 self.check(

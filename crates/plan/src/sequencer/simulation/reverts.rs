@@ -281,12 +281,23 @@ fn broker_in_zookeeper_mode_blocks_the_undo() {
     let mut driver = killed(offline(), is_broker_write);
     driver.cluster.boot(Setup::ORIGINAL.launch(NodeId(2)));
     driver.advance(60_000);
-    assert!(
-        driver
-            .fail(Goal::UndoRevert)
-            .0
-            .contains("has not started (broker 2)")
-    );
+    assert_eq!(driver.fail(Goal::UndoRevert).0, "a broker has run");
+    assert!(driver.fail(REVERT).0.contains("has not started (broker 2)"));
+}
+
+#[test]
+fn undo_does_not_begin_after_a_broker_ran_without_the_plan() {
+    let mut driver = killed(offline(), is_broker_write);
+    driver
+        .cluster
+        .run_revert(RevertTask::Apply, &[1, 2, 3].map(NodeId))
+        .unwrap();
+    driver.cluster.boot(Setup::ORIGINAL.launch(NodeId(2)));
+    driver.cluster.kill(NodeId(2));
+    driver.advance(60_000);
+
+    assert_eq!(driver.fail(Goal::UndoRevert).0, "a broker has run");
+    assert_eq!(driver.position().goal, REVERT);
 }
 
 #[test]
