@@ -354,7 +354,13 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
     if !classes.exists() {
         let staging = tempfile::tempdir_in(cache)?;
         let status = Command::new("javac")
-            .args(["-cp", &format!("{}/*", libs.display()), "-d"])
+            .args([
+                "-encoding",
+                "UTF-8",
+                "-cp",
+                &format!("{}/*", libs.display()),
+                "-d",
+            ])
             .arg(staging.path())
             .args(&sources)
             .status()
