@@ -10,6 +10,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::Arc;
+use std::time::Duration;
 
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Process, Product, QuorumConfig, free_port, kafka, libs};
@@ -63,7 +64,13 @@ impl Node {
 
     /// Runs Kafka on the directory until it is ready, ends it with `stop`, and checks its output for errors.
     fn run_jvm<T>(&self, stop: fn(Process) -> anyhow::Result<T>) {
-        let kafka = kafka::start(self.version, &self.config, &[]).unwrap();
+        let mut kafka = kafka::start(self.version, &self.config, &[]).unwrap();
+        // Kafka can report its start before it has written the bootstrap records.
+        let has_feature = |_: &str| {
+            let segment = fs::read(&self.files("log")[0])?;
+            Ok(segment.windows(FEATURE.len()).any(|bytes| bytes == FEATURE))
+        };
+        kafka.wait_until(Duration::from_secs(60), has_feature).unwrap();
         let output = kafka.output().unwrap();
         stop(kafka).unwrap();
         // Log4j 2 prints this for a Log4j 1 configuration, but continues.
