@@ -8,7 +8,7 @@ use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
 use kraft_bridge_files::{DirLock, private};
-use kraft_bridge_log_dir::{LogDir, ReplicaKind, ReplicaName, aside_name, log_dir_paths};
+use kraft_bridge_log_dir::{LogDir, ReplicaKind, ReplicaName, aside_name, log_dir_paths, log_dirs};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{
     ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
@@ -16,6 +16,13 @@ use kraft_bridge_raft::storage::file_names::{
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use rustix::fs::Access;
 use rustix::process::Uid;
+
+/// Returns the scanned log directories.
+pub(super) fn scan(config: &KafkaConfig) -> anyhow::Result<Vec<LogDir>> {
+    let mut directories = log_dirs(config)?;
+    directories.iter_mut().try_for_each(LogDir::scan)?;
+    Ok(directories)
+}
 
 /// Returns a log directory that is not empty, with the name of one of its entries.
 pub(super) fn first_entry(config: &KafkaConfig) -> Result<Option<(PathBuf, String)>, FileError> {

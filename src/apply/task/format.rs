@@ -4,7 +4,6 @@ use anyhow::Context;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_log_dir::revert::is_reverted;
-use kraft_bridge_log_dir::{LogDir, log_dirs};
 use kraft_bridge_plan::{Method, Stage};
 
 use super::directories;
@@ -56,9 +55,7 @@ impl Runner<'_> {
             }
         }
         if is_formatted && self.node.broker.is_some() {
-            let mut directories = log_dirs(&config)?;
-            directories.iter_mut().try_for_each(LogDir::scan)?;
-            self.response.is_reverted = is_reverted(&directories)?;
+            self.response.is_reverted = is_reverted(&directories::scan(&config)?)?;
         }
         self.response.is_formatted = is_formatted || may_format;
         Ok(())

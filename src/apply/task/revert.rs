@@ -11,7 +11,7 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::revert::RevertUndo;
-use kraft_bridge_log_dir::{BrokerOffsets, LogDir, log_dir_paths, log_dirs};
+use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
@@ -130,9 +130,7 @@ impl Runner<'_> {
 
     fn check_undo(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
         self.stamp(config, Duration::ZERO)?;
-        let mut directories = log_dirs(config)?;
-        directories.iter_mut().try_for_each(LogDir::scan)?;
-        let blockers = RevertUndo::new(&directories)?.blockers;
+        let blockers = RevertUndo::new(&directories::scan(config)?)?.blockers;
         let has_run = blockers.iter().any(|it| it.code == Code::RevertNotInKraftMode);
         ensure!(!has_run, "the broker {HAS_RUN_IN_ZOOKEEPER_MODE}");
         self.require_no_blockers(blockers)

@@ -6,7 +6,7 @@ use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_log_dir::revert::is_unfinished;
-use kraft_bridge_log_dir::{LogDir, log_dir_paths, log_dirs, ran_in_kraft_mode};
+use kraft_bridge_log_dir::{LogDir, log_dir_paths, ran_in_kraft_mode};
 use kraft_bridge_plan::Stage;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
@@ -61,8 +61,7 @@ impl Runner<'_> {
 ///
 /// Fails if a directory cannot be read, or if a revert has converted it.
 pub(super) fn has_run_in_kraft_mode(config: &KafkaConfig) -> anyhow::Result<bool> {
-    let (node, mut directories) = (broker_node(config), log_dirs(config)?);
-    directories.iter_mut().try_for_each(LogDir::scan)?;
+    let (node, directories) = (broker_node(config), directories::scan(config)?);
     ensure!(
         !is_unfinished(&directories)?,
         "an unfinished revert has converted the broker's directories; continue with `kraft-bridge revert PLAN \

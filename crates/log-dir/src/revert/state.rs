@@ -218,7 +218,8 @@ pub(super) fn check_stopped(directories: &[LogDir]) -> Vec<Finding> {
 /// even if an earlier revert wrote that.
 pub(super) fn reverted_identity(revert: &BrokerRevert<'_>, directory: &Path, original: &[u8]) -> Vec<u8> {
     // With an empty metadata log, a broker in KRaft mode can treat its replicas as strays. That mode rejects a
-    // directory without a cluster id. ZooKeeper mode adds the id, except in a separate metadata log directory.
+    // directory without a cluster id. From Kafka 2.4, ZooKeeper mode adds the id, except in a separate metadata log
+    // directory.
     let is_separate = !revert.log_dirs.iter().any(|path| path == directory);
     let identity = MetaProperties {
         version: 0,
