@@ -171,6 +171,9 @@ impl<'a> Revert<'a> {
     ) -> anyhow::Result<()> {
         let plan = self.plan;
         let directory = exports(plan, !matches!(task, RevertTask::Export | RevertTask::Check));
+        if task == RevertTask::Undo {
+            stamps::remove_reverted(&directory, nodes)?;
+        }
         let request = |node: &Node| self.request(task, node, &directory);
         let responses = tasks::exchange(plan, executor, nodes, request, console)?;
         match task {

@@ -8,7 +8,7 @@ use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_plan::Node;
 
 use crate::apply::task::Response;
-use crate::apply::task::revert::{HAS_RUN_IN_ZOOKEEPER_MODE, Stamp};
+use crate::apply::task::revert::Stamp;
 
 const EXPORTED: &str = "exported";
 const REVERTED: &str = "reverted";
@@ -27,6 +27,12 @@ pub(super) fn store_reverted(directory: &Path, responses: &[(&Node, Response)]) 
         store(&file(directory, node, REVERTED), &response.broker_stamp)?;
     }
     Ok(())
+}
+
+/// Removes the stamps of the reverted directories, which an undo is about to change.
+pub(super) fn remove_reverted(directory: &Path, nodes: &[&Node]) -> Result<(), FileError> {
+    let files = nodes.iter().map(|node| file(directory, node, REVERTED));
+    atomic_file::remove_all(&files.filter(|path| path.exists()).collect::<Vec<_>>())
 }
 
 /// Fails if a node has run since its stamps were stored.
@@ -52,9 +58,20 @@ pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyh
 pub(super) fn compare_reverted(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
     for (node, response) in responses {
         let reverted = load(&file(directory, node, REVERTED))?;
+        // The stamps exist only while every broker is reverted.
+        let fix = if reverted.is_some() {
+            "continue with `kraft-bridge revert PLAN --apply`. If the broker was started without this plan, start \
+             all brokers in ZooKeeper mode by hand instead"
+        } else {
+            "start no other broker yet, because its directories may not be reverted. Run `kraft-bridge step \
+             revert-broker --apply` on the others with the exports in PLAN/state/revert, and then start all \
+             brokers in ZooKeeper mode by hand; see docs/revert.md"
+        };
         ensure!(
-            reverted.is_none_or(|stamp| stamp == response.broker_stamp),
-            "broker {} on {} {HAS_RUN_IN_ZOOKEEPER_MODE}",
+            !response.has_run_in_zookeeper_mode
+                && reverted.is_none_or(|stamp| stamp == response.broker_stamp),
+            "broker {} on {} has run in ZooKeeper mode, so neither an undo nor writing the metadata again is \
+             safe; keep the controllers stopped, and {fix}",
             node.id,
             node.host
         );
@@ -106,5 +123,21 @@ mod tests {
         let result = |stamp| compare(directory.path(), &[(&node, response(&[], stamp))]);
         result("x").unwrap();
         assert!(result("y").unwrap_err().to_string().contains("in ZooKeeper mode"));
+    }
+
+    #[test]
+    fn start_is_recommended_only_while_every_broker_is_reverted() {
+        let (directory, node) = (tempfile::tempdir().unwrap(), node(1, true));
+        let mut responses = [(&node, response(&[], "x"))];
+        responses[0].1.has_run_in_zookeeper_mode = true;
+        let may_start = || {
+            let error = compare_reverted(directory.path(), &responses).unwrap_err();
+            !error.to_string().contains("start no other broker")
+        };
+        assert!(!may_start());
+        store_reverted(directory.path(), &responses).unwrap();
+        assert!(may_start());
+        remove_reverted(directory.path(), &[&node]).unwrap();
+        assert!(!may_start());
     }
 }

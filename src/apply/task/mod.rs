@@ -87,6 +87,9 @@ pub(crate) struct Response {
     /// [`Task::Join`]: true if a revert has converted the directories of the broker.
     #[serde(default)]
     pub(crate) is_reverted: bool,
+    /// The check before an undo: true if the broker has used its reverted directories.
+    #[serde(default)]
+    pub(crate) has_run_in_zookeeper_mode: bool,
     /// [`Task::FindProcess`]: whether the node's process runs.
     pub(crate) is_running: Option<bool>,
     /// [`Task::ReadSettings`]: the configuration of the node's process, or why it is unknown.

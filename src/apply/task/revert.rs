@@ -33,11 +33,6 @@ const REWRITTEN_FILES: [&str; 2] = [".kafka_cleanshutdown", "replication-offset-
 /// The findings of `revert-broker` about its two files. A plan compares the running broker instead.
 const FILE_DIFFERENCES: [Code; 2] = [Code::RestartChangesSetting, Code::SettingsNotChecked];
 
-/// The problem and the fix for a broker that has used its reverted directories.
-pub(crate) const HAS_RUN_IN_ZOOKEEPER_MODE: &str = "has run in ZooKeeper mode, so neither an undo nor writing the \
-    metadata again is safe; keep the controllers stopped, and continue with `kraft-bridge revert PLAN --apply`. If \
-    the broker was started without this plan, start all brokers in ZooKeeper mode by hand instead";
-
 /// The parameters of a [`RevertTask`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct RevertInput {
@@ -131,8 +126,11 @@ impl Runner<'_> {
     fn check_undo(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
         self.stamp(config, Duration::ZERO)?;
         let blockers = RevertUndo::new(&directories::scan(config)?)?.blockers;
-        let has_run = blockers.iter().any(|it| it.code == Code::RevertNotInKraftMode);
-        ensure!(!has_run, "the broker {HAS_RUN_IN_ZOOKEEPER_MODE}");
+        if blockers.iter().any(|it| it.code == Code::RevertNotInKraftMode) {
+            // The fix depends on the other brokers.
+            self.response.has_run_in_zookeeper_mode = true;
+            return Ok(());
+        }
         self.require_no_blockers(blockers)
     }
 

@@ -160,9 +160,9 @@ impl History {
         self.revert.take_if(|revert| is_undone || !revert.has_acted);
     }
 
-    /// Returns true if a broker can have started in ZooKeeper mode, also without the plan, and no undo has begun.
+    /// Returns true if a broker can have started in ZooKeeper mode, also without the plan.
     pub(super) fn has_reverted_brokers(&self) -> bool {
-        self.goal() != Goal::UndoRevert && self.revert.as_ref().is_some_and(|it| it.has_written_brokers)
+        self.revert.as_ref().is_some_and(|it| it.has_written_brokers)
     }
 
     /// Returns why the migration can be neither continued nor rolled back; `None` if there is no revert.
