@@ -3,9 +3,11 @@
 mod backlog;
 mod blockers;
 mod bulk;
+mod claim;
 mod deletion_guard;
 mod lost_data;
 mod milestones;
+mod propagation;
 mod rejected_writes;
 mod shadow;
 
@@ -460,86 +462,6 @@ impl Ensemble for CrashingWriter {
     async fn close(self) {}
 }
 
-#[test]
-fn rollback_resumes_after_crash_at_any_write() {
-    for writes in 1.. {
-        let cluster = TestCluster::rolling_back(writes);
-        cluster.run_leader(5);
-        let has_crashed = cluster.has_crashed();
-        let is_released = cluster.text("/controller").is_none();
-        if is_released {
-            cluster.zookeeper.borrow_mut().put("/controller", BROKER, 0);
-        }
-        cluster.writes_left.set(usize::MAX);
-        cluster.run_leader(6);
-
-        assert!(cluster.log.borrow().features.is_rolled_back());
-        assert_eq!(cluster.text("/migration"), None, "after {writes} writes");
-        let controller = is_released.then(|| String::from_utf8_lossy(BROKER).into_owned());
-        assert_eq!(cluster.text("/controller"), controller, "after {writes} writes");
-        let configs = cluster.text("/config/topics/orders").unwrap();
-        assert!(configs.contains("5000"), "{configs}");
-        let state = |id| cluster.version(&format!("/brokers/topics/orders/partitions/{id}/state"));
-        assert_eq!([state(0), state(1)], [Some(77), Some(3)], "after {writes} writes");
-        if !has_crashed {
-            assert!(
-                writes > 5,
-                "claim, write and release need more than {writes} writes"
-            );
-            return;
-        }
-    }
-}
-
-/// Otherwise the brokers have no controller while the migration waits.
-#[test]
-fn unused_claim_is_released_while_migration_waits() {
-    let claimed = BEHIND
-        .replace(r#""brokerid":3000"#, r#""brokerid":3001"#)
-        .replace("700", "-1");
-    let mut log = MetadataImage::default();
-    log.replay(state(ZkMigrationState::PreMigration).into()).unwrap();
-    let cluster = TestCluster::new(&claimed, log, usize::MAX);
-    cluster.run_leader(5);
-    assert_eq!(cluster.text("/controller"), None);
-    let other_quorum = claimed.replace(r#""brokerid":3001"#, r#""brokerid":3000"#);
-    let log = cluster.log.borrow().clone();
-    let cluster = TestCluster::new(&other_quorum, log, usize::MAX);
-    cluster.run_leader(5);
-    assert!(cluster.text("/controller").is_some());
-}
-
-/// A deposed leader may claim leadership before it notices, and nothing else would release that claim.
-#[test]
-fn claim_after_rollback_is_released() {
-    let mut log = MetadataImage::default();
-    log.replay(state(ZkMigrationState::None).into()).unwrap();
-    log.replay(Features::rollback_record().into()).unwrap();
-    let stray = BEHIND
-        .replace(r#""brokerid":3000"#, r#""brokerid":3001"#)
-        .replace("700", "-1");
-    let cluster = TestCluster::new(&stray, log.clone(), usize::MAX);
-    cluster.run_leader(5);
-    assert_eq!(
-        (cluster.text("/controller"), cluster.text("/migration")),
-        (None, None)
-    );
-
-    let broker_claim = stray.replace(r#""kraftControllerEpoch":4"#, r#""kraftControllerEpoch":-1"#);
-    let other_copy = stray.replace("-1", "700");
-    for znodes in [broker_claim, other_copy] {
-        let cluster = TestCluster::new(&znodes, log.clone(), usize::MAX);
-        let before = cluster.text("/controller");
-        cluster.run_leader(5);
-        assert_eq!(cluster.text("/controller"), before);
-        assert_eq!(
-            cluster.version("/controller_epoch"),
-            Some(7),
-            "the controller is not deposed"
-        );
-    }
-}
-
 /// A connection loss triggers a slow full read.
 #[test]
 fn commits_are_written_while_zookeeper_is_being_read() {
@@ -588,74 +510,6 @@ fn in_sync(topics: &[String]) -> (Rc<TestCluster>, MigrationDriver<Node>) {
     (cluster, driver)
 }
 
-/// Previous controllers cannot have sent later changes.
-#[test]
-fn inherited_image_is_image_at_start_of_epoch() {
-    let (cluster, mut driver) = in_sync(&[]);
-    cluster.delete("orders");
-    poll_once(driver.advance(Some(Epoch(5))));
-    let propagated = cluster.propagated.borrow().clone().unwrap();
-    let has_orders = |image: &MetadataImage| image.topics.get("orders").is_some();
-    assert_eq!(
-        (has_orders(&propagated.inherited), has_orders(&propagated.image)),
-        (true, false)
-    );
-}
-
-/// A broker with a failed disk creates a replica only if it is flagged as new.
-#[test]
-fn topic_missing_from_zookeeper_is_new_to_brokers() {
-    let (cluster, _) = in_sync(&[]);
-    cluster.create("audit");
-    cluster.run_leader(6);
-    let propagated = cluster.propagated.borrow().clone().unwrap();
-    let topics = |image: &MetadataImage| -> Vec<String> {
-        let topics = image.topics.iter();
-        topics.map(|(name, _)| name.to_owned()).collect()
-    };
-    assert_eq!(topics(&propagated.inherited), ["orders"]);
-    assert_eq!(topics(&propagated.image), ["audit", "orders"]);
-}
-
-#[test]
-fn replica_missing_from_zookeeper_is_new_to_brokers() {
-    let (cluster, _) = in_sync(&[]);
-    let topic_id = cluster.log.borrow().topics.get("orders").unwrap().id;
-    let added = PartitionRecord {
-        partition_id: PartitionId(2),
-        topic_id,
-        replicas: [NodeId(1)].into(),
-        ..Default::default()
-    };
-    let moved = PartitionChangeRecord {
-        partition_id: PartitionId(1),
-        topic_id,
-        replicas: Some([NodeId(3), NodeId(1), NodeId(2)].into()),
-        ..Default::default()
-    };
-    cluster.commit("orders", added.into());
-    cluster.commit("orders", moved.into());
-    cluster.run_leader(6);
-    let propagated = cluster.propagated.borrow().clone().unwrap();
-    let replicas = |image: &MetadataImage| -> Vec<usize> {
-        let partitions = image.topics.get("orders").unwrap().partitions.values();
-        partitions.map(|partition| partition.replicas.len()).collect()
-    };
-    assert_eq!(replicas(&propagated.inherited), [2, 2, 0]);
-    assert_eq!(replicas(&propagated.image), [2, 3, 1]);
-}
-
-#[test]
-fn deposed_leader_stops_propagating_after_losing_claim() {
-    let (cluster, mut driver) = in_sync(&[]);
-    cluster.writes_left.set(0);
-    cluster.set_retention("orders", "1000");
-    poll_once(driver.advance(Some(Epoch(5))));
-    assert!(cluster.propagated_offset().is_some());
-    poll_once(driver.advance(None));
-    assert_eq!(cluster.propagated_offset(), None);
-}
-
 /// Returns the image before the copy, with all required brokers registered.
 fn ready() -> MetadataImage {
     let mut log = pre_migration();
@@ -667,39 +521,6 @@ fn ready() -> MetadataImage {
     };
     log.replay(broker.into()).unwrap();
     log
-}
-
-/// The previous leader crashed right after its claim.
-#[test]
-fn claim_is_released_while_copy_is_rejected() {
-    let claimed = format!(
-        "{NEW_TOPIC}{}",
-        r#"/controller {"version":2,"brokerid":3001,"timestamp":"1","kraftControllerEpoch":4}
-/migration {"version":0,"kraft_controller_id":3001,"kraft_controller_epoch":4,"kraft_metadata_offset":-1,"kraft_metadata_epoch":-1}
-"#
-    );
-    let cluster = TestCluster::new(&claimed, ready(), usize::MAX);
-    cluster.rejects_copies.set(true);
-    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
-    let mut blockers = (0..10).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
-    assert!(blockers.any(|blocker| blocker.message == "copy rejected"));
-    assert_eq!(cluster.text("/controller"), None);
-}
-
-/// Another node may have been elected, claimed leadership and released it.
-#[test]
-fn claim_requires_confirmed_quorum_leadership() {
-    let cluster = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
-    cluster.is_deposed.set(true);
-    let before = cluster.text("/controller");
-    cluster.run_leader(5);
-    assert_eq!(
-        (cluster.text("/controller"), cluster.text("/migration")),
-        (before, None)
-    );
-    cluster.is_deposed.set(false);
-    cluster.run_leader(5);
-    assert!(cluster.text("/controller").unwrap().contains("3001"));
 }
 
 /// The copy assigns a leader to a leaderless partition, which must then be written to ZooKeeper.
