@@ -188,9 +188,8 @@ pub(super) fn store_stopped(directory: &Path, responses: &Responses<'_>) -> anyh
 /// Returns the findings that a run shows for a data check. A gap does not stop the run.
 pub(super) fn findings(check: &DataCheck, gaps: &[Notice], notices: &[Notice]) -> Vec<Finding> {
     let known = |notice: &Notice| Finding::try_from(notice.clone()).ok();
-    let notices = notices
-        .iter()
-        .filter(|it| it.is(Code::DataNotChecked) || it.is(Code::DataChanged));
+    let shown = [Code::DataNotChecked, Code::DataChanged, Code::LogStartLower];
+    let notices = notices.iter().filter(|it| shown.iter().any(|&code| it.is(code)));
     let listed = check
         .problems
         .iter()
@@ -243,5 +242,16 @@ mod tests {
             .problems
             .push(Code::RecordsLost.at("partition a-0", "lost").into());
         assert_eq!(codes(&check), [Code::RecordsLost, Code::DataNotChecked]);
+    }
+
+    #[test]
+    fn lower_log_start_is_shown_but_retention_is_not() {
+        let notices =
+            [Code::LogStartLower, Code::LogStartAdvanced].map(|code| code.at("partition a-0", "").into());
+        let shown = findings(&DataCheck::default(), &[], &notices);
+        assert_eq!(
+            shown.iter().map(|it| it.code).collect_vec(),
+            [Code::LogStartLower, Code::DataChecked]
+        );
     }
 }

@@ -74,6 +74,7 @@ rules! {
     NotInBaseline = DataNotChecked, Gap, retry: false;
     NotChecked = DataNotChecked, Reason, retry: false;
     RemoteNotReady = DataNotChecked, Reason, retry: true;
+    LogStartLower = LogStartLower, Reason, retry: false;
     Changed = DataChanged, Reason, retry: false;
     TransactionAtShutdown = TransactionOutcomeNotChecked, Reason, retry: false;
     BrokerOffline = BrokerOffline, Reason, retry: false;

@@ -90,11 +90,10 @@ impl PartitionCheck<'_> {
         let changes = match self.live.retention.get(&self.key.0) {
             Some(Ok(retention)) => Changes::Running {
                 may_compact: retention.is_compacted,
-                // Each replica applies retention independently, so a follower can be ahead of its leader.
                 retained_from: get(&self.live.log_start_offsets, self.key)
                     .ok()
                     .copied()
-                    .filter(|_| !retention.is_tiered && !self.may_expire(retention)),
+                    .filter(|_| self.replicas_share_start()),
             },
             Some(Err(error)) => {
                 let problem = format!(
@@ -165,6 +164,10 @@ impl PartitionCheck<'_> {
         if start < live_start.min(committed) {
             found.push(self.trimmed(live_start.min(committed))?);
         }
+        if live_start < start && self.replicas_share_start() {
+            let problem = format!("the log starts at offset {live_start}, but started at offset {start}");
+            found.push(Rule::LogStartLower.with(problem));
+        }
         match get(&self.live.high_watermarks, self.key) {
             Ok(&high_watermark) if high_watermark >= committed || start >= committed => {}
             Ok(_) | Err(FetchError::Code(ErrorCode::OffsetNotAvailable)) => {
@@ -195,6 +198,12 @@ impl PartitionCheck<'_> {
                  earlier records are lost",
             ))
         }
+    }
+
+    /// Returns true if all replicas are known to start at the same offset. Each replica applies retention
+    /// independently, so a follower can be ahead of its leader.
+    fn replicas_share_start(&self) -> bool {
+        get(&self.live.retention, &self.key.0).is_ok_and(|it| !it.is_tiered && !self.may_expire(it))
     }
 
     /// Returns true if retention can have removed the oldest record.

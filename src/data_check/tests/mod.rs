@@ -278,6 +278,27 @@ fn advanced_log_start_must_be_explained_by_retention() {
 }
 
 #[test]
+fn lower_log_start_is_reported_unless_replicas_can_differ() {
+    for (start, milliseconds, is_tiered, expected) in [
+        (9, None, false, "||log-start-lower"),
+        (0, Some(4_000), false, "||log-start-lower"),
+        (10, None, false, "||"),
+        (0, Some(3_999), false, "||"),
+        (0, None, true, "||"),
+    ] {
+        let mut fixture = Fixture::new().with_log(start, 100, 100);
+        let retention = Retention {
+            milliseconds,
+            is_tiered,
+            ..Retention::default()
+        };
+        fixture.live.retention.insert("orders".to_owned(), Ok(retention));
+
+        assert_eq!(fixture.codes(), expected, "{start} {retention:?}");
+    }
+}
+
+#[test]
 fn lagging_high_watermark_is_retried_and_is_not_a_loss() {
     let fixture = Fixture::new().with_log(10, 100, 80);
 

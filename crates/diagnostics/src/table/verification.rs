@@ -165,6 +165,11 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "the partition is under-replicated",
         fix: "verify again later. If the replica does not catch up, search that broker's log for the \
             partition";
+    LogStartLower = "log-start-lower", Warning,
+        summary: "a partition starts at a lower offset than was recorded",
+        impact: "records that DeleteRecords had removed are readable again. Kafka 4.4 causes this if a broker \
+            shuts down because it cannot register with the controller",
+        fix: "delete the records again with kafka-delete-records.sh, up to the recorded offset";
     LogStartAdvanced = "log-start-advanced", Info,
         summary: "retention has deleted old records",
         impact: "the log start offset has advanced",
