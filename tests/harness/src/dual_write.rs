@@ -43,6 +43,8 @@ pub struct Migrator {
     pub program: Option<fn(&Path) -> Command>,
     /// Message that the active controller logs when dual write starts.
     pub dual_write_message: &'static str,
+    /// Additional settings of the controllers during the migration.
+    pub settings: &'static [(&'static str, &'static str)],
 }
 
 impl Migrator {
@@ -51,6 +53,7 @@ impl Migrator {
         count: 1,
         program: None,
         dual_write_message: "to DUAL_WRITE state",
+        settings: &[],
     };
 }
 
@@ -125,7 +128,11 @@ impl DualWrite {
             kraft,
             migrator,
         };
-        cluster.write_controller_configs(&cluster.migration_settings())?;
+        let mut settings = cluster.migration_settings();
+        for (key, value) in migrator.settings {
+            settings = settings.with(*key, value);
+        }
+        cluster.write_controller_configs(&settings)?;
         Ok(cluster)
     }
 

@@ -15,6 +15,7 @@ pub(crate) const BRIDGE: Migrator = Migrator {
     count: 3,
     program: Some(serve),
     dual_write_message: "ZooKeeper is in sync with the metadata log",
+    settings: &[],
 };
 
 /// Timeout for the initial copy.

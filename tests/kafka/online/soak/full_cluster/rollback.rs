@@ -8,7 +8,9 @@ use std::time::Duration;
 use kraft_bridge_harness::churn::with_cli_tools;
 use kraft_bridge_harness::fill::REASSIGNED_TOPIC;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{DualWrite, LegacyCluster, Shutdown, Tool, Tools, fill, pause, wait_for};
+use kraft_bridge_harness::{
+    DualWrite, LegacyCluster, Migrator, Shutdown, Tool, Tools, fill, pause, wait_for,
+};
 use serde_json::{Value, json};
 
 use super::rehearsal::{roll_back, roll_back_as_predicted, tree};
@@ -27,6 +29,11 @@ const WIPED_BLOCKER: &str = "this quorum's directories were wiped";
 const TAKEOVER_TIME: Duration = Duration::from_secs(5);
 /// Timeout for background progress.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// Controllers whose log does not grow while the cluster is idle.
+const WITHOUT_NO_OPS: Migrator = Migrator {
+    settings: &[("metadata.max.idle.interval.ms", "0")],
+    ..BRIDGE
+};
 
 /// Rolls one cluster back from every phase, migrating it again in between.
 pub(crate) fn roll_back_from_every_phase() {
@@ -36,7 +43,7 @@ pub(crate) fn roll_back_from_every_phase() {
     roll_back_before_dual_write(&mut cluster);
     assert_zookeeper_mode_works(&mut cluster, "after-no-copy");
 
-    cluster = migrate_again(cluster);
+    cluster = migrate_again(cluster, WITHOUT_NO_OPS);
     with_cli_tools(&cluster.legacy.brokers).unwrap();
     assert_verify_equal(&cluster, DUAL_WRITE);
     kill_controllers_during_rollback(&mut cluster);
@@ -44,13 +51,13 @@ pub(crate) fn roll_back_from_every_phase() {
     assert_zookeeper_mode_works(&mut cluster, "after-0-moved");
     assert_rolled_back_log_is_unusable(&mut cluster);
 
-    cluster = migrate_again(cluster);
+    cluster = migrate_again(cluster, BRIDGE);
     assert_wiped_quorum_changes_nothing(&mut cluster);
     cluster.delete_controller_znodes().unwrap();
     assert_zookeeper_mode_works(&mut cluster, "after-the-wipe");
 
     for moved in [2, 3] {
-        cluster = migrate_again(cluster);
+        cluster = migrate_again(cluster, BRIDGE);
         assert_kraft_brokers_block_rollback(&mut cluster, moved);
         rehearse_and_roll_back(&cluster);
         assert_zookeeper_is_complete(&cluster);
@@ -60,9 +67,9 @@ pub(crate) fn roll_back_from_every_phase() {
 }
 
 /// Migrates the cluster to dual write with a new quorum.
-fn migrate_again(cluster: DualWrite) -> DualWrite {
+fn migrate_again(cluster: DualWrite, migrator: Migrator) -> DualWrite {
     drop(cluster.kraft);
-    let cluster = DualWrite::provision(cluster.legacy, BRIDGE).unwrap();
+    let cluster = DualWrite::provision(cluster.legacy, migrator).unwrap();
     assert_verify_equal(&cluster, DUAL_WRITE);
     cluster
 }
@@ -185,8 +192,11 @@ fn assert_topics_of_every_phase_exist(cluster: &DualWrite) {
 
 /// Pauses ZooKeeper during the rollback, so that it can only complete after every controller was killed.
 fn kill_controllers_during_rollback(cluster: &mut DualWrite) {
-    // A blocker that is still present when ZooKeeper pauses would prevent the rollback from starting.
+    // The rollback does not start if a blocker remains, or if ZooKeeper lacks any record: an ISR change, or
+    // even a no-op.
+    wait_for_full_isr(cluster);
     wait_until(cluster, |json| json["blockers"] == json!([]));
+    cluster.wait_until_synced().unwrap();
     cluster.legacy.zookeeper.pause().unwrap();
     let mut rollback = Command::new(crate::PROGRAM);
     rollback.args(["rollback", "--apply", &quorum(cluster)]);
