@@ -23,15 +23,20 @@ pub fn request(bytes: &[u8]) -> Outcome {
     if bytes.len() > ENCODED_BYTES_MAX {
         return Ok(());
     }
-    let frame = request
-        .frame(
-            header.api_version,
-            header.correlation_id,
-            header.client_id.as_deref(),
-        )
-        .unwrap();
-    let decoded = decode_request(&frame[FRAME_LENGTH_BYTES..]).unwrap();
-    assert_eq!(decoded, (header, request));
+    let encode = |request: &AnyRequest| {
+        let client_id = header.client_id.as_deref();
+        request
+            .frame(header.api_version, header.correlation_id, client_id)
+            .unwrap()
+    };
+    let frame = encode(&request);
+    let (decoded_header, decoded) = decode_request(&frame[FRAME_LENGTH_BYTES..]).unwrap();
+    assert_eq!(decoded_header, header);
+    match request {
+        // Compare bytes, because a quota may be NaN.
+        AnyRequest::AlterClientQuotas(_) => assert_eq!(encode(&decoded), frame),
+        _ => assert_eq!(decoded, request),
+    }
     Ok(())
 }
 
