@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use crate::brokers::{Broker, Brokers, TOKEN_KEY, release};
 use crate::clock::{now, pause};
@@ -194,6 +194,17 @@ impl LegacyCluster {
     /// Fails if the broker is not running or does not stop.
     pub(crate) fn stop_broker(&mut self, broker: &Broker) -> anyhow::Result<()> {
         self.running.remove(broker.id)?.stop().map(drop)
+    }
+
+    /// Returns the log of one broker.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the broker is not running or its log cannot be read.
+    pub fn output(&mut self, broker: &Broker) -> anyhow::Result<String> {
+        let node = self.running.get_mut(broker.id);
+        node.with_context(|| format!("broker {} is not running", broker.id))?
+            .output()
     }
 
     /// Rolls the brokers to a newer version, calling `wait` after each. They keep the old inter-broker

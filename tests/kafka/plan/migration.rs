@@ -6,6 +6,7 @@ use std::process::Stdio;
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, free_port, hooked, timed};
 
+use super::stalled_leader::{AFTER_STOP, confirmed_leader};
 use crate::{PROGRAM, fresh_dir};
 
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
@@ -32,26 +33,13 @@ impl Migration {
         let (mut actual, mut text) = self.try_run(arguments);
         if (status, actual) == (0, Some(1))
             && arguments.starts_with("rollback")
-            && let Some(id) = self.stalled_leader(&text)
+            && let Some(id) = confirmed_leader(&text, |id| self.cluster.hook.output(id).unwrap())
         {
-            println!("# The AlterPartition thread of broker {id} has died\n");
             self.cluster.hook.stop(&[id]).unwrap();
-            (actual, text) = self.try_run(&format!("{arguments} --accept settings-not-checked"));
+            (actual, text) = self.try_run(&format!("{arguments} {AFTER_STOP}"));
         }
         assert_eq!(actual, Some(status), "kraft-bridge {arguments}");
         text
-    }
-
-    /// Returns a broker that the remedies in `output` name, if its log confirms that its AlterPartition thread has
-    /// died. That happens to Kafka 3.9.2 at times, after the kind of controller has changed.
-    fn stalled_leader(&self, output: &str) -> Option<i32> {
-        self.cluster.broker_ids().into_iter().find(|&id| {
-            let log = self.cluster.hook.output(id).unwrap();
-            let has_logged = |event| log.contains(&format!("alter-partition-channel-manager]: {event}"));
-            output.contains(&format!("if the log of broker {id} "))
-                && has_logged("Stopped")
-                && !has_logged("Shutting down")
-        })
     }
 
     /// Like [`Migration::run`], but also returns the exit status, which may be any.

@@ -4,8 +4,13 @@ use kraft_bridge_harness::{Brokers, KraftCluster, Tool, release, witness};
 
 /// Waits, like an operator before the next restart, until all replicas are in sync except the throttled ones.
 pub(crate) fn wait_for_replicas(brokers: &Brokers) {
+    try_wait_for_replicas(brokers).unwrap();
+}
+
+/// Like [`wait_for_replicas`], but returns the error after a timeout.
+pub(crate) fn try_wait_for_replicas(brokers: &Brokers) -> anyhow::Result<()> {
     let command = format!("await {} 120 isr moving-0 moving-1", brokers.members.len());
-    witness(brokers, "admin", &command).unwrap();
+    witness(brokers, "admin", &command).map(drop)
 }
 
 /// Upgrades the brokers one by one, then the feature levels.

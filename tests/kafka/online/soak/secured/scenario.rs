@@ -17,7 +17,8 @@ use serde_json::{Value, json};
 use super::changes::{self, SCRAM_PASSWORD};
 use super::setup::{CONTROLLER_JAAS, CREDENTIAL_LIFETIME, Issuer, KEY_PASSWORD, STORE_PASSWORD};
 use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize, rehearse, run_json, run_with_zk};
-use crate::online::soak::rolling::{upgrade, wait_for_replicas};
+use crate::online::soak::rolling::{try_wait_for_replicas, upgrade, wait_for_replicas};
+use crate::plan::stalled_leader::has_stalled;
 use crate::verify::support::{DUAL_WRITE, equal_report, zookeeper_jaas};
 
 /// Timeout for background progress.
@@ -136,7 +137,14 @@ fn roll_back(mut cluster: DualWrite) -> LegacyCluster {
     brokers.sort_by_key(|broker| elected["brokerid"] == broker.id);
     for broker in &brokers {
         cluster.disable_migration(broker).unwrap();
-        wait_for_replicas(&cluster.legacy.brokers);
+        if let Err(error) = try_wait_for_replicas(&cluster.legacy.brokers) {
+            let stalled = brokers
+                .iter()
+                .find(|it| has_stalled(&cluster.legacy.output(it).unwrap()));
+            let stalled = stalled.unwrap_or_else(|| panic!("{error:#}"));
+            cluster.disable_migration(stalled).unwrap();
+            wait_for_replicas(&cluster.legacy.brokers);
+        }
     }
     stop_controller(&mut cluster.kraft);
     std::fs::remove_dir_all(cluster.controller_dir()).unwrap();

@@ -18,6 +18,7 @@ use kraft_bridge_harness::{
 use super::hosts::Hosts;
 use super::repository;
 use crate::plan::migration::assert_no_loss;
+use crate::plan::stalled_leader::{AFTER_STOP, confirmed_leader};
 use crate::{PROGRAM, fresh_dir};
 
 const BINARY: &str = "kraft-bridge";
@@ -144,17 +145,38 @@ impl Cluster {
         println!("{}", self.hosts.run(name, &rehearse));
     }
 
-    /// Runs kraft-bridge in the cluster's directory, with the test's stdout, and asserts its exit status.
-    pub(super) fn kraft_bridge(&self, arguments: &str, expected: i32) {
+    fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(self.dir.join(BINARY));
         command.args(arguments.split_whitespace()).current_dir(&self.dir);
-        let status = command.stdin(Stdio::null()).status().unwrap();
+        command.stdin(Stdio::null());
+        command
+    }
+
+    /// Runs kraft-bridge in the cluster's directory, with the test's stdout, and asserts its exit status.
+    pub(super) fn kraft_bridge(&self, arguments: &str, expected: i32) {
+        let status = self.command(arguments).status().unwrap();
         assert_eq!(
             status.code(),
             Some(expected),
             "`{arguments}` in {}",
             self.dir.display()
         );
+    }
+
+    /// Rolls back. If a stalled leader ends the run, it is resumed once, with the printed remedy.
+    pub(super) fn roll_back(&self) {
+        let arguments = "rollback plan --apply --timeout 8m";
+        let output = self.command(arguments).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        print!("{text}");
+        if output.status.success() {
+            return;
+        }
+        let run = |id, script| self.hosts.run(&format!("broker-{id}"), script);
+        let id =
+            confirmed_leader(&text, |id| run(id, "cat /var/log/kafka.log")).expect("the rollback failed");
+        run(id, "systemctl stop kafka");
+        self.kraft_bridge(&format!("{arguments} {AFTER_STOP}"), 0);
     }
 
     /// Asserts which unit runs and is enabled on the brokers' and on the controllers' hosts.

@@ -39,7 +39,7 @@ fn online_migration_from_3_9_loses_nothing_after_a_rollback() {
     cluster.assert_brokers_use("server.properties", "kafka-new.properties");
     load.wait_for_acknowledgement().unwrap();
 
-    cluster.kraft_bridge("rollback plan --apply", 0);
+    cluster.roll_back();
     cluster.assert_units("kafka", None);
     cluster.assert_brokers_use("original.properties", "server.properties");
     cluster.clients.check_unchanged().unwrap();
