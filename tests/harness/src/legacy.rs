@@ -9,6 +9,7 @@ use crate::brokers::{Broker, Brokers, TOKEN_KEY, release};
 use crate::clock::{now, pause};
 use crate::install::Product;
 use crate::nodes::Nodes;
+use crate::process::wait_for;
 use crate::properties::Properties;
 use crate::secured::SecuredEnsemble;
 use crate::tools::{Call, Tool};
@@ -23,6 +24,9 @@ pub const ENCODER_SECRET: &str = "made-up-encoder-secret";
 
 /// Timeout for the sessions of stopped brokers to expire: three times their session timeout.
 const SESSION_EXPIRY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Timeout for the brokers to elect a controller.
+const ELECTION_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// The shutdown mode of the brokers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,15 +211,36 @@ impl LegacyCluster {
             .output()
     }
 
-    /// Rolls the brokers to a newer version, calling `wait` after each. They keep the old inter-broker
-    /// protocol until their next restart.
+    /// Returns the brokers in the order of a rolling restart, in which the controller is last.
     ///
     /// # Errors
     ///
-    /// Fails if a broker does not stop or start.
+    /// Fails if no controller is elected.
+    pub fn restart_order(&self) -> anyhow::Result<Vec<Broker>> {
+        let mut znode = String::new();
+        wait_for(ELECTION_TIMEOUT, || {
+            znode = self
+                .znodes()
+                .get("/controller")
+                .map_err(|error| format!("{error:#}"))?;
+            Ok(())
+        })?;
+        let controller: serde_json::Value = serde_json::from_str(&znode)?;
+        let mut brokers = self.brokers.members.clone();
+        brokers.sort_by_key(|broker| controller["brokerid"] == broker.id);
+        Ok(brokers)
+    }
+
+    /// Rolls the brokers to a newer version, calling `wait` after each. They keep the old inter-broker
+    /// protocol until their next restart. The controller is last, as in docs/manual-migration.md.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no controller is elected, or if a broker does not stop or start.
     pub fn upgrade(&mut self, version: &str, wait: impl Fn(&Brokers)) -> anyhow::Result<()> {
+        let order = self.restart_order()?;
         let old_protocol = release(&std::mem::replace(&mut self.brokers.version, version.to_owned()));
-        for broker in self.brokers.members.clone() {
+        for broker in order {
             let settings = self.settings(&broker);
             let settings = settings.with("inter.broker.protocol.version", &old_protocol);
             self.stop_broker(&broker)?;

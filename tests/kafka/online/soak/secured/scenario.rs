@@ -126,15 +126,7 @@ fn roll_back(mut cluster: DualWrite) -> LegacyCluster {
     let (code, output) = run_json(&cluster, "rollback", &["--apply"]);
     assert_eq!((code, &output["state"]), (0, &json!("RolledBack")), "{output:#}");
 
-    let mut elected = Value::Null;
-    let is_elected = wait_for(TIMEOUT, || {
-        let znode = cluster.legacy.znodes().get("/controller");
-        elected = serde_json::from_str(&znode.map_err(|error| format!("{error:#}"))?).unwrap();
-        Ok(())
-    });
-    is_elected.unwrap();
-    let mut brokers = cluster.legacy.brokers.members.clone();
-    brokers.sort_by_key(|broker| elected["brokerid"] == broker.id);
+    let brokers = cluster.legacy.restart_order().unwrap();
     for broker in &brokers {
         cluster.disable_migration(broker).unwrap();
         if let Err(error) = try_wait_for_replicas(&cluster.legacy.brokers) {
