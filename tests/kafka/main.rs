@@ -91,3 +91,9 @@ fn fresh_dir(name: &str) -> PathBuf {
     }
     dir
 }
+
+/// Like [`fresh_dir`], with the name of the calling test. For code that several tests share, so that the logs of a
+/// failed test remain.
+fn test_dir() -> PathBuf {
+    fresh_dir(&std::thread::current().name().unwrap().replace("::", "-"))
+}

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use kraft_bridge_harness::{KraftCluster, Shutdown, StoppedCluster, Voters, release};
 
-use crate::{fresh_dir, serve};
+use crate::{serve, test_dir};
 
 /// Source release, target release and controller setup of a migration.
 #[derive(Clone, Copy, Debug)]
@@ -48,8 +48,7 @@ impl Case {
 
 /// Creates a stopped cluster of a release, in a directory with the name of the calling test.
 pub(crate) fn stopped_cluster(from: &str, shutdown: Shutdown) -> StoppedCluster {
-    let name = std::thread::current().name().unwrap().replace("::", "-");
-    StoppedCluster::create(from, &fresh_dir(&name), shutdown).unwrap()
+    StoppedCluster::create(from, &test_dir(), shutdown).unwrap()
 }
 
 /// Runs kraft-bridge, which must succeed, and returns its stdout.

@@ -13,7 +13,7 @@ use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize};
 use crate::online::soak::rolling::{upgrade, wait_for_replicas};
 use crate::verify::support::{DUAL_WRITE, assert_verify_equal, ensemble, quorum, verify_with_settle};
 use crate::verify::watching::VerifyWatch;
-use crate::{fresh_dir, serve};
+use crate::{serve, test_dir};
 
 /// Versions and security settings of a migration.
 pub(crate) struct Case {
@@ -76,7 +76,7 @@ pub(crate) fn migrate_under_load(case: &Case) {
     } else {
         (LegacyCluster::start, BRIDGE)
     };
-    let mut legacy = start(case.from, &fresh_dir("under-load"), Shutdown::Controlled).unwrap();
+    let mut legacy = start(case.from, &test_dir(), Shutdown::Controlled).unwrap();
     fill(&legacy).unwrap();
     let brokers = legacy.brokers.clone();
     let traffic = Traffic::start(&brokers);
