@@ -44,9 +44,9 @@ pub(crate) fn failover_under_load(release: Release, voters: Voters, bridge_nodes
     let load = Load::start(&broker.address(), broker.client(), TOPIC, quorum.dir.path()).unwrap();
     let churn = Churn {
         duration: CHURN_DURATION,
+        changes_min: 200,
         seed: 7,
         faults: true,
-        ..Churn::default()
     };
     let client = broker.client().to_owned();
     let churn_thread = std::thread::spawn(move || churn.run_with(&client, &[BROKER]));

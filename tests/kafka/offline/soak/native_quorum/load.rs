@@ -42,9 +42,9 @@ pub(crate) fn run_soak(case: &Case, duration: Duration) {
     let load = load.unwrap();
     let churn = Churn {
         duration,
+        changes_min: 200,
         seed: 41,
         faults: true,
-        ..Churn::default()
     };
     let kcat_brokers = brokers.clone();
     let kcat_thread = std::thread::spawn(move || kcat::produce(&kcat_brokers, KCAT_TOPIC, duration));
@@ -74,7 +74,7 @@ pub(crate) fn run_soak(case: &Case, duration: Duration) {
         produced.acknowledged.len(),
         changes.len() - known
     );
-    assert!(produced.acknowledged.len() > 1000 && changes.len() > 100);
+    assert!(produced.acknowledged.len() > 1000 && known > 100);
 }
 
 /// Kills each controller and restarts each broker in turn, at least once. Returns (kills, rounds).

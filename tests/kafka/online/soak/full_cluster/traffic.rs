@@ -11,6 +11,8 @@ use kraft_bridge_harness::{Brokers, Churn, Load, Tool, witness};
 const TOPIC: &str = "under-load";
 /// Duration of a churn round. Each round starts a new client with its own names.
 const ROUND_DURATION: Duration = Duration::from_secs(30);
+/// Number of acknowledged changes that every run needs. A slow machine makes the rest after the migration.
+const CHANGES_MIN: usize = 500;
 
 /// Running clients.
 pub(crate) struct Traffic {
@@ -62,11 +64,12 @@ impl Traffic {
         let list = format!("{} --list", self.brokers.connection());
         let listed = self.brokers.tools().unwrap().call(Tool::Topics, &list).unwrap();
         assert_eq!(contradictions(&changes, &listed), Vec::<String>::new());
-        assert!(produced.acknowledged.len() > 1000 && known > 500);
+        assert!(produced.acknowledged.len() > 1000 && known >= CHANGES_MIN);
     }
 }
 
-/// Runs churn rounds until stopped.
+/// Runs churn rounds until stopped, and then until there are [`CHANGES_MIN`] acknowledged changes or a round
+/// adds none.
 fn run_churn(brokers: &Brokers, stop: &AtomicBool) -> Vec<String> {
     let mut changes = Vec::new();
     for seed in 1.. {
@@ -76,8 +79,10 @@ fn run_churn(brokers: &Brokers, stop: &AtomicBool) -> Vec<String> {
             faults: true,
             ..Churn::default()
         };
-        changes.extend(round.run(brokers).unwrap());
-        if stop.load(Ordering::SeqCst) {
+        let made = round.run(brokers).unwrap();
+        let is_stalled = acknowledged(&made) == 0;
+        changes.extend(made);
+        if stop.load(Ordering::SeqCst) && (acknowledged(&changes) >= CHANGES_MIN || is_stalled) {
             break;
         }
     }
