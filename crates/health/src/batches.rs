@@ -54,9 +54,9 @@ impl ClusterHealth {
     }
 
     /// Divides `pending` into batches without two replicas of one partition, in the order of their restarts. The
-    /// ZooKeeper-mode controller is last, so that it moves only once, and so that an upgrade never puts a leader of
-    /// Kafka 2.8 under a newer controller, where its ISR can stall. If the partitions were not read, each broker is a
-    /// batch.
+    /// ZooKeeper-mode controller is last, so that it moves only once, and so that the restarts of an upgrade do not put
+    /// a leader of Kafka 2.8 under a newer controller, where its ISR can stall. If the partitions were not read, each
+    /// broker is a batch.
     pub fn restart_batches(
         &self,
         pending: &[NodeId],
