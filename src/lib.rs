@@ -36,24 +36,17 @@
 
 mod apply;
 pub mod cli;
-mod clock;
-mod containers;
-mod data_check;
-mod journal;
-mod kafka;
-mod observe;
-mod output;
-mod rehearsal;
 mod report;
-mod signal;
 mod workflows;
 
-pub use data_check::{DataCheckOptions, PlanInputs};
 pub use kraft_bridge_admin::{QuorumUri, QuorumUriError};
 pub use kraft_bridge_diagnostics::{Acceptance, AcceptanceError};
 pub use kraft_bridge_metadata::release::Release;
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};
-pub use workflows::{
-    Destination, MigrateOptions, MigrateOutput, MigrationMethod, PreflightOutput, RecordSummary,
-    ShadowStatus, Source, VerifyOptions, WrittenController, migrate, preflight, verify,
+pub use kraft_bridge_node::migrate::{
+    Destination, MigrateOptions, MigrateOutput, RecordSummary, WrittenController, migrate,
 };
+pub use kraft_bridge_observe::data_check::{DataCheckOptions, PlanInputs};
+pub use kraft_bridge_observe::source::Source;
+
+pub use self::workflows::{MigrationMethod, PreflightOutput, ShadowStatus, VerifyOptions, preflight, verify};

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use kraft_bridge_diagnostics::Severity;
 use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_observe::data_check::Sampler;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::activity::{Baseline, Extent, Recorder, Watch, not_checked};
 use kraft_bridge_plan::sequencer::{Input, Progress};
 
 use super::{Driver, files, interrupt};
-use crate::data_check::Sampler;
 
 /// The interval at which a check reports the clients that it waits for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);

@@ -1,6 +1,8 @@
 //! The checks of the clients' requests and sessions in a run.
 
 use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers, downgrade_blockers};
+use kraft_bridge_observe::journal;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::Timeline;
 use kraft_bridge_protocol::NodeId;
@@ -10,7 +12,6 @@ use crate::workflows::clients::check_clients;
 use crate::workflows::quorum::{ControllerReports, reports_of_plan};
 use crate::workflows::zero_timeouts::since_takeover;
 use crate::workflows::zookeeper_sessions;
-use crate::{Source, journal};
 
 impl Driver<'_> {
     /// Reads the selected brokers again, and reports the clients that will fail.

@@ -10,11 +10,11 @@ use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, exact_span, span};
+use kraft_bridge_terminal::{FindingsText, LineWriter, Terminal};
 use serde::Serialize;
 
 use super::findings::Findings;
 use super::interrupt;
-use crate::output::{FindingsText, LineWriter, Terminal};
 
 /// Columns before the text of a step, as in `[ 3/12] `.
 const INDENT: usize = 8;

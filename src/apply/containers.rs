@@ -6,14 +6,14 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use kraft_bridge_diagnostics::accept;
 use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_observe::cluster::once::is_zookeeper_open;
 use kraft_bridge_plan::sequencer::{Ending, Input, Observation, Progress, Scope};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
+use kraft_bridge_site::containers::{Cluster, Deliverables, Location};
 
 use super::executor::Containers;
 use super::{Driver, interrupt, plain_text};
-use crate::containers::{Cluster, Deliverables, Location};
-use crate::observe::once::is_zookeeper_open;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The time that a check waits for a node whose container is being replaced.

@@ -17,13 +17,14 @@ use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
+use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings, PlanInputs};
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan};
 
 use super::task::Response;
 use super::{Driver, files, plain_text, record};
-use crate::data_check::{DataChecker, Listing, Listings, PlanInputs};
-use crate::{DataCheckOptions, Source};
+use crate::DataCheckOptions;
 
 const OFFSETS: &str = "offsets.json";
 const RUNNING: &str = "running.json";

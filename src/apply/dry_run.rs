@@ -9,13 +9,13 @@ use std::path::Path;
 use anyhow::Context;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::{self, FileError, list_names};
+use kraft_bridge_observe::journal::Journal;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal};
+use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
 use super::{ApplyOptions, Driver, RevertChanges, files, plain_text, remedy};
-use crate::journal::Journal;
-use crate::output::Output;
 
 /// The result of a dry run.
 #[derive(Default, Serialize)]

@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_observe::journal::open_for_append;
+pub(super) use kraft_bridge_observe::journal::{read_json, write_json};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Node, Plan};
 use sha2::{Digest, Sha256};
-
-use crate::journal::open_for_append;
-pub(super) use crate::journal::{read_json, write_json};
 
 /// Returns the directory with the output of hooks, tasks and checks.
 pub(super) fn logs(plan: &Plan) -> PathBuf {

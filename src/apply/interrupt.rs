@@ -47,7 +47,7 @@ pub(super) fn install(summary: impl FnOnce() -> String + Send + 'static) -> io::
         print("\npausing after the current restart or task; press Ctrl-C again to exit at once");
         wait();
         print(&summary());
-        crate::containers::detach();
+        kraft_bridge_site::containers::detach();
         process::exit(PAUSED);
     })?;
     Ok(())

@@ -44,6 +44,8 @@ use anyhow::Context;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_observe::cluster::{Observer, missing_entry};
+use kraft_bridge_observe::journal::{Journal, open_for_append};
 use kraft_bridge_plan::activity::Extent;
 use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Position, Progress, Remedy,
@@ -52,6 +54,7 @@ use kraft_bridge_plan::sequencer::{
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_terminal::{Output, error_message};
 
 use self::activity::Recording;
 use self::console::{Console, Event};
@@ -67,9 +70,6 @@ pub(crate) use self::remedy::parallel_argument;
 use self::revert::{Revert, RevertChanges};
 pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
-use crate::journal::{Journal, open_for_append};
-use crate::observe::{Observer, missing_entry};
-use crate::output::{Output, error_message};
 
 /// Options of [`run`].
 #[derive(Clone, Debug)]

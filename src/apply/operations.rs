@@ -12,6 +12,7 @@ use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::Verdict;
 use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Operation, Progress, Remedy, Task};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
@@ -22,7 +23,7 @@ use super::verification::verify;
 use super::{Driver, Findings, data, files};
 use crate::workflows::plan_check::check_plan;
 use crate::workflows::quorum::Quorum;
-use crate::{MigrationMethod, Source, VerifyOptions, workflows};
+use crate::{MigrationMethod, VerifyOptions, workflows};
 
 impl Driver<'_> {
     /// Runs an operation.

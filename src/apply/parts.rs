@@ -8,12 +8,12 @@ use kraft_bridge_migration::capture::CaptureFileWriter;
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_migration::capture::parts::BrokerParts;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use rayon::prelude::*;
 
 use super::files;
-use crate::Source;
 
 /// The number of parts that one pass over the capture writes. Each is an open file.
 const PARTS_PER_PASS: usize = 32;

@@ -2,14 +2,14 @@
 
 use std::fmt;
 
+use kraft_bridge_observe::cluster::current_journal;
 use kraft_bridge_plan::sequencer::{Goal, Options, Sequencer};
 use kraft_bridge_plan::{Plan, quoted};
+use kraft_bridge_terminal::{Diagnostic, FindingsText, Output, Terminal};
 use serde::Serialize;
 
 use super::ApplyOptions;
 use super::dry_run::{DryRun, dry_run};
-use crate::observe::current_journal;
-use crate::output::{Diagnostic, FindingsText, Output, Terminal};
 use crate::workflows::rollback::{RehearsedChanges, rehearse_plan};
 
 /// The remaining steps of a goal, and the result of their dry run.

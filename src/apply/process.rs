@@ -17,11 +17,11 @@ use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_observe::journal::open_for_append;
+use kraft_bridge_site::containers::exec::quote_end;
 use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::files;
-use crate::containers::exec::quote_end;
-use crate::journal::open_for_append;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 

@@ -3,13 +3,14 @@
 use anyhow::ensure;
 use kraft_bridge_diagnostics::name_brokers;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_observe::cluster::current_journal;
+use kraft_bridge_observe::cluster::once::is_open;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position, require_no_revert};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
 
 use super::operations::{check_capture, verify_inputs};
-use crate::observe::current_journal;
-use crate::observe::once::is_open;
-use crate::{Source, VerifyOptions};
+use crate::VerifyOptions;
 
 /// Returns a problem unless `apply` has reached the confirmation.
 ///

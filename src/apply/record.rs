@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use kraft_bridge_diagnostics::{Finding, Notice};
 use kraft_bridge_migration::parity::{DataCheck, ParityReport};
 use kraft_bridge_network::clock::wall;
+use kraft_bridge_observe::journal;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Launch, Timeline, position};
 use kraft_bridge_plan::{Plan, Stage};
 use kraft_bridge_protocol::Timestamp;
 
 use super::{Findings, files, plain_text};
-use crate::journal;
 use crate::report::migration::{DataResult, Evidence, MigrationReport, NodeSettings, Run, RunEnd};
 use crate::report::{ReportDocument, write_json, write_page};
 

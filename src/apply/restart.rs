@@ -8,6 +8,8 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_node::revert::CommittedMetadata;
+use kraft_bridge_observe::data_check::{find_hanging, reverted_topics};
 use kraft_bridge_plan::restart::{
     BrokerLogs, RestartAssessment, RestartCheck, RestartPoint, TRANSACTIONS_TOPIC,
 };
@@ -16,8 +18,6 @@ use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, operations, plain_text};
 use crate::apply::task::revert::exports;
-use crate::data_check::{find_hanging, reverted_topics};
-use crate::workflows::revert::CommittedMetadata;
 
 /// Observations until the partitions count as unknown. One can fall into an election.
 const OBSERVATIONS_MAX: usize = 5;

@@ -5,15 +5,15 @@ use std::fmt;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_observe::journal;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
 use kraft_bridge_plan::{Method, Plan, quoted};
 use kraft_bridge_protocol::text::exact_span;
+use kraft_bridge_site::containers::Deliverables;
+use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
 
 use super::{ApplyOptions, files, parallel_argument, plain_text, record, remedy, revert};
-use crate::containers::Deliverables;
-use crate::journal;
-use crate::output::{Diagnostic, Terminal};
 use crate::report::migration::MigrationReport;
 
 /// The result of a run.

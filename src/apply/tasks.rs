@@ -8,6 +8,7 @@ use itertools::Itertools;
 use kraft_bridge_files::atomic_file::{self, FileError};
 use kraft_bridge_files::private::write_transient;
 use kraft_bridge_log_dir::offsets_file;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
@@ -16,7 +17,6 @@ use super::console::Console;
 use super::executor::{Exchange, Executor};
 use super::verification::require_cluster;
 use super::{Driver, data, files, in_revert, operations};
-use crate::Source;
 use crate::apply::task::{Request, Response, blocker_report};
 
 impl Driver<'_> {

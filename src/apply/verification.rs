@@ -5,11 +5,11 @@ use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
 use kraft_bridge_migration::translate::ids;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::{Method, Plan};
 
 use super::operations::verify_inputs;
 use super::{Findings, data, files, plain_text, record};
-use crate::Source;
 use crate::report::{ReportDocument, write_page};
 
 /// The reason why differences prove nothing if [`is_outdated`] is true.

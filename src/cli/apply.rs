@@ -8,12 +8,12 @@ use clap::Args;
 use kraft_bridge_health::Parallel;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::plan_args::{AcceptArgs, PlanArgs};
 use super::verify::duration;
 use crate::apply::{self, ApplyOptions, ExecutorOptions, Preview, parallel_argument};
-use crate::output::Output;
 
 const TIMEOUT: &str = "30m";
 const WATCH: &str = "30s";

@@ -5,13 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use kraft_bridge_migration::capture::file::SecretsMode;
 use kraft_bridge_network::random_bytes;
+use kraft_bridge_observe::source::{Source, passphrase};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::source::SourceArgs;
-use crate::Source;
-use crate::output::Output;
 use crate::workflows::capture::capture;
-use crate::workflows::source::passphrase;
 
 /// Save a cluster's ZooKeeper metadata to a file.
 ///

@@ -3,13 +3,13 @@
 use anyhow::{Context, bail};
 use clap::Args;
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_observe::cluster::once::is_zookeeper_open;
+use kraft_bridge_observe::source::Source;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::source::SourceArgs;
 use super::target::{Target, TargetArgs};
-use crate::Source;
-use crate::observe::once::is_zookeeper_open;
-use crate::output::Output;
 use crate::workflows::cleanup::cleanup;
 use crate::workflows::quorum::Quorum;
 

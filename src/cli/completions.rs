@@ -4,10 +4,10 @@ use std::fmt;
 
 use clap::Args;
 use clap_complete::Shell;
+use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
 use super::{Outcome, help};
-use crate::output::Output;
 
 /// Print a shell completion script.
 #[derive(Debug, Args)]

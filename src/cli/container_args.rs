@@ -3,11 +3,10 @@
 use std::path::PathBuf;
 
 use clap::{ArgGroup, Args};
-
-use crate::containers::Location;
-use crate::containers::compose::Project;
-use crate::containers::images::ImageChoice;
-use crate::containers::kubernetes::StatefulSet;
+use kraft_bridge_site::containers::Location;
+use kraft_bridge_site::containers::compose::Project;
+use kraft_bridge_site::containers::images::ImageChoice;
+use kraft_bridge_site::containers::kubernetes::StatefulSet;
 
 /// A Compose project or a StatefulSet, and the images to run.
 #[derive(Debug, Args)]

@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_admin::SCHEME;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
-use crate::output::Output;
 use crate::workflows::dump::{dump_file, dump_quorum};
 use crate::workflows::quorum::Quorum;
 

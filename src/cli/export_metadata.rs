@@ -5,12 +5,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_node::revert::MetadataExport;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::{Diagnostic, Output};
 use serde::Serialize;
 
 use super::Outcome;
-use crate::output::{Diagnostic, Output};
-use crate::workflows::revert::MetadataExport;
 
 /// Save a controller's metadata for a revert.
 ///

@@ -5,6 +5,7 @@ use clap::Args;
 use kraft_bridge_diagnostics::{Code, accept, count_blockers};
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
@@ -13,7 +14,6 @@ use super::plan_args::AcceptArgs;
 use super::target::Target;
 use crate::apply::Preview;
 use crate::apply::readiness::unfinished_steps;
-use crate::output::Output;
 use crate::workflows::zero_timeouts;
 
 /// Finalize a migration, which rules out a rollback.

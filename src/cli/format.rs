@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_node::format::{FormatOptions, InitialController, format_node};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
-use crate::output::Output;
-use crate::workflows::format::{FormatOptions, InitialController, format_node};
 
 /// Format a node's log directories, like kafka-storage format.
 ///

@@ -6,11 +6,12 @@ use clap::Args;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
+use kraft_bridge_terminal::{Output, Terminal};
 use serde::Serialize;
 
 use super::Outcome;
 use super::target::TargetArgs;
-use crate::output::{Output, Terminal, assessment};
+use crate::workflows::assessment;
 
 /// Arguments of a command that changes the phase of a migration.
 #[derive(Debug, Args)]

@@ -47,8 +47,7 @@ use std::process::ExitCode;
 use clap::{FromArgMatches, Parser, Subcommand};
 use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_migration::znode::SpawnError;
-
-use crate::output::{Output, Terminal};
+use kraft_bridge_terminal::{Output, Terminal};
 
 const AFTER_HELP: &str = "\
 Start with `kraft-bridge plan`, which changes nothing. Run `kraft-bridge help COMMAND` for a command's \
@@ -154,10 +153,11 @@ pub fn main() -> ExitCode {
     let cli = Cli::from_arg_matches(&help::command().get_matches()).unwrap_or_else(|error| error.exit());
     #[cfg(feature = "kerberos")]
     kraft_bridge_kerberos::isolate_process();
+    Terminal::detect_stdout();
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = start_workers().and_then(|()| run(cli.command, &mut out));
-    crate::containers::detach();
+    kraft_bridge_site::containers::detach();
     match outcome {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
         Ok(Outcome::ProblemsFound) => ExitCode::from(1),

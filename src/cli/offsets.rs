@@ -1,11 +1,11 @@
 //! `kraft-bridge tool offsets`
 
 use clap::Args;
+use kraft_bridge_observe::source::Source;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::source::SourceArgs;
-use crate::Source;
-use crate::output::Output;
 use crate::workflows::offsets::consumer_offsets;
 
 /// Export the consumer offsets stored in ZooKeeper, as CSV.

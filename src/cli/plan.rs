@@ -14,11 +14,11 @@ use kraft_bridge_plan::Method;
 use kraft_bridge_plan::generate::{DEFAULT_CONTROLLER_LOG_DIR, DEFAULT_METRICS, Options};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::container_args::ContainerArgs;
 use crate::apply::{ExecutorOptions, process_settings};
-use crate::output::Output;
 use crate::workflows::clients::ClientOptions;
 use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
 

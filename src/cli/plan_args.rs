@@ -31,7 +31,7 @@ pub(super) struct AcceptArgs {
 /// Loads a plan, and connects this process to its containers if it has any. Every command opens its plan this way.
 pub(super) fn open_plan(directory: &Path) -> anyhow::Result<Plan> {
     let plan = Plan::load(directory)?;
-    crate::containers::attach(&plan)?;
+    kraft_bridge_site::containers::attach(&plan)?;
     Ok(plan)
 }
 

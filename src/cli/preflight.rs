@@ -5,15 +5,16 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::require_no_revert;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::plan_args::open_plan;
 use super::source::SourceArgs;
-use crate::output::Output;
 use crate::workflows::clients::check_clients;
 use crate::workflows::plan_check::check_plan_with;
-use crate::{Acceptance, MigrationMethod, QuorumUri, Source};
+use crate::{Acceptance, MigrationMethod, QuorumUri};
 
 /// Check a cluster for migration blockers.
 ///
@@ -61,7 +62,7 @@ impl Preflight {
         let source = self.source.as_ref().map(Source::from);
         if let Some(directory) = &self.plan {
             let plan = open_plan(directory)?;
-            require_no_revert(&plan.manifest, &crate::journal::read(&plan)?)?;
+            require_no_revert(&plan.manifest, &kraft_bridge_observe::journal::read(&plan)?)?;
             let accepted = [&self.accept[..], &plan.manifest.accepted].concat();
             let mut report = check_plan_with(&plan, source, &self.accept)?;
             report.add_clients(check_clients(&plan, |_| true)?, &accepted);

@@ -3,12 +3,12 @@
 use std::fmt;
 
 use clap::Args;
+use kraft_bridge_node::format::random_uuid;
 use kraft_bridge_protocol::Uuid;
+use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
 use super::Outcome;
-use crate::output::Output;
-use crate::workflows::format::random_uuid;
 
 /// Print a random UUID for `format --cluster-id`.
 #[derive(Debug, Args)]

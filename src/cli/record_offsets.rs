@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_node::record_offsets::record_offsets;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
-use crate::output::Output;
-use crate::workflows::record_offsets::record_offsets;
 
 /// Record a stopped broker's offsets for `verify --offsets`.
 ///

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_plan::Plan;
+use kraft_bridge_rehearsal::{Installation, rehearse};
+use kraft_bridge_site::containers;
+use kraft_bridge_site::containers::Deployment;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::plan_args::PlanArgs;
-use crate::containers::{self, Deployment};
-use crate::output::Output;
-use crate::rehearsal::{Installation, rehearse};
 use crate::workflows::plan_check::check_plan;
 
 /// Boot and check the target Kafka with a plan's files.

@@ -3,13 +3,13 @@
 use clap::Args;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_plan::sequencer::Rejection;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
 use super::plan_args::{PlanArgs, open_plan};
 use crate::apply::Preview;
 use crate::apply::readiness::{revert_goal, unrecorded_revert};
-use crate::output::Output;
 
 /// Return to ZooKeeper after the point of no return.
 ///

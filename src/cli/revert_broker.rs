@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 use kraft_bridge_diagnostics::{Acceptance, count_blockers};
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_node::revert::broker::{RevertOptions, revert_broker, undo_revert};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
-use crate::output::Output;
-use crate::workflows::revert::broker::{RevertOptions, revert_broker, undo_revert};
 
 /// Revert a broker's log directories to ZooKeeper mode.
 ///

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use crate::Acceptance;
-use crate::output::Output;
 use crate::workflows::revert::{MetadataRevert, Mode, revert_metadata};
 
 /// Write a KRaft cluster's metadata to ZooKeeper.

@@ -2,8 +2,10 @@
 
 use anyhow::bail;
 use clap::Args;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::apply::ExecutorArgs;
@@ -11,8 +13,6 @@ use super::migration_args::{ActionOutput, MigrationArgs};
 use super::plan_args::AcceptArgs;
 use super::source::SourceArgs;
 use super::target::Target;
-use crate::Source;
-use crate::output::Output;
 use crate::workflows::quorum::Quorum;
 use crate::workflows::rollback::rehearse;
 

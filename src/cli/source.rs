@@ -4,8 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_migration::zk::JUTE_MAXBUFFER;
-
-use crate::Source;
+use kraft_bridge_observe::source::Source;
 
 /// Arguments that specify the ZooKeeper-mode cluster to read.
 #[derive(Clone, Debug, Args)]

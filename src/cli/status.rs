@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use clap::Args;
+use kraft_bridge_observe::cluster::Observer;
 use kraft_bridge_plan::Plan;
+use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
 use super::Outcome;
 use super::target::{Target, TargetArgs};
 use super::verify::duration;
 use crate::apply::ExecutorOptions;
-use crate::observe::Observer;
-use crate::output::Output;
 use crate::workflows::status::{ClusterStatus, Condition, Subject, quorum_status};
 
 /// ANSI sequence that moves the cursor home and clears the screen.

@@ -7,19 +7,20 @@ use anyhow::{Context, ensure};
 use clap::Args;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{Notice, Verdict};
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::endpoint::{Endpoint, ParseEndpointError};
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::plan_args::open_plan;
 use super::source::SourceArgs;
 use crate::apply::readiness::inputs_of_verify;
 use crate::apply::verification::{OUTDATED, has_lost_capture, is_outdated};
-use crate::output::Output;
 use crate::report::ReportWriter;
 use crate::workflows::Watch;
-use crate::{DataCheckOptions, PlanInputs, Source, VerifyOptions};
+use crate::{DataCheckOptions, PlanInputs, VerifyOptions};
 
 /// Compare the metadata in ZooKeeper and KRaft.
 ///

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_terminal::Output;
 
 use super::Outcome;
-use crate::output::Output;
 use crate::report::{PrivateKey, PublicKey};
 use crate::workflows::verify_report::{sign_report, verify_report};
 

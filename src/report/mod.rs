@@ -25,9 +25,8 @@ pub(crate) use document::{ParsedReport, Report, ReportDocument};
 pub(crate) use html::{embedded_json, is_page, page};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_migration::parity::ParityReport;
+use kraft_bridge_terminal::Output;
 pub(crate) use signature::{PrivateKey, PublicKey};
-
-use crate::output::Output;
 
 /// Signs reports and writes them to their destinations.
 #[derive(Debug)]

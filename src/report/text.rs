@@ -10,10 +10,10 @@ use kraft_bridge_migration::parity::{
     KraftSide, Notice, ParityReport, Totals, Verdict, ZookeeperSide, summary,
 };
 use kraft_bridge_protocol::text::{counted, grouped};
+use kraft_bridge_terminal::Column::{Left, Right};
+use kraft_bridge_terminal::{Diagnostic, FindingsText, Level, Terminal, or_dash, or_none};
 
 use super::next::next;
-use crate::output::Column::{Left, Right};
-use crate::output::{Diagnostic, FindingsText, Level, Terminal, or_dash, or_none};
 use crate::report::age::age;
 
 /// Maximum number of differences printed; the rest are counted.

@@ -7,12 +7,11 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::capture::file::{CaptureFileWriter, SecretsMode};
+use kraft_bridge_observe::source::{Source, summary_text};
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::progress::Progress;
+use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
-
-use crate::Source;
-use crate::output::progress::Progress;
-use crate::output::{Diagnostic, Terminal};
 
 /// Maximum number of unreadable znodes in the text output.
 const LISTED_ZNODES_MAX: usize = 10;
@@ -78,25 +77,4 @@ impl fmt::Display for CaptureOutput {
         )
         .fmt(f)
     }
-}
-
-/// Formats a capture summary as one line.
-pub(crate) fn summary_text(summary: &CaptureSummary) -> String {
-    let (source, chroot) = (&summary.source, &summary.chroot);
-    let (first_zxid, last_zxid) = (summary.first_zxid, summary.last_zxid);
-    let znodes = counted(summary.znodes, "znode", "znodes");
-    let bytes = counted(summary.data_bytes, "byte", "bytes");
-    let consistency = if summary.consistent_cut {
-        format!("consistent as of zxid {last_zxid}")
-    } else if summary.is_consistency_unknown() {
-        format!("up to zxid {last_zxid}, and not known to be consistent")
-    } else {
-        format!("NOT consistent: znodes were modified between zxid {first_zxid} and {last_zxid}")
-    };
-    let mut text = format!("read {znodes} ({bytes}) under {chroot} from {source}: {consistency}");
-    if summary.reread > 0 {
-        let reread = counted(summary.reread, "znode", "znodes");
-        text += &format!("; reread {reread} that changed during the read");
-    }
-    text
 }

@@ -13,17 +13,17 @@ use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::{ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble};
 use kraft_bridge_migration::znode::ZkTransaction;
+use kraft_bridge_observe::metadata::KraftMetadata;
+use kraft_bridge_observe::source::{Source, SourceLocation};
 use kraft_bridge_protocol::BrokerEpoch;
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::progress::Progress;
+use kraft_bridge_terminal::{Terminal, or_dash};
 use serde::Serialize;
 
 use super::quorum::Quorum;
 use super::zookeeper_sessions;
-use crate::Source;
-use crate::observe::metadata::KraftMetadata;
-use crate::output::progress::Progress;
-use crate::output::{Terminal, assessment, or_dash};
-use crate::workflows::source::SourceLocation;
+use crate::workflows::assessment;
 
 const NO_CLUSTER: &str =
     "--from contains no Kafka znodes; check the chroot, unless an earlier cleanup has already deleted them";

@@ -4,10 +4,9 @@ use std::fmt;
 
 use itertools::Itertools;
 use kraft_bridge_migration::legacy::{ConsumerOffset, LegacyCluster};
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_protocol::text::counted;
 use serde::Serialize;
-
-use crate::Source;
 
 /// The result of [`consumer_offsets`]. Its text is CSV.
 #[derive(Serialize)]

@@ -12,21 +12,21 @@ use kraft_bridge_diagnostics::{
 };
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open, require_reliable_probes};
+use kraft_bridge_observe::journal;
+use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
 use kraft_bridge_plan::clients::{Assessment, topic_findings};
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_site::containers::Deployment;
+use kraft_bridge_terminal::{Diagnostic, FindingsText, Terminal, needs_review};
 use serde::Serialize;
 
-use super::preflight::{certificates, report};
+use super::preflight::certificates;
 use super::quorum::{ControllerReports, reports_of_plan};
-use super::source::{CapturedCluster, Source, SourceLocation};
 use super::zookeeper_sessions;
-use crate::containers::Deployment;
-use crate::journal;
-use crate::observe::once::{QuorumState, has_exited, is_open, require_reliable_probes};
-use crate::output::{Diagnostic, FindingsText, Terminal, needs_review};
 
 const METADATA: &str = "cluster metadata";
 const CONNECTIONS: &str = "connections to the brokers";
@@ -232,7 +232,7 @@ fn metadata_findings(
         release: plan.manifest.release,
         min_insync_replicas: broker.map(|broker| broker.min_insync_replicas),
     };
-    let report = report(captured, &target);
+    let report = captured.preflight(&target);
     let mut findings = match plan.manifest.method {
         Method::Offline => report.findings,
         Method::Online => report.for_online_migration().findings,

@@ -6,12 +6,11 @@ use std::path::{Path, PathBuf};
 use itertools::Itertools;
 use kraft_bridge_admin::{QuorumUri, describe_controller, describe_quorum, send_migration_request};
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_observe::cluster::once::is_open;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{MigrationAction, OnlineMigrationRequest, OnlineMigrationResponse};
-
-use crate::observe::once::is_open;
 
 /// Each controller's own status, or the reason why it is unknown.
 pub(crate) type ControllerReports = BTreeMap<NodeId, Result<OnlineMigrationResponse, String>>;

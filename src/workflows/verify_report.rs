@@ -4,9 +4,9 @@ use std::path::Path;
 use std::{fmt, fs};
 
 use anyhow::{Context, ensure};
+use kraft_bridge_terminal::Diagnostic;
 use serde::Serialize;
 
-use crate::output::Diagnostic;
 use crate::report::{
     ParsedReport, PrivateKey, PublicKey, Report, ReportDocument, embedded_json, is_page, page, write_json,
     write_page,

@@ -5,9 +5,9 @@ use std::time::Duration;
 use anyhow::bail;
 use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_migration::zk::Clients;
+use kraft_bridge_observe::source::{Source, SourceLocation};
 
 use super::quorum::ControllerReports;
-use super::source::{Source, SourceLocation};
 
 /// The name of the check.
 pub(crate) const CHECK: &str = "other ZooKeeper sessions";

@@ -10,6 +10,9 @@ use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::Action;
+use kraft_bridge_site::containers::check::check_workload;
+use kraft_bridge_site::containers::{Cluster, Deployment, TaskContainer, Workload, concurrently};
+use kraft_bridge_terminal::error_message;
 
 use super::hook::task_job;
 use super::{CONCURRENCY_MAX, Exchange, Executor, Service, Services, Transport, Verb};
@@ -17,9 +20,6 @@ use crate::apply::console::Console;
 use crate::apply::files;
 use crate::apply::process::Job;
 use crate::apply::tasks::read_response;
-use crate::containers::check::check_workload;
-use crate::containers::{Cluster, Deployment, TaskContainer, Workload, concurrently};
-use crate::output::error_message;
 
 /// The number of containers in which a task is tried, because a pod can be deleted at any time.
 const ATTEMPTS_MAX: usize = 4;

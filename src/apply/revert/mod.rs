@@ -18,10 +18,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use kraft_bridge_files::atomic_file::{self, sync_parent};
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_node::revert::{CommittedMetadata, export_file, receipt_file};
+use kraft_bridge_observe::data_check::{check_reverted, reverted_topics};
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_terminal::Terminal;
 use serde::Serialize;
 
 use super::console::Console;
@@ -29,10 +32,7 @@ use super::executor::Executor;
 use super::{data, files, tasks};
 use crate::apply::task::revert::{DirectoryChanges, RevertInput, exports};
 use crate::apply::task::{Request, Response};
-use crate::data_check::{check_reverted, reverted_topics};
-use crate::output::Terminal;
-use crate::workflows::revert::{CommittedMetadata, MetadataOutput, MetadataRevert, Mode, TreeSummary};
-use crate::workflows::revert::{export_file, receipt_file, revert_metadata};
+use crate::workflows::revert::{MetadataOutput, MetadataRevert, Mode, TreeSummary, revert_metadata};
 
 /// One run of a plan's revert or its undo.
 pub(super) struct Revert<'a> {

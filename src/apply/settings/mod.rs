@@ -8,6 +8,7 @@ use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
@@ -17,7 +18,6 @@ pub(crate) use self::processes::process_settings;
 use self::read::Reading;
 use super::Driver;
 use super::task::ProcessConfig;
-use crate::observe::describe_nodes;
 
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.

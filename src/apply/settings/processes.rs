@@ -8,12 +8,12 @@ use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::Output;
 
 use crate::apply::console::Console;
 use crate::apply::executor::Executor;
 use crate::apply::task::{CommandLine, ProcessConfig, Request};
 use crate::apply::{ExecutorOptions, Findings, files, plain_text, tasks};
-use crate::output::Output;
 use crate::workflows::plan_check::local_hosts;
 
 const TASK_TIMEOUT: Duration = Duration::from_secs(120);

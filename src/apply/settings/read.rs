@@ -12,6 +12,7 @@ use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::sequencer::{Launch, Restart};
 use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
@@ -21,7 +22,6 @@ use super::not_checked;
 use super::processes::{self, Processes};
 use crate::apply::task::{CommandLine, ProcessConfig};
 use crate::apply::{Driver, files, plain_text};
-use crate::observe::describe_nodes;
 
 const HIDES_VALUES: &str = "DescribeConfigs hides some values";
 

@@ -6,13 +6,13 @@ use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_log_dir::SegmentSamples;
 use kraft_bridge_log_dir::listing::list_segments;
+use kraft_bridge_node::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::error_message;
 
 use super::runner::Runner;
 use crate::apply::files;
-use crate::output::error_message;
-use crate::workflows::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
 
 /// The blockers that a replica can cause if it has changed since the capture.
 const CHANGED_REPLICAS: [Code; 5] = [

@@ -4,13 +4,13 @@ use anyhow::Context;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_log_dir::revert::is_reverted;
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_node::format::{FormatOptions, format_node};
 use kraft_bridge_plan::{Method, Stage};
 
 use super::directories;
 use super::inputs::migration_broker_config;
 use super::runner::Runner;
-use crate::Release;
-use crate::workflows::format::{FormatOptions, format_node};
 
 impl Runner<'_> {
     pub(super) fn format(&mut self) -> anyhow::Result<()> {

@@ -32,6 +32,8 @@ use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::sequencer::{Remedy, Task};
 use kraft_bridge_plan::{Manifest, Node, Plan};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::error_message;
+use kraft_bridge_terminal::signal::interruption;
 use serde::{Deserialize, Serialize};
 
 use self::revert::{DirectoryChanges, RevertInput, Stamp};
@@ -39,8 +41,6 @@ use self::runner::Runner;
 pub(crate) use self::runner::blocker_report;
 pub(crate) use self::settings::{CommandLine, ProcessConfig};
 use self::workspace::Workspace;
-use crate::output::error_message;
-use crate::signal::interruption;
 
 /// A task for one node. It contains secrets.
 #[derive(Serialize, Deserialize)]

@@ -13,6 +13,9 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::revert::RevertUndo;
 use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_node::revert::MetadataExport;
+use kraft_bridge_node::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
+use kraft_bridge_observe::clock::report_time;
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
 use kraft_bridge_plan::{Plan, Stage};
@@ -21,9 +24,6 @@ use serde::{Deserialize, Serialize};
 
 use super::runner::Runner;
 use super::{directories, process};
-use crate::clock::report_time;
-use crate::workflows::revert::MetadataExport;
-use crate::workflows::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 
 /// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);

@@ -9,17 +9,17 @@ use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
+use kraft_bridge_node::migrate::{MigrateOptions, migrate_in_plan};
+use kraft_bridge_node::prepare_broker::{PrepareMode, undo_prepare};
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::sequencer::{Remedy, Task};
 use kraft_bridge_plan::{Method, Node, Plan, Stage, Upgrade};
 use kraft_bridge_raft::format::FormatError;
+use kraft_bridge_terminal::{FindingsText, error_message, needs_review};
 
 use super::inputs::voter_configs;
 use super::{Request, Response, directories, process, start};
-use crate::output::{FindingsText, error_message, needs_review};
-use crate::workflows::migrate_in_plan;
-use crate::workflows::prepare_broker::{PrepareMode, undo_prepare};
-use crate::{MigrateOptions, Source};
 
 /// Runs tasks for one node, on its host.
 pub(super) struct Runner<'a> {

@@ -7,13 +7,13 @@ use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_log_dir::revert::is_unfinished;
 use kraft_bridge_log_dir::{LogDir, log_dir_paths, ran_in_kraft_mode};
+use kraft_bridge_node::broker::broker_node;
+use kraft_bridge_node::prepare_broker::{FormatCheck, PrepareMode};
 use kraft_bridge_plan::Stage;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::runner::Runner;
 use super::{directories, process};
-use crate::workflows::broker::broker_node;
-use crate::workflows::prepare_broker::{FormatCheck, PrepareMode};
 
 impl Runner<'_> {
     /// Fails unless the broker is prepared. Without a capture, it checks `meta.properties`, which is written last.

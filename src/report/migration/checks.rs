@@ -9,10 +9,10 @@ use kraft_bridge_plan::Method;
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::{Escaped, counted};
+use kraft_bridge_terminal::Diagnostic;
 use serde::{Deserialize, Serialize};
 
 use super::{DataResult, Evidence, MigrationReport};
-use crate::output::Diagnostic;
 
 const METADATA: &str = "metadata";
 const DATA: &str = "data";

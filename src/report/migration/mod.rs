@@ -19,6 +19,7 @@ use kraft_bridge_plan::sequencer::{Goal, Milestone, Outage, Position, Timeline};
 use kraft_bridge_plan::{Manifest, Method};
 use kraft_bridge_protocol::text::{Escaped, short_list};
 use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_terminal::Diagnostic;
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::checks::{Check, Status};
@@ -26,7 +27,6 @@ pub(super) use self::runs::{Accepted, Outcome};
 pub(crate) use self::runs::{Run, RunEnd};
 pub(crate) use self::settings::NodeSettings;
 pub(super) use self::settings::SettingChange;
-use crate::output::Diagnostic;
 
 const NEVER_CHECKED: [&str; 4] = [
     "The contents of records: their keys, values and checksums are not compared.",

@@ -34,7 +34,7 @@ fn run_tool(kafka_home: Option<&Path>, url: &str, timeout: Duration) -> anyhow::
         .context("JMX needs Kafka's JmxTool; pass --kafka-home DIR")?
         .join("libs");
     let (output, errors) = (NamedTempFile::new()?, NamedTempFile::new()?);
-    let java = crate::kafka::java();
+    let java = kraft_bridge_node::kafka::java();
     let mut child = Command::new(&java)
         .args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp"])
         .arg(libs.join("*"))

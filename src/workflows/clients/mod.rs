@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use kraft_bridge_network::clock::pause;
+use kraft_bridge_observe::journal;
 use kraft_bridge_plan::clients::{Assessment, Evidence, assess};
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Position, position};
@@ -19,7 +20,6 @@ use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use self::source::{Sources, is_live};
-use crate::journal;
 
 /// The time between the first two reads of a removed version. Consumers commit every five seconds by default.
 const TREND_INTERVAL: Duration = Duration::from_secs(6);

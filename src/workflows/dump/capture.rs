@@ -5,12 +5,11 @@ use std::path::Path;
 
 use kraft_bridge_migration::capture::{Capture, CaptureFile, CaptureSummary};
 use kraft_bridge_migration::znode::{SinkError, Znode, ZnodeSink};
+use kraft_bridge_observe::source::{passphrase, summary_text};
 use serde::Serialize;
 
 use super::LineWriter;
 use super::payload::{Payload, ZnodeLine};
-use crate::workflows::capture::summary_text;
-use crate::workflows::source::passphrase;
 
 pub(super) fn dump(
     path: &Path,

@@ -8,10 +8,10 @@ use itertools::Itertools;
 use kraft_bridge_protocol::{Epoch, NodeId, Uuid};
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 use kraft_bridge_raft::storage::quorum_state::{QuorumState, QuorumStateFormat};
+use kraft_bridge_terminal::or_none;
 use serde::Serialize;
 
 use super::LineWriter;
-use crate::output::or_none;
 
 pub(super) fn dump_quorum_state(path: &Path, lines: &mut LineWriter) -> anyhow::Result<()> {
     let name = || path.display().to_string();

@@ -23,9 +23,8 @@ mod zookeeper;
 use std::path::Path;
 
 use kind::FileKind;
+use kraft_bridge_terminal::LineWriter;
 pub(crate) use quorum::dump_quorum;
-
-use crate::output::LineWriter;
 
 /// Placeholder for a secret.
 const REDACTED: &str = "[redacted]";

@@ -16,6 +16,7 @@ use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::SCHEME;
+use kraft_bridge_observe::cluster::once::{QuorumState, is_open, voter_address};
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
     Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Origin, log_dir_pattern,
@@ -25,7 +26,6 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::{PlanRequest, client, known, read_cluster, versions};
-use crate::observe::once::{QuorumState, is_open, voter_address};
 
 type Voters = BTreeMap<NodeId, Endpoint>;
 

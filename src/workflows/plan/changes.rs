@@ -10,10 +10,9 @@ use kraft_bridge_plan::generate::{Draft, Generated};
 use kraft_bridge_plan::{Node, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::Escaped;
+use kraft_bridge_terminal::Terminal;
 use serde::Serialize;
 use similar::{Algorithm, ChangeTag};
-
-use crate::output::Terminal;
 
 /// The keys whose values are expected to differ between brokers, and between controllers.
 const BROKER_IDENTITY: &[&str] = &["broker.id", "node.id"];

@@ -13,13 +13,13 @@ use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::generate::{BrokerFile, Options};
 use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_site::containers::deployment::{config_of, copy_of};
+use kraft_bridge_site::containers::images::{ImageChoice, Images};
+use kraft_bridge_site::containers::inspect::Inspected;
+use kraft_bridge_site::containers::{CONTROLLER_VOLUME, Deployment, Location, running_brokers};
+use kraft_bridge_terminal::error_message;
 
 use super::{NewPlan, PlanRequest, draft, write};
-use crate::containers::deployment::{config_of, copy_of};
-use crate::containers::images::{ImageChoice, Images};
-use crate::containers::inspect::Inspected;
-use crate::containers::{CONTROLLER_VOLUME, Deployment, Location, running_brokers};
-use crate::output::error_message;
 
 const FIRST_CONTROLLER_ID: i32 = 3000;
 const FIRST_CONTROLLER_PORT: u16 = 9093;

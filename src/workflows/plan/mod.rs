@@ -19,20 +19,20 @@ use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_observe::cluster::once::is_open;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Generator, Options, ReportedVersions};
 use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_site::containers::Location;
+use kraft_bridge_site::containers::images::ImageChoice;
 
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
 pub(crate) use self::write::save_accepted;
-use super::Source;
 use super::clients::{ClientOptions, Clients};
 use super::plan_check::check_plan_with;
-use crate::containers::Location;
-use crate::containers::images::ImageChoice;
-use crate::observe::once::is_open;
 
 /// The inputs of [`create_plan`]. Each field is the command-line option of the same name.
 #[derive(Debug)]

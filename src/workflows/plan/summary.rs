@@ -10,10 +10,10 @@ use kraft_bridge_plan::generate::Generated;
 use kraft_bridge_plan::{Cost, Manifest, Method, Upgrade, batch_list, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
 
 use super::changes::Change;
-use crate::output::{Diagnostic, Terminal};
 use crate::workflows::plan_check::PlanReport;
 
 /// A plan that was written. Serializes as `kraft-bridge plan --json`.

@@ -8,11 +8,10 @@ use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_network::client::ConnectionSettings;
+use kraft_bridge_observe::cluster::probe_release;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::task::JoinSet;
-
-use crate::observe::probe_release;
 
 type Versions = BTreeMap<NodeId, KafkaVersion>;
 

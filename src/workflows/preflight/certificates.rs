@@ -15,9 +15,8 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::{Broker, Endpoint};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_site::containers::concurrently;
 use kraft_bridge_tunnel::dial_blocking;
-
-use crate::containers::concurrently;
 
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);

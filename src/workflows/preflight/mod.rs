@@ -13,12 +13,12 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Acceptance, accept, count_blockers};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
-use kraft_bridge_migration::preflight::{Preflight as PreflightCheck, PreflightReport};
+use kraft_bridge_migration::preflight::PreflightReport;
 use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_observe::source::Source;
 use serde::Serialize;
 
 pub use self::shadow::ShadowStatus;
-use super::source::{CapturedCluster, Source};
 
 /// The migration that [`preflight`] checks for.
 #[derive(Clone, Debug)]
@@ -92,14 +92,14 @@ pub fn preflight(
     };
     let mut report = match shadow {
         Some(_) => {
-            let mut report = report(&captured, &target).for_online_migration();
+            let mut report = captured.preflight(&target).for_online_migration();
             let file = broker.map(|broker| &broker.properties);
             report
                 .findings
                 .extend(certificates::check(&captured.cluster.brokers, file));
             report
         }
-        None => report(&captured, &target).before_stopping(),
+        None => captured.preflight(&target).before_stopping(),
     };
     let found = count_blockers(&report.findings);
     accept(&mut report.findings, accepted);
@@ -114,19 +114,4 @@ pub fn preflight(
         report,
         shadow,
     })
-}
-
-/// Runs the preflight checks of a captured cluster for `target`.
-pub(super) fn report(captured: &CapturedCluster, target: &Target) -> PreflightReport {
-    let broker = captured.legacy_broker.as_ref();
-    let broker = broker.map(|broker| broker.facts(&captured.summary));
-    let check = PreflightCheck {
-        cluster: &captured.cluster,
-        summary: &captured.summary,
-        findings: &captured.findings,
-        target,
-        broker: broker.as_ref(),
-        last_modified: captured.last_modified,
-    };
-    check.report()
 }

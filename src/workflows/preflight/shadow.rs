@@ -9,12 +9,12 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::online::status::format_ids;
 use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
 use serde::Serialize;
 
 use super::standbys::wrong_chroots;
-use crate::observe::metadata::KraftMetadata;
 
 /// Status of the controllers in the shadow phase.
 #[derive(Debug, Serialize)]

@@ -4,10 +4,10 @@ use std::fmt;
 
 use kraft_bridge_diagnostics::{Code, Severity};
 use kraft_bridge_migration::preflight::{ClusterTotals, NotMigratedCounts, PreflightReport, RequiredBroker};
+use kraft_bridge_observe::source::summary_text;
 use kraft_bridge_protocol::text::{counted, grouped};
+use kraft_bridge_terminal::{Column, Diagnostic, FindingsText, Terminal};
 
-use crate::output::{Column, Diagnostic, FindingsText, Terminal};
-use crate::workflows::capture::summary_text;
 use crate::{PreflightOutput, ShadowStatus};
 
 impl fmt::Display for PreflightOutput {

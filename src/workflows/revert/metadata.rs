@@ -19,15 +19,14 @@ use kraft_bridge_migration::zk::{
     ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble, WriteError,
 };
 use kraft_bridge_network::random_bytes;
+use kraft_bridge_node::offline::problems;
+use kraft_bridge_node::revert::CommittedMetadata;
+use kraft_bridge_observe::source::{Source, SourceLocation};
+use kraft_bridge_observe::{clock, default_compare_options};
+use kraft_bridge_terminal::progress::Progress;
 
-use super::CommittedMetadata;
 use super::last_election::LastElection;
 use super::output::{MetadataOutput, TreeSummary};
-use crate::output::progress::Progress;
-use crate::workflows::default_compare_options;
-use crate::workflows::offline::problems;
-use crate::workflows::source::SourceLocation;
-use crate::{Source, clock};
 
 const SET_ACL: &str = "zookeeper.set.acl";
 

@@ -9,12 +9,13 @@ use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::online::dual_write::ZnodeInventory;
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_node::revert::CommittedMetadata;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::{Diagnostic, FindingsText, Terminal};
 use serde::Serialize;
 
-use super::{CommittedMetadata, MetadataRevert, Mode};
-use crate::output::{Diagnostic, FindingsText, Terminal};
+use super::{MetadataRevert, Mode};
 
 /// The tree that a revert writes.
 #[derive(Debug, Serialize)]

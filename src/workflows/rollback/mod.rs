@@ -8,17 +8,17 @@ use kraft_bridge_metadata::records::ZkMigrationState;
 use kraft_bridge_migration::online::rollback_preview::{RollbackPreview, ZooKeeper};
 use kraft_bridge_migration::parity;
 use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_observe::cluster::current_journal;
+use kraft_bridge_observe::default_compare_options;
+use kraft_bridge_observe::metadata::KraftMetadata;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage};
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase, OnlineMigrationResponse};
+use kraft_bridge_terminal::progress::Progress;
 
 pub(crate) use self::output::RehearsedChanges;
 use self::output::{RehearsalOutput, SimulatedRollback};
-use crate::Source;
-use crate::observe::current_journal;
-use crate::observe::metadata::KraftMetadata;
-use crate::output::progress::Progress;
-use crate::workflows::default_compare_options;
 use crate::workflows::quorum::Quorum;
 
 /// Rolls back a copy of ZooKeeper. ZooKeeper is read first, so that the log is at least as recent.

@@ -12,9 +12,10 @@ use kraft_bridge_migration::parity::{ParityReport, Verdict};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationResponse};
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_terminal::{Terminal, or_dash, or_none};
 use serde::Serialize;
 
-use crate::output::{Terminal, assessment, or_dash, or_none};
+use crate::workflows::assessment;
 
 /// Result of rolling back the in-memory copy.
 pub(super) struct SimulatedRollback {

@@ -7,9 +7,8 @@ use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::Observation;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_terminal::{Column, Diagnostic, Terminal, or_dash};
 use serde::Serialize;
-
-use crate::output::{Column, Diagnostic, Terminal, or_dash};
 
 const COLUMNS: [Column; 5] = [
     Column::Right("BROKER"),

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use kraft_bridge_health::Phase;
+use kraft_bridge_observe::cluster::NO_LEADER;
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{ControllerState, MigrationState, Observation};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_terminal::{Column, Diagnostic, Terminal, or_dash, or_none};
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
 use super::progress::Progress;
-use crate::observe::NO_LEADER;
-use crate::output::{Column, Diagnostic, Terminal, or_dash, or_none};
 
 const CONTROLLERS: [Column; 4] = [
     Column::Right("CONTROLLER"),
@@ -179,7 +179,7 @@ pub(super) mod tests {
     use kraft_bridge_plan::{Form, Method, Node};
 
     use super::*;
-    use crate::output::assessment;
+    use crate::workflows::assessment;
 
     /// Returns a plan with brokers 1 to 3 and controller 3000.
     pub(in crate::workflows::status) fn manifest() -> Manifest {

@@ -8,10 +8,10 @@ use kraft_bridge_health::{ClusterHealth, Phase, Unhealthy};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{Observation, Scope};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
 
 use super::brokers::restart_warning;
-use crate::output::{Diagnostic, Terminal};
 
 /// A state of the cluster to wait for. The help of `--wait` defines each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -11,17 +11,18 @@ use std::time::Duration;
 
 use kraft_bridge_health::Phase;
 use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_observe::cluster::{Observer, UNREACHABLE};
+use kraft_bridge_observe::journal;
+use kraft_bridge_observe::journal::read_json;
 use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, catch_up, position};
 use kraft_bridge_plan::{Manifest, Plan, Stage, quoted};
+use kraft_bridge_site::containers::Deployment;
+use kraft_bridge_terminal::error_message;
 
 pub(crate) use self::cluster::ClusterStatus;
 pub(crate) use self::condition::{Condition, WaitResult};
 use self::progress::Progress;
 pub(crate) use self::quorum::quorum_status;
-use crate::containers::Deployment;
-use crate::journal::{self, read_json};
-use crate::observe::{Observer, UNREACHABLE};
-use crate::output::error_message;
 use crate::report::migration::Run;
 
 /// Minimum time between two observations of `--wait`.

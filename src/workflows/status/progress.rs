@@ -2,9 +2,8 @@
 
 use kraft_bridge_plan::sequencer::{Goal, Position, RevertState};
 use kraft_bridge_protocol::text::Escaped;
+use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
-
-use crate::output::{Diagnostic, Terminal};
 
 /// The progress of a plan's migration, rollback or revert.
 #[derive(Serialize)]

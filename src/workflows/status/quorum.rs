@@ -9,16 +9,17 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::BlockerCode;
 use kraft_bridge_health::Phase;
 use kraft_bridge_migration::online::status::{MigrationStatus, RollbackStatus};
+use kraft_bridge_observe::cluster::Observer;
 use kraft_bridge_plan::sequencer::Scope;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest, OnlineMigrationResponse};
 use kraft_bridge_protocol::text::{counted, span};
+use kraft_bridge_terminal::{Column, Diagnostic, Terminal, or_dash};
 use serde::Serialize;
 
 use super::brokers::BrokersStatus;
 use super::retired_controllers::RetiredController;
-use crate::observe::Observer;
-use crate::output::{Column, Diagnostic, Terminal, assessment, or_dash};
+use crate::workflows::assessment;
 use crate::workflows::quorum::Quorum;
 
 /// Describes a quorum, its migration and its brokers.

@@ -6,9 +6,8 @@
 use kraft_bridge_admin::QuorumStatus;
 use kraft_bridge_metadata::release::MetadataVersion;
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::Diagnostic;
 use serde::Serialize;
-
-use crate::output::Diagnostic;
 
 /// A controller that has left the quorum and is still registered.
 #[derive(Serialize)]

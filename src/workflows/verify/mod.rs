@@ -11,20 +11,19 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
 use kraft_bridge_migration::translate::ids;
-use kraft_bridge_network::random_bytes;
+use kraft_bridge_observe::data_check::{DataCheckOptions, DataChecker};
+use kraft_bridge_observe::metadata::KraftMetadata;
+use kraft_bridge_observe::source::{Source, SourceLocation, decoder};
+use kraft_bridge_observe::{clock, data_check, default_compare_options};
+use kraft_bridge_terminal::progress::Progress;
 
 pub(crate) use self::watch::Watch;
-use super::source::{Source, SourceLocation, decoder};
-use crate::clock;
-use crate::data_check::{self, DataCheckOptions, DataChecker};
-use crate::observe::metadata::KraftMetadata;
-use crate::output::progress::Progress;
 
 /// Options of [`verify`].
 #[derive(Clone, Debug)]
 pub struct VerifyOptions {
     /// The KRaft metadata: `kafka://host:9093`, or the path of a metadata log directory, a snapshot, a
-    /// segment, a controller's configuration file or a [`Destination::Directory`](super::Destination).
+    /// segment, a controller's configuration file or a [`Destination::Directory`](kraft_bridge_node::migrate::Destination).
     pub target: String,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     pub command_config: Option<PathBuf>,
@@ -49,7 +48,7 @@ pub fn verify(source: &Source, options: &VerifyOptions) -> anyhow::Result<Parity
     let data = data.map(DataCheckOptions::prepare).transpose()?;
     let mut verification = options.open(source)?;
     let report = options.compare(&mut verification, &compare_options, data);
-    super::drop_in_background(verification.close());
+    kraft_bridge_observe::drop_in_background(verification.close());
     report
 }
 
@@ -162,13 +161,4 @@ impl VerifyOptions {
             ..default_compare_options()?
         })
     }
-}
-
-/// Returns the options for a full comparison at the current time.
-///
-/// # Errors
-///
-/// Fails if the time or random bytes are unavailable.
-pub(crate) fn default_compare_options() -> anyhow::Result<CompareOptions> {
-    Ok(CompareOptions::new(clock::report_time()?, random_bytes()?))
 }

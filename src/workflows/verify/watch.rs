@@ -9,14 +9,16 @@ use kraft_bridge_migration::parity::{
 };
 use kraft_bridge_migration::znode::{Zxid, rfc3339};
 use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_observe::clock;
+use kraft_bridge_observe::metadata::KraftMetadata;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::{Output, error_message};
 use serde::Serialize;
 
-use crate::observe::metadata::KraftMetadata;
-use crate::output::{Output, error_message};
+use crate::VerifyOptions;
 use crate::report::ReportWriter;
-use crate::{Source, VerifyOptions, clock};
 
 /// Schedule of the passes.
 pub(crate) struct Watch {

@@ -8,7 +8,7 @@ use std::process::Command;
 
 #[test]
 fn embedded_inspector_matches_its_source() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/rehearsal/inspector");
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/rehearsal/src/inspector");
     let dir = tempfile::tempdir().unwrap();
     let [built, embedded] = [dir.path(), &source].map(|dir| dir.join("inspector.jar"));
     assert!(
@@ -20,6 +20,6 @@ fn embedded_inspector_matches_its_source() {
     );
     assert!(
         fs::read(built).unwrap() == fs::read(embedded).unwrap(),
-        "run src/rehearsal/inspector/make with JDK 17"
+        "run crates/rehearsal/src/inspector/make with JDK 17"
     );
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::ReplicaStatus;
+use kraft_bridge_observe::cluster::once::{QuorumState, is_open, probe, voter_address};
 use kraft_bridge_plan::check::known_brokers;
 use kraft_bridge_plan::sequencer::{Goal, Position};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
@@ -13,7 +14,6 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::RefreshRequest;
 use super::read::Seen;
-use crate::observe::once::{QuorumState, is_open, probe, voter_address};
 
 /// Milliseconds since its last fetch for which a voter counts as running.
 const FETCH_AGE_MAX_MS: i64 = 3_000;

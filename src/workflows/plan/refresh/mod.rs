@@ -13,19 +13,19 @@ use anyhow::{Context, ensure};
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_observe::cluster::once::require_reliable_probes;
+use kraft_bridge_observe::journal::Journal;
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
 use kraft_bridge_plan::sequencer::{Goal, Position, position};
 use kraft_bridge_plan::{Manifest, Node, Plan, Stage, removal};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_site::containers::images::ImageChoice;
 
 use self::read::{Reader, Seen};
 use self::summary::Refreshed;
 use super::{changes, containers, load_files};
-use crate::containers::images::ImageChoice;
-use crate::journal::Journal;
-use crate::observe::once::require_reliable_probes;
-use crate::workflows::Source;
 use crate::workflows::clients::{ClientOptions, Clients};
 use crate::workflows::plan_check::check_plan_with;
 

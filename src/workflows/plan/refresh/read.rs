@@ -8,17 +8,17 @@ use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
+use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open};
+use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{Changes, Draft};
 use kraft_bridge_plan::sequencer::Position;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_terminal::error_message;
 use rayon::prelude::*;
 use tempfile::TempDir;
 
 use super::{ProcessReader, RefreshRequest};
-use crate::observe::once::{QuorumState, has_exited, is_open};
-use crate::output::error_message;
-use crate::workflows::Source;
 use crate::workflows::plan::write::write_tree;
 use crate::workflows::plan::{client, known};
 

@@ -8,10 +8,10 @@ use kraft_bridge_health::Phase;
 use kraft_bridge_plan::sequencer::{Goal, Position};
 use kraft_bridge_plan::{Manifest, Node, Plan, quoted};
 use kraft_bridge_protocol::text::counted;
+use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
 
 use super::read::Seen;
-use crate::output::{Diagnostic, Terminal};
 use crate::workflows::plan::changes::Change;
 use crate::workflows::plan::summary::with_reversal;
 use crate::workflows::plan_check::PlanReport;

@@ -1,0 +1,30 @@
+//! The first steps of the workflows on a broker's log directories.
+
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_files::DirLock;
+use kraft_bridge_log_dir::{BrokerNode, LogDir, lock, probe_locks, scan_all};
+
+/// Returns the id and the roles of a broker.
+pub fn broker_node(config: &KafkaConfig) -> BrokerNode {
+    BrokerNode {
+        id: config.node_id,
+        is_controller: config.roles.controller,
+    }
+}
+
+/// Reads the directories, and marks those of a running broker as in use. With `will_write`, it first locks the
+/// others: the caller must keep the locks until it has written.
+///
+/// # Errors
+///
+/// Fails if a directory or its lock file cannot be accessed.
+pub(crate) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Result<Vec<DirLock>> {
+    let locks = if will_write {
+        lock(directories)?
+    } else {
+        probe_locks(directories)?;
+        Vec::new()
+    };
+    scan_all(directories)?;
+    Ok(locks)
+}

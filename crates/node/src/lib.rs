@@ -1,0 +1,10 @@
+//! Everything that runs on a node's host and reads or changes its directories.
+
+pub mod broker;
+pub mod format;
+pub mod kafka;
+pub mod migrate;
+pub mod offline;
+pub mod prepare_broker;
+pub mod record_offsets;
+pub mod revert;

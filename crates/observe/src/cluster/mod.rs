@@ -1,0 +1,346 @@
+//! Reads the state of a live cluster for `apply` and `status`, in every phase of both methods.
+//!
+//! ```text
+//!  ports ────────┐
+//!  controllers ──┴─▶ metadata log ─▶ ZooKeeper ─▶ ZooKeeper-mode brokers ─▶ interpret ─▶ Observation
+//! ```
+//!
+//! Connections stay open between observations, and new ones are opened in the background. The health never comes
+//! from a broker's Metadata response, which can be stale and is filtered by ACLs.
+
+mod attempt;
+mod brokers;
+mod interpret;
+mod journal;
+mod log;
+pub mod once;
+mod port;
+mod quorum;
+mod zookeeper;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::Context;
+use kraft_bridge_admin::QuorumUri;
+use kraft_bridge_config::{ClientConfig, Properties, zookeeper_credentials};
+use kraft_bridge_health::{Phase, StaticConfig};
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::translate::ids;
+use kraft_bridge_network::client::ConnectionSettings;
+use kraft_bridge_plan::sequencer::{Observation, Scope};
+use kraft_bridge_plan::{Manifest, Node, Plan, Stage, quoted};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_terminal::error_message;
+use tokio::runtime::{Builder, Runtime};
+
+use self::brokers::BrokerProbes;
+pub use self::brokers::probe_release;
+use self::interpret::Metadata;
+pub use self::journal::{current_journal, describe_nodes, missing_entry};
+use self::log::MetadataLog;
+use self::port::Port;
+pub use self::quorum::NO_LEADER;
+use self::quorum::{Leader, Quorum};
+use self::zookeeper::Zookeeper;
+
+/// The start of the problem for an unreachable node, which its id follows.
+pub const UNREACHABLE: &str = "cannot connect to node";
+/// Time that the first observation waits for each new connection.
+const FIRST_WAIT: Duration = Duration::from_secs(5);
+/// Time that later observations wait for a new connection.
+const WAIT: Duration = Duration::from_secs(1);
+/// The timeout for [`Scope::Nodes`], which is polled during the downtime of an offline migration.
+const NODES_WAIT: Duration = Duration::from_millis(100);
+
+/// A read-only client of a whole cluster. It must not be used or dropped inside an async runtime.
+pub struct Observer {
+    quorum: Quorum,
+    log: MetadataLog,
+    /// `None` if only the controllers' addresses are known.
+    planned: Option<Planned>,
+    is_first: bool,
+    /// True once the phase has been `finalized`, which only a revert ends.
+    is_finalized: bool,
+    runtime: Runtime,
+}
+
+/// The parts of the cluster that only a plan gives access to.
+struct Planned {
+    manifest: Manifest,
+    config: StaticConfig,
+    ports: Vec<Port>,
+    zookeeper: Zookeeper,
+    brokers: BrokerProbes,
+}
+
+impl Observer {
+    /// Creates an observer of a plan's cluster, without connecting.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one of the plan's files, a key store or a trust store is invalid.
+    pub fn new(plan: &Plan) -> anyhow::Result<Observer> {
+        Observer::for_stage(plan, Stage::Original)
+    }
+
+    /// Creates an observer that takes the settings of ZooKeeper mode from the brokers' files of `stage`.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Observer::new`].
+    pub fn for_stage(plan: &Plan, stage: Stage) -> anyhow::Result<Observer> {
+        let create = || {
+            let controllers = endpoints(&plan.manifest, |node| &node.controller);
+            let config = ClientConfig::load(&plan.controller_client())?;
+            let quorum = Quorum::new(controllers.values().cloned().collect(), controllers, &config)?;
+            Observer::with(quorum, config, Some(Planned::new(plan, stage)?))
+        };
+        create().with_context(|| format!(
+            "cannot connect with the plan's files (if a password has changed, run `kraft-bridge plan --refresh {}`)",
+            quoted(&plan.path)
+        ))
+    }
+
+    /// Creates an observer that reads only from the controllers. It has no health while ZooKeeper is the source
+    /// of truth, and assumes Kafka's defaults for static configs.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a key store or a trust store is invalid.
+    pub fn for_quorum(uri: &QuorumUri, config: ClientConfig) -> anyhow::Result<Observer> {
+        let quorum = Quorum::new(uri.servers.clone(), BTreeMap::new(), &config)?;
+        Observer::with(quorum, config, None)
+    }
+
+    fn with(quorum: Quorum, config: ClientConfig, planned: Option<Planned>) -> anyhow::Result<Observer> {
+        // The worker keeps the ZooKeeper session alive between observations.
+        let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
+        let cluster_id = planned
+            .as_ref()
+            .map(|planned| planned.manifest.cluster_id.clone());
+        Ok(Observer {
+            quorum,
+            log: MetadataLog::new(config, cluster_id),
+            planned,
+            is_first: true,
+            is_finalized: false,
+            runtime: runtime.context("cannot start the async runtime")?,
+        })
+    }
+
+    /// Returns the replication settings in the plan's files, or Kafka's defaults without a plan.
+    pub fn static_config(&self) -> StaticConfig {
+        self.planned
+            .as_ref()
+            .map(|planned| planned.config)
+            .unwrap_or_default()
+    }
+
+    /// Reads the cluster's current state. Whatever cannot be read is `None`, with the reason in `problems`.
+    pub fn observe(&mut self, scope: Scope) -> Observation {
+        let is_first = std::mem::take(&mut self.is_first);
+        let wait = match scope {
+            _ if is_first => FIRST_WAIT,
+            Scope::Nodes => NODES_WAIT,
+            Scope::Partitions => WAIT,
+        };
+        let (mut seen, mut metadata) = (Observation::default(), Metadata::default());
+        // Replacing a relay takes longer than the reads wait.
+        if let Err(error) = kraft_bridge_tunnel::ensure_open() {
+            seen.problems.push(error.to_string());
+        }
+        let (leader, is_broker_listening) = self.read_nodes(wait, &mut seen);
+        if let Some(leader) = &leader {
+            self.read_quorum(leader, &mut seen, &mut metadata);
+        }
+        self.is_finalized |= seen.phase == Some(Phase::Finalized);
+        if self.is_finalized {
+            seen.phase = Some(Phase::Finalized);
+        }
+        // ZooKeeper may be gone after finalizing, but an open session still shows a broker that was started in
+        // ZooKeeper mode by mistake. A broker that runs without being live may be one.
+        if let Some(planned) = &mut self.planned
+            && (!self.is_finalized
+                || planned.zookeeper.is_open()
+                || (is_first && planned.has_fenced_broker(&seen, &metadata)))
+        {
+            let read = planned.read_zookeeper(scope, wait, &mut seen, &mut metadata);
+            self.runtime.block_on(read);
+        }
+        if let (None, None, Some(cluster)) = (&leader, seen.phase, &metadata.zookeeper) {
+            match interpret::phase_in_zookeeper(cluster, is_broker_listening) {
+                Ok(phase) => seen.phase = Some(phase),
+                Err(reason) => seen.problems.push(format!("the phase is unknown: {reason}")),
+            }
+        }
+        let config = self.static_config();
+        seen.health = seen.phase.and_then(|phase| metadata.health(phase, scope, config));
+        seen.zookeeper_processes = metadata.zookeeper_processes();
+        let is_in_log = matches!(seen.phase, Some(Phase::DualWrite | Phase::Finalized));
+        let image = metadata.image.as_ref().filter(|_| is_in_log);
+        seen.registered_brokers = image.map(|image| image.brokers.keys().copied().collect());
+        if self.planned.is_none() && seen.health.is_none() && seen.phase.is_some() && metadata.image.is_some()
+        {
+            let problem =
+                "ZooKeeper has the state of brokers and replicas in this phase; pass the plan directory";
+            seen.problems.push(problem.to_owned());
+        }
+        seen
+    }
+
+    /// Probes the ports and the controllers. Returns the leader, and whether any broker port is open.
+    fn read_nodes(&mut self, wait: Duration, seen: &mut Observation) -> (Option<Leader>, bool) {
+        self.runtime.block_on(async {
+            let ports = self.planned.iter_mut().flat_map(|planned| &mut planned.ports);
+            ports.for_each(|port| port.start(wait));
+            let leader = self.quorum.find_leader(wait).await;
+            let leader = leader.map_err(|problem| seen.problems.push(problem)).ok();
+            match &mut self.planned {
+                Some(planned) => (leader, planned.read_ports(seen).await),
+                None => (leader, false),
+            }
+        })
+    }
+
+    fn read_quorum(&mut self, leader: &Leader, seen: &mut Observation, metadata: &mut Metadata) {
+        let manifest = self.planned.as_ref().map(|planned| &planned.manifest);
+        let expected = manifest.map(|manifest| &manifest.cluster_id);
+        seen.cluster_id.clone_from(&leader.status.cluster_id);
+        if let (Some(found), Some(expected)) = (&seen.cluster_id, expected)
+            && found != expected
+        {
+            let server = &leader.endpoint;
+            let problem =
+                format!("{server} is a controller of cluster {found}, but the plan is for {expected}");
+            return seen.problems.push(problem);
+        }
+        seen.controllers = Some(self.quorum.voters(leader));
+        let migration = self.quorum.migration(leader);
+        let migration = migration
+            .map_err(|problem| seen.problems.push(problem))
+            .unwrap_or_default();
+        seen.migration = migration.map(interpret::migration_state);
+        match self.log.read(leader) {
+            Ok(image) => {
+                metadata.image = Some(image);
+                // The controller has checked the id in the fetch requests.
+                seen.cluster_id = seen.cluster_id.take().or(expected.cloned());
+            }
+            Err(error) => seen.problems.push(error_message(&error.into())),
+        }
+        let method = manifest.map(|manifest| manifest.method);
+        seen.phase = interpret::phase_in_quorum(method, migration, metadata.image.as_ref());
+    }
+}
+
+impl Drop for Observer {
+    fn drop(&mut self) {
+        if let Some(planned) = &mut self.planned {
+            self.runtime.block_on(planned.zookeeper.close());
+        }
+    }
+}
+
+impl Planned {
+    fn new(plan: &Plan, stage: Stage) -> anyhow::Result<Planned> {
+        let manifest = plan.manifest.clone();
+        let first = manifest.brokers().next().context("the plan has no broker")?;
+        let old = ZkBrokerConfig::load(&plan.config(first, stage))?;
+        let (mut options, _) = old.connections()?;
+        if let Some(file) = plan.existing_zookeeper_jaas() {
+            options.credentials = Some(zookeeper_credentials(&file)?);
+        }
+        let load = |node| Properties::load(&plan.config(node, stage));
+        let files: Vec<Properties> = manifest.brokers().map(load).collect::<Result<_, _>>()?;
+        let brokers = endpoints(&manifest, |node| &node.broker);
+        let ports = endpoints(&manifest, |node| &node.controller)
+            .into_iter()
+            .chain(brokers.clone());
+        let settings = ConnectionSettings::new(&ClientConfig::load(&plan.broker_client())?)?;
+        Ok(Planned {
+            config: StaticConfig::decode(&files, &manifest.source_release)?,
+            ports: ports.map(|(id, endpoint)| Port::new(id, endpoint)).collect(),
+            zookeeper: Zookeeper::new(options, old.delete_topic_enable),
+            brokers: BrokerProbes::new(settings, brokers),
+            manifest,
+        })
+    }
+
+    fn has_fenced_broker(&self, seen: &Observation, metadata: &Metadata) -> bool {
+        let live = metadata
+            .health(Phase::Finalized, Scope::Nodes, self.config)
+            .unwrap_or_default()
+            .brokers;
+        let mut brokers = self.manifest.brokers();
+        brokers.any(|node| seen.listening.contains(&node.id) && !live.contains_key(&node.id))
+    }
+
+    /// Completes the probes of the ports, and returns whether any broker port is open.
+    async fn read_ports(&mut self, seen: &mut Observation) -> bool {
+        let mut is_broker_listening = false;
+        for port in &mut self.ports {
+            match port.is_open().await {
+                Ok(true) => {
+                    seen.listening.insert(port.node);
+                    let broker = self
+                        .manifest
+                        .node(port.node)
+                        .and_then(|node| node.broker.as_ref());
+                    is_broker_listening |= broker == Some(&port.endpoint);
+                }
+                Ok(false) => {}
+                Err(reason) => {
+                    let problem = format!("{UNREACHABLE} {} at {}: {reason}", port.node, port.endpoint);
+                    seen.problems.push(problem);
+                    seen.unreachable.insert(port.node);
+                }
+            }
+        }
+        // A combined node has two ports.
+        seen.unreachable.retain(|node| !seen.listening.contains(node));
+        is_broker_listening
+    }
+
+    async fn read_zookeeper(
+        &mut self,
+        scope: Scope,
+        wait: Duration,
+        seen: &mut Observation,
+        metadata: &mut Metadata,
+    ) {
+        let is_in_log = matches!(seen.phase, Some(Phase::DualWrite | Phase::Finalized));
+        let first = if is_in_log { Scope::Nodes } else { scope };
+        let mut cluster = self.zookeeper.read(first, wait, &mut seen.problems).await;
+        // After a manual rollback, ZooKeeper is the source of truth although the log is in dual write.
+        if first != scope
+            && cluster
+                .as_ref()
+                .and_then(interpret::zookeeper_controller)
+                .is_some()
+        {
+            cluster = self.zookeeper.read(scope, wait, &mut seen.problems).await;
+        }
+        let Some(cluster) = cluster else { return };
+        // An id that differs from the plan's must be visible, wherever it was found.
+        if seen
+            .cluster_id
+            .as_ref()
+            .is_none_or(|id| *id == self.manifest.cluster_id)
+        {
+            seen.cluster_id = ids::cluster_id(&cluster).or(seen.cluster_id.take());
+        }
+        seen.zookeeper_brokers = Some(cluster.running_brokers().into_iter().collect());
+        seen.zookeeper_controller = interpret::zookeeper_controller(&cluster);
+        metadata.processes = self.brokers.read(&cluster, wait, &mut seen.problems).await;
+        metadata.zookeeper = Some(cluster);
+    }
+}
+
+fn endpoints(manifest: &Manifest, listener: fn(&Node) -> &Option<Endpoint>) -> BTreeMap<NodeId, Endpoint> {
+    let nodes = manifest.nodes.iter();
+    nodes
+        .filter_map(|node| Some((node.id, listener(node).clone()?)))
+        .collect()
+}

@@ -1,0 +1,152 @@
+//! Single readings of ports and of the quorum, for the commands that write or check a plan.
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use itertools::Itertools;
+use kraft_bridge_admin::{QuorumStatus, QuorumUri, ReplicaStatus, describe_quorum};
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_health::Phase;
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
+use kraft_bridge_migration::parity::KraftSource;
+use kraft_bridge_migration::translate::project::Projection;
+use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_tunnel::{DialError, dial_blocking};
+use rayon::prelude::*;
+
+use super::interpret;
+use crate::metadata::KraftMetadata;
+
+const ZOOKEEPER_PORT: u16 = 2181;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The first probe that did not reach the container network.
+static TUNNEL_FAILURE: OnceLock<String> = OnceLock::new();
+
+/// The state of a quorum that has a leader.
+pub struct QuorumState {
+    /// The leader and the replicas of the metadata log.
+    pub status: QuorumStatus,
+    /// The committed metadata.
+    pub image: MetadataImage,
+    /// The phase according to that metadata.
+    pub phase: Phase,
+    /// True if the voters are in the metadata log (KIP-853).
+    pub is_dynamic: bool,
+}
+
+/// Returns whether a port accepts connections; `None` if its host does not respond.
+pub fn probe(host: &str, port: u16) -> Option<bool> {
+    match dial_blocking(host, port, CONNECT_TIMEOUT) {
+        Ok(_) => Some(true),
+        Err(error @ DialError::Tunnel(_)) => {
+            tracing::warn!(host, port, %error, "Failed to check a port");
+            TUNNEL_FAILURE.get_or_init(|| format!("cannot check {host}:{port}: {error}"));
+            None
+        }
+        Err(error) => error.is_refused().then_some(false),
+    }
+}
+
+/// Fails if a running node may have been taken for a stopped one, because the tunnel failed during a probe.
+pub fn require_reliable_probes() -> anyhow::Result<()> {
+    match TUNNEL_FAILURE.get() {
+        Some(failure) => anyhow::bail!("{failure}; run the command again"),
+        None => Ok(()),
+    }
+}
+
+/// Returns true if a port accepts connections.
+pub fn is_open(endpoint: &Endpoint) -> bool {
+    probe(&endpoint.host, endpoint.port) == Some(true)
+}
+
+/// Returns true if one of a plan's ZooKeeper servers accepts connections.
+pub fn is_zookeeper_open(plan: &Plan) -> anyhow::Result<bool> {
+    let (options, _) = ZkBrokerConfig::load(&plan.old_config())?.connections()?;
+    Ok(options
+        .servers
+        .split(',')
+        .map(str::trim)
+        .any(|server| match server.parse() {
+            Ok(endpoint) => is_open(&endpoint),
+            Err(_) => probe(server, ZOOKEEPER_PORT) == Some(true),
+        }))
+}
+
+/// Returns the first open one of the `configured` and the reported addresses of a voter, or else the first one.
+pub fn voter_address<'a>(
+    voter: &ReplicaStatus,
+    configured: impl IntoIterator<Item = &'a Endpoint>,
+) -> Option<Endpoint> {
+    let addresses = configured.into_iter().cloned().chain(voter.addresses());
+    addresses.dedup().find_or_first(is_open)
+}
+
+/// Returns true if all ports of a broker are closed. It stays registered until its session expires.
+pub fn has_exited(broker: &Broker) -> bool {
+    broker
+        .endpoints
+        .values()
+        .all(|it| probe(&it.host, it.port) == Some(false))
+}
+
+impl QuorumState {
+    /// Reads the status and the log. If `cluster_id` is given, the quorum of another cluster is an error.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no leader responds.
+    pub fn read(
+        controllers: impl Iterator<Item = Endpoint>,
+        client: &ClientConfig,
+        cluster_id: Option<&str>,
+    ) -> anyhow::Result<QuorumState> {
+        let servers: Vec<Endpoint> = Vec::from_iter(controllers)
+            .into_par_iter()
+            .filter(is_open)
+            .collect();
+        anyhow::ensure!(!servers.is_empty(), "no controller accepts connections");
+        let uri = QuorumUri { servers };
+        let status = describe_quorum(&uri, client)?;
+        let log = KraftMetadata::from_quorum(&uri, client, cluster_id)?;
+        let image = log.wanted().replay.image().clone();
+        // The log alone shows the phase of either method.
+        let phase = interpret::phase_in_quorum(Some(Method::Offline), None, Some(&image));
+        Ok(QuorumState {
+            status,
+            phase: phase.unwrap_or(Phase::Zookeeper),
+            image,
+            is_dynamic: log.has_dynamic_voters(),
+        })
+    }
+
+    /// Returns the metadata in the source of truth, with the live brokers of every mode. Calls `zookeeper` unless
+    /// the migration is finalized.
+    ///
+    /// # Errors
+    ///
+    /// The error of `zookeeper`.
+    pub fn cluster(
+        &self,
+        cluster_id: &str,
+        zookeeper: impl FnOnce() -> anyhow::Result<LegacyCluster>,
+    ) -> anyhow::Result<LegacyCluster> {
+        let in_log = || Projection::new(&self.image).cluster(cluster_id);
+        if self.phase == Phase::Finalized {
+            return Ok(in_log());
+        }
+        let zookeeper = zookeeper()?;
+        let is_in_log =
+            self.phase == Phase::DualWrite && interpret::zookeeper_controller(&zookeeper).is_none();
+        if !is_in_log || zookeeper.cluster_id.as_deref() != Some(cluster_id) {
+            return Ok(zookeeper);
+        }
+        let mut cluster = in_log();
+        cluster.brokers.extend(zookeeper.brokers);
+        Ok(cluster)
+    }
+}

@@ -1,0 +1,207 @@
+//! The data check: verifies that the messages and group offsets survived a migration or a revert.
+//!
+//! ```text
+//!  log directories ─record-offsets─▶ BrokerOffsets ─┐
+//!                                                   ├─▶ Baseline ─┐
+//!  ZooKeeper (ISRs, leader epochs) ─────────────────┘             ├─compare─▶ DataCheck in the report
+//!  live brokers ─fetch─▶ LiveCluster ─────────────────────────────┘
+//! ```
+//!
+//! A high watermark alone proves nothing, because producers refill a partition that was emptied. The check
+//! therefore requests the offset at which ZooKeeper's last leader epoch ends in the leader's log (KIP-101).
+//! Every record below that offset was written before the migration. Record contents are not read.
+//! After a revert, the metadata log takes the place of ZooKeeper. An online migration records its baseline
+//! from the running brokers (`online`).
+//!
+//! Offsets show only the two ends of the leader's log. `segments` covers the files of every replica, and `remote`
+//! covers tiered storage.
+
+mod baseline;
+mod compare;
+mod fetch;
+mod groups;
+mod hanging;
+mod live;
+mod online;
+mod partitions;
+mod recording;
+mod remote;
+mod revert;
+mod sampler;
+mod segments;
+#[cfg(test)]
+mod tests;
+
+use std::mem;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+pub use baseline::{Baseline, PartitionBaseline};
+use compare::Comparison;
+pub use hanging::find_hanging;
+use itertools::Itertools;
+use kraft_bridge_admin::BrokerClient;
+use kraft_bridge_config::ClientConfig;
+use kraft_bridge_diagnostics::{Acceptance, Code};
+use kraft_bridge_migration::diff::Relation;
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, Notice, ParityReport};
+use kraft_bridge_migration::translate::ids;
+use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_protocol::endpoint::Endpoint;
+use online::OnlineRecording;
+use recording::Recordings;
+pub use revert::{check_reverted, reverted_topics};
+pub use sampler::Sampler;
+pub use segments::{Listing, Listings};
+
+use crate::clock;
+
+/// Interval between attempts while brokers elect leaders and catch up.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Time for a restarted broker to load its groups and the metadata of tiered storage.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Inputs of the check of messages and consumer group offsets after a migration or a revert.
+#[derive(Clone, Debug)]
+pub struct DataCheckOptions {
+    /// The files written by `kraft-bridge step record-offsets`, or directories of them.
+    pub offsets: Vec<PathBuf>,
+    /// Brokers of the migrated cluster.
+    pub bootstrap_servers: Vec<Endpoint>,
+    /// Kafka client properties file, for brokers that require TLS or SASL.
+    pub command_config: Option<PathBuf>,
+    /// The inputs that only a plan has; otherwise the default.
+    pub plan: PlanInputs,
+}
+
+/// The recordings of `apply`, and the findings that its plan accepts.
+#[derive(Clone, Debug, Default)]
+pub struct PlanInputs {
+    /// The offsets before the first restart; `None` unless the migration is online.
+    pub online: Option<OnlineRecording>,
+    /// The recorded segment files.
+    pub listings: Listings,
+    /// The blockers that count as warnings.
+    pub accepted: Vec<Acceptance>,
+}
+
+/// A data check whose input files have been read.
+pub struct DataChecker {
+    recordings: Recordings,
+    plan: PlanInputs,
+    bootstrap: Vec<Endpoint>,
+    client: BrokerClient,
+}
+
+impl DataCheckOptions {
+    /// Reads the recordings and the client configuration.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one of the files is missing or invalid.
+    pub fn prepare(&self) -> anyhow::Result<DataChecker> {
+        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
+        Ok(DataChecker {
+            recordings: Recordings::read(&self.offsets)?,
+            plan: self.plan.clone(),
+            bootstrap: self.bootstrap_servers.clone(),
+            client: BrokerClient::new(&config)?,
+        })
+    }
+}
+
+impl DataChecker {
+    /// Checks the live brokers and adds the result to `report`. Retries for `settle` while the result may
+    /// improve.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no broker responds, or if the brokers or the recordings belong to another cluster than
+    /// `source`.
+    pub fn run(
+        mut self,
+        source: &LegacyCluster,
+        options: &CompareOptions,
+        settle: Duration,
+        report: &mut ParityReport,
+    ) -> anyhow::Result<()> {
+        let mut baseline = match self.plan.online.take() {
+            Some(recording) => recording.into_baseline(),
+            None => {
+                ensure!(
+                    report.relation == Relation::Copied,
+                    "--offsets checks an offline migration, but this cluster is in an online migration; omit \
+                     the option"
+                );
+                self.recordings
+                    .check_cluster(ids::cluster_id(source).as_deref())?;
+                Baseline::new(source, &self.recordings.brokers)
+            }
+        };
+        match self.compare(&mut baseline, &options.ignore, |_| settle) {
+            Ok(result) => report.add_data_check(result.check, result.gaps, result.notices),
+            // The comparison of the metadata must remain possible while the brokers restart.
+            Err(error) if baseline.online.is_some() => {
+                let problem = format!("messages were not checked: {error}");
+                report
+                    .notices
+                    .push(Code::DataNotChecked.at("brokers", problem).into());
+            }
+            Err(error) => return Err(error.context("the data check cannot use --bootstrap-server")),
+        }
+        Ok(())
+    }
+
+    /// Checks the brokers of an online migration, without ZooKeeper.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no recording, or if no broker of its cluster responds.
+    pub fn run_online(mut self) -> anyhow::Result<Comparison> {
+        let recording = self.plan.online.take().context("no offsets are recorded")?;
+        self.compare(&mut recording.into_baseline(), &IgnoreList::default(), |result| {
+            if result.verdict_may_improve {
+                LOAD_TIMEOUT
+            } else {
+                Duration::ZERO
+            }
+        })
+    }
+
+    /// Compares the live brokers with `baseline`. Retries while the result may improve, up to the time that
+    /// `settle` returns for it.
+    fn compare(
+        mut self,
+        baseline: &mut Baseline,
+        ignore: &IgnoreList,
+        settle: impl Fn(&Comparison) -> Duration,
+    ) -> anyhow::Result<Comparison> {
+        (baseline.listings, baseline.accepted) = (self.plan.listings, self.plan.accepted);
+        let (started, mut is_first) = (Clock::start(), true);
+        loop {
+            let waited = started.elapsed();
+            let live = fetch::fetch(&mut self.client, &self.bootstrap, baseline)?;
+            let mut result = compare::compare(baseline, &live, ignore, clock::now()?);
+            // A client may have deleted a topic or a group between two requests.
+            let is_unconfirmed =
+                mem::take(&mut is_first) && baseline.online.is_some() && !result.check.problems.is_empty();
+            let is_loading = result.awaits_remote && waited < LOAD_TIMEOUT;
+            if is_unconfirmed || is_loading || (result.may_improve && waited < settle(&result)) {
+                pause(RETRY_INTERVAL);
+                continue;
+            }
+            result.check.bootstrap_servers = self.bootstrap.iter().join(",");
+            result.check.recordings = self.recordings.evidence;
+            return Ok(result);
+        }
+    }
+}
+
+/// Returns the notice for a report without a data check.
+pub fn not_requested() -> Notice {
+    Code::MessagesNotChecked
+        .at("--offsets", "messages were not checked")
+        .into()
+}

@@ -1,0 +1,221 @@
+//! The baseline of an online migration, which is recorded from the running brokers.
+
+use std::collections::BTreeMap;
+
+use anyhow::ensure;
+use kraft_bridge_log_dir::{GroupOffsets, OFFSETS_TOPIC};
+use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_network::clock::pause;
+use kraft_bridge_protocol::rpc::{ErrorCode, ListGroupsRequest};
+use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::baseline::{
+    Baseline, BaselineGap, GroupBaseline, PartitionBaseline, TopicPartition, coordinator_index,
+};
+use super::fetch::{Fetcher, READ_UNCOMMITTED, checked, fetch_offsets};
+use super::live::{FetchError, Fetched, LiveCluster, get};
+use super::{DataChecker, RETRY_INTERVAL};
+use crate::clock;
+
+/// The number of times that an incomplete recording is repeated, because a leader may have changed.
+const RETRIES: usize = 3;
+/// A group that only a principal with access to all of them can describe.
+const PROBE_GROUP: &str = "kraft-bridge-permission-probe";
+
+/// The offsets of a running cluster.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct OnlineRecording {
+    pub(super) time: Timestamp,
+    cluster_id: Option<String>,
+    /// The ids of the topics that had one.
+    topic_ids: BTreeMap<String, String>,
+    /// The partitions by topic; `None` for one whose leader did not return its offsets.
+    partitions: BTreeMap<String, BTreeMap<PartitionId, Option<RecordedPartition>>>,
+    groups: BTreeMap<String, GroupOffsets>,
+    /// The reason why `groups` may be incomplete.
+    pub(super) groups_gap: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RecordedPartition {
+    leader_epoch: LeaderEpoch,
+    log_start_offset: Offset,
+    /// The exclusive end of the committed records up to that epoch.
+    end_offset: Offset,
+    oldest_timestamp: Option<Timestamp>,
+}
+
+impl DataChecker {
+    /// Records the offsets of the partitions in `source`, and of all groups.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the brokers return the offsets of no partition.
+    pub fn record(mut self, source: &LegacyCluster) -> anyhow::Result<OnlineRecording> {
+        let epochs = Baseline::new(source, &BTreeMap::new());
+        let mut recording = self.record_once(&epochs)?;
+        for _ in 0..RETRIES {
+            if recording.is_complete() {
+                break;
+            }
+            pause(RETRY_INTERVAL);
+            recording = self.record_once(&epochs)?;
+        }
+        ensure!(
+            epochs.partitions.is_empty() || recording.offsets().any(Option::is_some),
+            "the brokers returned no offsets; the principal needs Describe on all topics and groups"
+        );
+        Ok(recording)
+    }
+
+    fn record_once(&mut self, epochs: &Baseline) -> anyhow::Result<OnlineRecording> {
+        let (mut fetcher, live) = fetch_offsets(&mut self.client, &self.bootstrap, epochs)?;
+        // A search by time would read from tiered storage.
+        let local = live
+            .leaders()
+            .filter(|(_, key)| get(&live.retention, &key.0).is_ok_and(|it| !it.is_tiered));
+        let oldest = fetcher.in_batches(local, |fetcher, broker, keys| {
+            fetcher.search(broker, keys, Timestamp(0), READ_UNCOMMITTED, |found| {
+                found.timestamp
+            })
+        });
+        let mut recording = OnlineRecording::new(epochs, &live, &oldest, clock::now()?);
+        if recording.partitions.contains_key(OFFSETS_TOPIC) {
+            let result = fetcher.add_groups(&live, &mut recording.groups);
+            recording.groups_gap = result.err().map(|error| error.to_string());
+        }
+        Ok(recording)
+    }
+}
+
+impl Fetcher<'_> {
+    /// Adds the offsets of every group that can be read, and fails if there may be others.
+    pub(super) fn add_groups(
+        &mut self,
+        live: &LiveCluster,
+        groups: &mut BTreeMap<String, GroupOffsets>,
+    ) -> Fetched<()> {
+        let mut result = Ok(());
+        for broker in self.brokers() {
+            let response = self.send(broker, &ListGroupsRequest::default());
+            let listed = response.and_then(|response| checked(response.error_code, response.groups));
+            // ListGroups omits the groups that the principal may not describe, without an error.
+            let mut names = vec![PROBE_GROUP.to_owned()];
+            result = result.and(listed.map(|listed| names.extend(listed.into_iter().map(|it| it.group_id))));
+            let read = self.in_batches(names.iter().map(|name| (broker, name)), |fetcher, _, names| {
+                fetcher.group_offsets(broker, names, &BTreeMap::new())
+            });
+            for (name, offsets) in read {
+                match offsets {
+                    Err(FetchError::Code(ErrorCode::NotCoordinator)) if name == PROBE_GROUP => {}
+                    Err(error) => result = Err(error),
+                    Ok(offsets) => groups.extend((!offsets.is_empty()).then_some((name, offsets))),
+                }
+            }
+        }
+        let mut coordinators = live.partitions.keys().filter(|key| key.0 == OFFSETS_TOPIC);
+        result.and(coordinators.try_for_each(|key| get(&live.high_watermarks, key).map(drop)))
+    }
+}
+
+impl OnlineRecording {
+    /// Creates a recording without groups, from the responses for the partitions and leader epochs in `epochs`.
+    pub(super) fn new(
+        epochs: &Baseline,
+        live: &LiveCluster,
+        oldest: &BTreeMap<TopicPartition, Fetched<Timestamp>>,
+        time: Timestamp,
+    ) -> OnlineRecording {
+        let mut partitions = BTreeMap::<String, BTreeMap<_, _>>::new();
+        for (key, partition) in &epochs.partitions {
+            let offset = |offsets| get(offsets, key).ok().copied();
+            // A later epoch may have begun since ZooKeeper was read. Old message formats have no epochs.
+            let epoch_end = offset(&live.epoch_end_offsets).filter(|end| *end >= Offset(0));
+            let ends = offset(&live.log_start_offsets).zip(offset(&live.high_watermarks));
+            let recorded = ends.map(|(log_start_offset, end)| RecordedPartition {
+                leader_epoch: partition.leader_epoch,
+                log_start_offset,
+                end_offset: epoch_end.unwrap_or(end).min(end),
+                oldest_timestamp: get(oldest, key).ok().copied().filter(|time| time.0 >= 0),
+            });
+            partitions
+                .entry(key.0.clone())
+                .or_default()
+                .insert(key.1, recorded);
+        }
+        OnlineRecording {
+            time,
+            cluster_id: epochs.cluster_id.clone(),
+            topic_ids: live
+                .topic_ids
+                .iter()
+                .map(|(name, id)| (name.clone(), id.to_string()))
+                .collect(),
+            partitions,
+            groups: BTreeMap::new(),
+            groups_gap: None,
+        }
+    }
+
+    fn offsets(&self) -> impl Iterator<Item = &Option<RecordedPartition>> {
+        self.partitions.values().flat_map(BTreeMap::values)
+    }
+
+    /// Returns true if every partition and group was recorded.
+    pub fn is_complete(&self) -> bool {
+        self.groups_gap.is_none() && self.offsets().all(Option::is_some)
+    }
+
+    /// Returns true if a topic was deleted since the recording, whether or not it was created again.
+    pub(super) fn is_deleted(&self, topic: &str, live: &LiveCluster) -> bool {
+        if let (Some(recorded), Some(id)) = (self.topic_ids.get(topic), live.topic_ids.get(topic)) {
+            return topic != OFFSETS_TOPIC && *recorded != id.to_string();
+        }
+        let error = get(&live.partitions, &(topic.to_owned(), PartitionId(0))).err();
+        topic != OFFSETS_TOPIC && error == Some(FetchError::Code(ErrorCode::UnknownTopicOrPartition))
+    }
+
+    /// Returns the baseline. It has no replicas and no ISRs, because those of a running cluster change.
+    pub(super) fn into_baseline(self) -> Baseline {
+        let mut baseline = Baseline {
+            cluster_id: self.cluster_id.clone(),
+            ..Baseline::default()
+        };
+        for (topic, partitions) in &self.partitions {
+            for (&id, recorded) in partitions {
+                let offsets = recorded.unwrap_or_default();
+                let partition = PartitionBaseline {
+                    leader_epoch: offsets.leader_epoch,
+                    log_start_offset: offsets.log_start_offset,
+                    committed_end_offset: offsets.end_offset,
+                    oldest_timestamp: offsets.oldest_timestamp,
+                    gap: recorded.is_none().then_some(BaselineGap::NoResponse),
+                    ..PartitionBaseline::default()
+                };
+                baseline.partitions.insert((topic.clone(), id), partition);
+            }
+        }
+        let coordinators = self.partitions.get(OFFSETS_TOPIC).filter(|all| !all.is_empty());
+        for (name, offsets) in &self.groups {
+            let mut offsets = offsets.clone();
+            offsets.retain(|topic, partitions| {
+                partitions.retain(|_, offset| *offset >= Offset(0));
+                !partitions.is_empty() && self.partitions.contains_key(topic)
+            });
+            let id = coordinators.and_then(|all| all.keys().nth(coordinator_index(name, all.len())));
+            if let Some(&id) = id.filter(|_| !offsets.is_empty()) {
+                let coordinator = (OFFSETS_TOPIC.to_owned(), id);
+                baseline
+                    .groups
+                    .insert(name.clone(), GroupBaseline { coordinator, offsets });
+            }
+        }
+        Baseline {
+            online: Some(self),
+            ..baseline
+        }
+    }
+}

@@ -1,0 +1,158 @@
+//! Rehearses a plan: boots the target Kafka on loopback with the cluster's metadata and the plan's files.
+//!
+//! ```text
+//! PLAN ─nodes─▶ planned nodes ─┬─sandbox─▶ rewritten configs ─guard─▶ scratch directory ─▶ JVMs ◀─ checks
+//! ZooKeeper ─▶ LegacyCluster ──┴─metadata─▶ snapshot ───────────────────┘
+//! ```
+//!
+//! Before the nodes start, `inspector` validates the unmodified files and loads their classes.
+//! The checks connect only to 127.0.0.1, never to an address that a node reports.
+
+mod checks;
+mod client;
+mod inspector;
+mod java;
+mod metadata;
+mod nodes;
+mod process;
+mod report;
+mod sandbox;
+mod scratch;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, TcpListener};
+use std::process::Command;
+
+use anyhow::{Context, bail};
+use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_observe::source::{CapturedCluster, Source};
+use kraft_bridge_plan::{Manifest, Method, Plan};
+use kraft_bridge_protocol::Secret;
+use kraft_bridge_terminal::signal::interruption;
+
+use self::checks::{Cluster, Probes};
+pub use self::java::Installation;
+pub use self::report::{Check, Report};
+use self::sandbox::{Sandbox, SandboxNode};
+use self::scratch::Scratch;
+
+/// Rehearses `plan`, and passes each check to `on_check` when it completes. Must not be called from an async
+/// runtime.
+///
+/// # Errors
+///
+/// Fails if the rehearsal cannot be set up or is interrupted by a signal. Failed checks are part of the result.
+pub fn rehearse(
+    plan: &Plan,
+    kafka: &Installation,
+    on_check: &mut dyn FnMut(&Check) -> anyhow::Result<()>,
+) -> anyhow::Result<Report> {
+    let mut captured = Source::for_plan(plan).read()?;
+    let mut omitted = unrehearsed_steps(&plan.manifest);
+    let all = nodes::load(plan, &captured.cluster)?;
+    let started = nodes::select(&all, &mut omitted);
+    started.iter().try_for_each(|node| node.require_stores())?;
+    omitted.extend(metadata::limit_partitions(&mut captured.cluster));
+    let super_users = captured
+        .legacy_broker
+        .as_ref()
+        .map(|broker| broker.decision_options().super_users);
+    let probes = Probes::new(&captured.cluster.acls, super_users.unwrap_or_default());
+
+    // From here on, a signal must not prevent the cleanup.
+    let runtime = kraft_bridge_admin::runtime()?;
+    let interrupted = runtime.block_on(async { interruption() })?;
+    let scratch = Scratch::create(&plan.path)?;
+    let sandbox = Sandbox::new(&all, &started, &scratch.work(), random_password()?, free_ports())?;
+    let sandbox = sandbox.with_local_name(&local_name()?);
+    let options = sandbox.jvm_options(&std::env::var("KAFKA_OPTS").unwrap_or_default(), &mut omitted);
+    let nodes = sandbox.rewrite(&started, &probes.users(), &mut captured.cluster, &mut omitted);
+    sandbox.guard(&nodes, &captured.cluster, &options)?;
+    write_nodes(plan, &scratch, &nodes, &captured)?;
+    let launcher = kafka.launcher(&scratch, &sandbox.hosts_file(), options)?;
+
+    let running = Cluster {
+        plan,
+        legacy: &captured.cluster,
+        probes: &probes,
+        sandbox: &sandbox,
+        planned: &all,
+        nodes: &nodes,
+        launcher: &launcher,
+        scratch: &scratch,
+        processes: BTreeMap::new(),
+        leader: None,
+    };
+    let checks = runtime.block_on(async {
+        tokio::select! {
+            checks = running.check(on_check) => checks,
+            () = interrupted => bail!("the rehearsal was interrupted; its nodes were stopped"),
+        }
+    })?;
+    let mut report = Report {
+        kafka_version: kafka.version.clone(),
+        checks,
+        not_rehearsed: omitted,
+        logs: None,
+    };
+    report.logs = scratch.finish(!report.is_success())?;
+    Ok(report)
+}
+
+/// Returns the parts of the plan that no rehearsal covers.
+fn unrehearsed_steps(manifest: &Manifest) -> BTreeSet<String> {
+    let steps = [
+        (
+            manifest.method == Method::Online,
+            "the rolling restarts and their intermediate files; only the final files were checked",
+        ),
+        (
+            manifest.keeps_controllers,
+            "kraft-bridge controllers; Apache Kafka's ran with their files",
+        ),
+    ];
+    let steps = steps.into_iter().filter(|(applies, _)| *applies);
+    steps.map(|(_, step)| step.to_owned()).collect()
+}
+
+/// Writes each node's configuration file, and formats its directories.
+fn write_nodes(
+    plan: &Plan,
+    scratch: &Scratch,
+    nodes: &[SandboxNode<'_>],
+    captured: &CapturedCluster,
+) -> anyhow::Result<()> {
+    let mut configs = Vec::new();
+    for node in nodes {
+        let file = scratch.config(node.planned.id());
+        std::fs::write(&file, nodes::encode(&node.settings))
+            .with_context(|| format!("cannot write {}", file.display()))?;
+        configs.push(KafkaConfig::load(&file)?);
+    }
+    metadata::format(&plan.manifest, &configs, captured)
+}
+
+fn local_name() -> anyhow::Result<String> {
+    let output = Command::new("uname")
+        .arg("-n")
+        .output()
+        .context("cannot run `uname -n`")?;
+    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+fn random_password() -> anyhow::Result<Secret<String>> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).context("cannot generate a password")?;
+    Ok(Secret(hex::encode(bytes)))
+}
+
+/// Returns a source of distinct free ports, which stay reserved until it is dropped.
+fn free_ports() -> impl FnMut() -> std::io::Result<u16> {
+    let mut reserved = Vec::new();
+    move || {
+        let socket = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let port = socket.local_addr()?.port();
+        reserved.push(socket);
+        Ok(port)
+    }
+}

@@ -1,0 +1,266 @@
+//! A Docker Compose project.
+//!
+//! The user's Compose files are the only record of what each node runs, so `docker compose up` keeps the phase. A
+//! *managed* service starts its program directly, from an immutable directory with its secrets. One edit of a file
+//! therefore switches the image and the configuration together.
+
+mod check;
+mod definition;
+mod discover;
+mod engine;
+mod files;
+mod idle;
+mod lifecycle;
+mod restore;
+mod secrets;
+mod services;
+mod temporary;
+mod text;
+mod zookeeper;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::Context;
+use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
+use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use serde::{Deserialize, Serialize};
+
+use self::engine::{Container, Engine};
+use super::exec::output;
+use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup};
+
+/// The directory of the secrets and saved definitions, in the project's directory.
+const PRIVATE_DIRECTORY: &str = ".kraft-bridge";
+/// The mount point of a managed service's properties file and variables.
+const CONFIG_MOUNT: &str = "/etc/kraft-bridge";
+/// The mount point of the bundle's volume.
+const BUNDLE_MOUNT: &str = "/opt/kraft-bridge";
+
+/// A project, with the options that its brokers were created with.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Project {
+    engine: Engine,
+    name: String,
+    directory: PathBuf,
+    files: Vec<PathBuf>,
+    env_files: Vec<PathBuf>,
+    /// The directory that receives the Compose files before their first change.
+    originals: PathBuf,
+    network: idle::Attachment,
+    /// The services that run ZooKeeper, with their host names.
+    zookeepers: BTreeMap<String, Vec<String>>,
+    /// The brokers that an earlier plan left managed. Their saved definitions are outdated.
+    already_managed: BTreeSet<String>,
+}
+
+impl Project {
+    /// Returns `docker compose` with the project's options, for its files or for drafts of them.
+    fn compose(&self, files: &[PathBuf]) -> Command {
+        let mut command = self.engine.command(&["compose", "--project-name", &self.name]);
+        command.arg("--project-directory").arg(&self.directory);
+        for (option, paths) in [("--file", files), ("--env-file", &self.env_files)] {
+            for path in paths {
+                command.arg(option).arg(path);
+            }
+        }
+        // Compose files often contain ${PWD}.
+        command.current_dir(&self.directory).env("PWD", &self.directory);
+        command
+            .env("COMPOSE_IGNORE_ORPHANS", "true")
+            .env("COMPOSE_REMOVE_ORPHANS", "false");
+        command
+    }
+
+    /// Makes the containers of `services`, and no others, match the files.
+    fn up(&self, cluster: &Cluster<'_>, option: &str, services: &[&str]) -> anyhow::Result<()> {
+        if !services.is_empty() {
+            let mut command = self.compose(&self.files);
+            command
+                .args(["up", "--no-deps", "--no-build", option])
+                .args(services);
+            output(command, cluster.timeout)?;
+        }
+        Ok(())
+    }
+
+    fn containers(&self) -> anyhow::Result<Vec<Container>> {
+        self.engine.containers(&format!("project={}", self.name))
+    }
+
+    /// Returns the containers of `services`. An interrupted `up` can leave two for a service.
+    fn containers_of(&self, services: &[&str]) -> anyhow::Result<Vec<Container>> {
+        let mut containers = self.containers()?;
+        containers.retain(|container| services.contains(&container.service()));
+        Ok(containers)
+    }
+
+    fn container(&self, service: &str) -> anyhow::Result<Option<Container>> {
+        Ok(self
+            .containers_of(&[service])?
+            .into_iter()
+            .max_by_key(Container::is_running))
+    }
+
+    /// Returns a broker's container. After a `down`, it creates one without starting it.
+    fn broker_container(&self, cluster: &Cluster<'_>, service: &str) -> anyhow::Result<Container> {
+        if let Some(container) = self.container(service)? {
+            return Ok(container);
+        }
+        self.up(cluster, "--no-start", &[service])?;
+        self.container(service)?
+            .with_context(|| format!("service {service} has no container; set its number of replicas to 1"))
+    }
+}
+
+/// Returns the name of a node's service. That of a dedicated controller is its host name.
+fn service_name<'a>(cluster: &Cluster<'a>, id: NodeId) -> anyhow::Result<&'a str> {
+    if let Some(broker) = cluster.deployment.brokers.get(&id) {
+        return Ok(&broker.name);
+    }
+    let endpoint = cluster
+        .plan
+        .manifest
+        .node(id)
+        .and_then(|node| node.controller.as_ref());
+    Ok(&endpoint
+        .with_context(|| format!("node {id} has no service; run `kraft-bridge plan --refresh`"))?
+        .host)
+}
+
+fn service_names<'a>(
+    cluster: &Cluster<'a>,
+    ids: impl IntoIterator<Item = NodeId>,
+) -> anyhow::Result<Vec<&'a str>> {
+    ids.into_iter().map(|id| service_name(cluster, id)).collect()
+}
+
+fn broker_services<'a>(cluster: &Cluster<'a>) -> Vec<&'a str> {
+    cluster
+        .deployment
+        .brokers
+        .values()
+        .map(|broker| broker.name.as_str())
+        .collect()
+}
+
+fn controller_services<'a>(cluster: &Cluster<'a>) -> anyhow::Result<Vec<&'a str>> {
+    let dedicated = cluster
+        .plan
+        .manifest
+        .controllers()
+        .filter(|node| node.broker.is_none());
+    service_names(cluster, dedicated.map(|node| node.id))
+}
+
+impl Platform for Project {
+    fn candidates(&self) -> anyhow::Result<Vec<Candidate>> {
+        discover::candidates(self)
+    }
+
+    fn controllers(
+        &self,
+        ids: &[NodeId],
+        port: u16,
+        brokers: &BTreeMap<NodeId, Broker>,
+    ) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
+        let host = |id| {
+            brokers
+                .get(id)
+                .map_or_else(|| format!("controller-{id}"), |broker| broker.name.clone())
+        };
+        Ok(ids
+            .iter()
+            .map(|id| (*id, Endpoint { host: host(id), port }))
+            .collect())
+    }
+
+    fn check(&self, cluster: &Cluster<'_>) -> anyhow::Result<Vec<Finding>> {
+        check::check(self, cluster)
+    }
+
+    fn gateway(&self, image: &str) -> anyhow::Result<TaskContainer> {
+        temporary::gateway(self, image)
+    }
+
+    fn trial(&self, cluster: &Cluster<'_>, workload: &Workload) -> anyhow::Result<TaskContainer> {
+        temporary::trial(self, cluster, workload)
+    }
+
+    fn task_container(&self, cluster: &Cluster<'_>, node: NodeId, _: Task) -> anyhow::Result<TaskContainer> {
+        temporary::for_task(self, cluster, node)
+    }
+
+    fn write_backup(&self, content: &[u8]) -> anyhow::Result<()> {
+        let path = self.private_directory()?.join(backup::FILE);
+        Ok(replace_with_mode(&path, content, FILE_MODE)?)
+    }
+
+    fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>> {
+        let path = self.private_directory()?.join(backup::FILE);
+        Ok(if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?)
+    }
+
+    fn overwritten(&self) -> anyhow::Result<Vec<String>> {
+        let last = self.last_written()?;
+        let services = restore::overwritten(&self.read()?.documents, &last);
+        Ok(services.into_iter().map(str::to_owned).collect())
+    }
+
+    fn restore_definitions(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+        restore::restore(self, cluster)
+    }
+
+    fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {
+        lifecycle::stop(self, cluster, nodes)
+    }
+
+    fn held(&self) -> anyhow::Result<Vec<String>> {
+        let held = self.containers()?.into_iter().filter(Container::is_held);
+        Ok(held.map(|it| it.service().to_owned()).collect())
+    }
+
+    fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
+        lifecycle::start(self, cluster, workloads)
+    }
+
+    fn failures(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<Vec<String>> {
+        let containers = self.containers_of(&service_names(cluster, nodes.iter().copied())?)?;
+        let describe = |container: &Container| {
+            let (failure, log) = (container.failure()?, self.engine.last_log_lines(container));
+            Some(format!(
+                "service {} {failure}. Its log ends with:\n{log}",
+                container.service()
+            ))
+        };
+        Ok(containers.iter().filter_map(describe).collect())
+    }
+
+    fn restore_zookeeper(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {
+        zookeeper::restore(self, cluster)
+    }
+
+    fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables> {
+        let findings = if uses_zookeeper {
+            lifecycle::remove_controllers(self, cluster)?;
+            Vec::new()
+        } else {
+            zookeeper::remove(self, cluster)?
+        };
+        let settings = definition::config_directories(&self.read()?.documents, &self.directory);
+        Ok(Deliverables {
+            public: self.files.clone(),
+            secret: vec![self.directory.join(PRIVATE_DIRECTORY)],
+            settings,
+            originals: self.originals.clone(),
+            findings,
+        })
+    }
+}

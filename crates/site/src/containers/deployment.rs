@@ -1,0 +1,152 @@
+//! The directory `PLAN/containers`.
+//!
+//! ```text
+//! deployment.json   the Deployment
+//! NAME.properties   the configuration that the broker in this service or pod last had
+//! brokers/ID/       copies of the files that it names, at their paths in the container
+//! view/             the same for all brokers, as this process reads them; the lowest id takes precedence
+//! ```
+
+use std::fs::{self, DirBuilder};
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use itertools::Itertools;
+use kraft_bridge_files::atomic_file::{FileError, parent, replace_with_mode, sync_parent};
+use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_plan::Plan;
+use kraft_bridge_protocol::NodeId;
+
+use super::inspect::Inspected;
+use super::{Broker, Cluster, Deployment, Location, Platform};
+
+const DEPLOYMENT: &str = "deployment.json";
+pub(super) const VIEW: &str = "view";
+/// The timeout of the commands that have no `--hook-timeout`.
+const TIMEOUT: Duration = Duration::from_mins(10);
+
+impl Location {
+    /// Returns the operations of this platform.
+    pub fn platform(&self) -> &dyn Platform {
+        match self {
+            Location::Compose(project) => project,
+            Location::StatefulSet(set) => set,
+        }
+    }
+}
+
+impl<'a> Cluster<'a> {
+    /// Returns the operations of the deployment's platform.
+    pub fn platform(&self) -> &'a dyn Platform {
+        self.deployment.location.platform()
+    }
+}
+
+impl Deployment {
+    /// Reads the deployment of a plan; `None` unless the plan is for containers.
+    pub fn load(plan: &Plan) -> anyhow::Result<Option<Deployment>> {
+        if !plan.has_containers() {
+            return Ok(None);
+        }
+        let path = plan.containers().join(DEPLOYMENT);
+        let bytes = fs::read(&path).map_err(FileError::at(&path, "read"))?;
+        let invalid = || {
+            format!(
+                "{} is invalid; use the kraft-bridge build that wrote it",
+                path.display()
+            )
+        };
+        serde_json::from_slice(&bytes).map(Some).with_context(invalid)
+    }
+
+    /// Combines the deployment with its plan, and the default timeout.
+    pub fn cluster<'a>(&'a self, plan: &'a Plan) -> Cluster<'a> {
+        Cluster {
+            plan,
+            deployment: self,
+            timeout: TIMEOUT,
+        }
+    }
+
+    /// Writes the deployment, and the configurations of the `inspected` brokers. Each file is replaced atomically.
+    /// Returns true if the deployment has changed.
+    pub fn save(&self, directory: &Path, inspected: &[Inspected]) -> anyhow::Result<bool> {
+        for found in inspected {
+            update(&config_of(directory, &found.broker), &found.config)?;
+        }
+        let files = self.brokers.values().flat_map(|broker| &broker.files);
+        for (path, file) in files.unique_by(|(path, _)| *path) {
+            // A path such as `bin/../config/file` also needs the directories that it passes through.
+            for passed in parent(path).ancestors() {
+                create_directories(&below(directory.join(VIEW), passed))?;
+            }
+            update(&below(directory.join(VIEW), path), &file.content)?;
+        }
+        for (id, broker) in &self.brokers {
+            for (path, file) in &broker.files {
+                update(&copy_of(directory, *id, path), &file.content)?;
+            }
+        }
+        Ok(update(
+            &directory.join(DEPLOYMENT),
+            &serde_json::to_vec_pretty(self)?,
+        )?)
+    }
+}
+
+/// Returns the path of the copy of a broker's configuration.
+pub fn config_of(directory: &Path, broker: &Broker) -> PathBuf {
+    directory.join(format!("{}.properties", broker.name))
+}
+
+/// Returns the path of the copy of a file in a broker's container.
+pub fn copy_of(directory: &Path, broker: NodeId, path: &Path) -> PathBuf {
+    below(directory.join(format!("brokers/{broker}")), path)
+}
+
+/// Resolves `path` as if `root` were the root directory.
+fn below(root: PathBuf, path: &Path) -> PathBuf {
+    let mut relative = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::Normal(name) => relative.push(name),
+            Component::ParentDir => _ = relative.pop(),
+            _ => {}
+        }
+    }
+    root.join(relative)
+}
+
+/// Writes a private file unless it has this content. Returns true if it was written.
+fn update(path: &Path, content: &[u8]) -> Result<bool, FileError> {
+    if fs::read(path).is_ok_and(|old| old == content) {
+        return Ok(false);
+    }
+    create_directories(parent(path))?;
+    replace_with_mode(path, content, FILE_MODE).map(|()| true)
+}
+
+/// Creates a directory and its missing parents, all private.
+pub(super) fn create_directories(path: &Path) -> Result<(), FileError> {
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
+    created.map_err(FileError::at(path, "create"))?;
+    sync_parent(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copy_stays_in_the_directory_of_its_broker() {
+        let copy = |path| copy_of(Path::new("/plan"), NodeId(1), Path::new(path));
+
+        assert_eq!(
+            copy("/opt/bin/../store.jks"),
+            Path::new("/plan/brokers/1/opt/store.jks")
+        );
+        assert_eq!(copy("/../../store.jks"), Path::new("/plan/brokers/1/store.jks"));
+    }
+}

@@ -1,0 +1,192 @@
+//! Finds the set, the brokers' containers and the controllers' addresses.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use anyhow::{Context, bail};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use serde_json::Value;
+
+use super::kubectl::Kubectl;
+use super::object::{is_placement_variable, name, named, placement, pod_spec, reference};
+use super::pods::is_running;
+use super::state::{Assignment, State};
+use super::template::FILES_VOLUME;
+use super::{Role, StatefulSet};
+use crate::containers::json::{entries, items, text};
+use crate::containers::variables::exported;
+use crate::containers::workload::FIND_KAFKA;
+use crate::containers::{Broker, Candidate};
+
+impl StatefulSet {
+    /// Reads a set, by default in kubectl's current context and namespace.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the set does not exist, or if none of its containers runs Kafka.
+    pub fn open(name: &str, namespace: Option<&str>, context: Option<&str>) -> anyhow::Result<StatefulSet> {
+        let mut kubectl = Kubectl {
+            context: context.unwrap_or_default().to_owned(),
+            namespace: namespace.unwrap_or_default().to_owned(),
+        };
+        if context.is_none() {
+            kubectl.context = kubectl.run(&["config", "view", "-o=jsonpath={.current-context}"])?;
+        }
+        let original = kubectl.get(&format!("statefulset/{name}"))?.with_context(|| {
+            let list = kubectl.advice("get statefulsets");
+            format!("statefulset/{name} does not exist; check --namespace and --context, and see {list}")
+        })?;
+        kubectl.namespace = text(&original["metadata"]["namespace"]).to_owned();
+        let mut set = StatefulSet {
+            kubectl,
+            original,
+            service: None,
+            container: String::new(),
+        };
+        set.service = set.governing_service()?;
+        set.container = set.find_container()?;
+        Ok(set)
+    }
+
+    /// Reads the original definitions again, unless this plan has changed them.
+    ///
+    /// # Errors
+    ///
+    /// As for [`StatefulSet::open`].
+    pub fn refresh(&mut self) -> anyhow::Result<()> {
+        let snapshot = self.snapshot(Role::Broker)?;
+        if snapshot.set.is_some() && snapshot.state()? == State::of(&self.original["spec"]["template"])? {
+            let Kubectl { context, namespace } = &self.kubectl;
+            *self = StatefulSet::open(name(&self.original), Some(namespace), Some(context))?;
+        }
+        Ok(())
+    }
+
+    fn find_container(&self) -> anyhow::Result<String> {
+        let containers = &pod_spec(&self.original)["containers"];
+        if items(containers).count() == 1 || State::of(&self.original["spec"]["template"])?.is_some() {
+            return Ok(text(&containers[0]["name"]).to_owned());
+        }
+        let script = format!("{FIND_KAFKA}; [ $kafka ] || {{ echo 'no Kafka process' >&2; exit 1; }}");
+        let mut errors = String::new();
+        for pod in self.snapshot(Role::Broker)?.pods {
+            for container in items(containers).map(|container| text(&container["name"])) {
+                let exec = self.kubectl.exec(name(&pod), container, &[]);
+                match exec.run(&["sh", "-c", &script]) {
+                    Ok(_) => return Ok(container.to_owned()),
+                    Err(error) => errors += &format!("\n{}, {container}: {error:#}", name(&pod)),
+                }
+            }
+        }
+        bail!(
+            "no container of {} runs Kafka; start the brokers{errors}",
+            reference(&self.original)
+        )
+    }
+
+    pub(super) fn running_brokers(&self) -> anyhow::Result<Vec<Candidate>> {
+        let variables = self.variables()?;
+        let mounts = items(&self.original_container()["volumeMounts"]);
+        let lasting =
+            mounts.filter(|mount| mount["name"] != FILES_VOLUME && !self.is_ephemeral(text(&mount["name"])));
+        let volumes: Vec<PathBuf> = lasting.map(|mount| text(&mount["mountPath"]).into()).collect();
+        let is_users_template = State::of(&self.original["spec"]["template"])?.is_none();
+        let mut candidates = Vec::new();
+        for pod in self.snapshot(Role::Broker)?.pods {
+            let container = self.active_container(&pod)?;
+            if is_running(&pod, &container) {
+                let assignment = Assignment::of(&pod)?;
+                candidates.push(Candidate {
+                    name: name(&pod).to_owned(),
+                    image: text(&named(&pod["spec"]["containers"], &container)["image"]).to_owned(),
+                    exec: self.kubectl.exec(name(&pod), &container, &[]),
+                    is_rolled_back: is_users_template
+                        && assignment.as_ref().is_some_and(|own| own.is_original),
+                    variables: match assignment {
+                        Some(own) => self.assigned_variables(own)?,
+                        None => variables.clone(),
+                    },
+                    volumes: volumes.clone(),
+                    placement: placement(&pod),
+                });
+            }
+        }
+        Ok(candidates)
+    }
+
+    /// Returns the names of a managed pod's variables, including those that the operator has added to its Secret.
+    fn assigned_variables(&self, own: Assignment) -> anyhow::Result<Vec<String>> {
+        let secret = self
+            .kubectl
+            .get(&format!("secret/{}", own.secret))?
+            .unwrap_or_default();
+        let script = BASE64_STANDARD.decode(text(&secret["data"]["environment"]))?;
+        Ok([own.variables, exported(&String::from_utf8_lossy(&script))].concat())
+    }
+
+    /// Returns the names of the variables that the original template sets, except those that stay in the template.
+    pub(super) fn variables(&self) -> anyhow::Result<Vec<String>> {
+        let container = self.original_container();
+        let mut names: Vec<String> = items(&container["env"])
+            .filter(|it| !is_placement_variable(it))
+            .map(|it| text(&it["name"]).to_owned())
+            .collect();
+        for source in items(&container["envFrom"]) {
+            let reference = match source["secretRef"]["name"].as_str() {
+                Some(name) => format!("secret/{name}"),
+                None => format!("configmap/{}", text(&source["configMapRef"]["name"])),
+            };
+            let object: Value = self.kubectl.get(&reference)?.unwrap_or_default();
+            names
+                .extend(entries(&object["data"]).map(|(key, _)| format!("{}{key}", text(&source["prefix"]))));
+        }
+        Ok(names)
+    }
+
+    pub(super) fn endpoints(
+        &self,
+        ids: &[NodeId],
+        port: u16,
+        brokers: &BTreeMap<NodeId, Broker>,
+    ) -> anyhow::Result<BTreeMap<NodeId, Endpoint>> {
+        let (domain, set) = (self.domain()?, self.set_name(Role::Controller));
+        let mut ordinal = 0;
+        let mut endpoints = BTreeMap::new();
+        for &id in ids {
+            let host = if let Some(broker) = brokers.get(&id) {
+                format!(
+                    "{}.{}.{domain}",
+                    broker.name,
+                    text(&self.original["spec"]["serviceName"])
+                )
+            } else {
+                ordinal += 1;
+                format!("{set}-{}.{set}.{domain}", ordinal - 1)
+            };
+            endpoints.insert(id, Endpoint { host, port });
+        }
+        Ok(endpoints)
+    }
+
+    /// Returns the domain of the namespace's Services, such as `default.svc.cluster.local`.
+    fn domain(&self) -> anyhow::Result<String> {
+        let Some(broker) = self.running_brokers()?.pop() else {
+            // A rollback must work without brokers. A pod's search list completes this name.
+            return Ok(format!("{}.svc", self.kubectl.namespace));
+        };
+        let file = broker.exec.run(&["cat", "/etc/resolv.conf"])?;
+        let prefix = format!("{}.svc.", self.kubectl.namespace);
+        let domain = file
+            .split_whitespace()
+            .find(|word| word.starts_with(&prefix))
+            .with_context(|| {
+                format!(
+                    "pod/{} cannot resolve the names of pods; set its dnsPolicy to ClusterFirstWithHostNet",
+                    broker.name
+                )
+            })?;
+        Ok(domain.trim_end_matches('.').to_owned())
+    }
+}

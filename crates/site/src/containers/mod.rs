@@ -1,0 +1,36 @@
+//! Clusters that run in Docker Compose or in a Kubernetes StatefulSet.
+//!
+//! kraft-bridge stays on the operator's host, and calls `docker` or `kubectl`. It reaches the cluster through a
+//! temporary gateway container, and reads the brokers' stores from copies in the plan.
+
+mod attach;
+mod backup;
+mod bundle;
+pub mod check;
+pub mod compose;
+pub mod deployment;
+pub mod exec;
+pub mod images;
+pub mod inspect;
+mod json;
+pub mod kubernetes;
+mod model;
+mod platform;
+mod preflight;
+mod references;
+pub mod rehearse;
+mod terminating;
+mod threads;
+mod transfer;
+mod variables;
+mod workload;
+mod yaml;
+
+pub use attach::{attach, detach};
+use exec::Exec;
+pub use images::Images;
+use model::User;
+pub use model::{Broker, CONTROLLER_VOLUME, Cluster, Deployment, Location, Workload};
+pub use platform::{Candidate, Deliverables, Platform, TaskContainer};
+pub use preflight::running_brokers;
+pub use threads::concurrently;

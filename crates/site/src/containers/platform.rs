@@ -1,0 +1,126 @@
+//! The operations that differ between Docker Compose and Kubernetes.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::process::Command;
+
+use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::endpoint::Endpoint;
+use serde::Serialize;
+
+use super::{Broker, Cluster, Exec, Workload};
+
+/// A container that runs, and may be a broker.
+pub struct Candidate {
+    /// The name of its service or pod.
+    pub name: String,
+    pub(crate) image: String,
+    pub(crate) exec: Exec,
+    /// The names of the variables that the user has set, as opposed to the image or its entrypoint.
+    pub(crate) variables: Vec<String>,
+    /// The mount points whose content outlives the container, and that the new container also gets.
+    pub(crate) volumes: Vec<PathBuf>,
+    /// The values that the platform passes to it and that differ on another host, each after the name of its source.
+    pub(crate) placement: Vec<(&'static str, String)>,
+    /// True if a rollback started it with the image and the settings of the user's own definition.
+    pub(crate) is_rolled_back: bool,
+}
+
+/// A container that has the kraft-bridge bundle.
+pub struct TaskContainer {
+    pub(crate) exec: Exec,
+    /// The directory of the bundle.
+    pub(crate) bundle: PathBuf,
+    /// The command that removes a temporary container. It runs when this value is dropped.
+    pub(crate) removal: Option<Command>,
+}
+
+/// The files that describe the cluster after a run.
+#[derive(Debug, Serialize)]
+pub struct Deliverables {
+    /// The files that the user can commit.
+    pub public: Vec<PathBuf>,
+    /// The files and directories with secrets.
+    pub secret: Vec<PathBuf>,
+    /// The directories from which Compose services read their settings.
+    pub settings: Vec<PathBuf>,
+    /// The directory with the definitions from before the migration.
+    pub originals: PathBuf,
+    /// The remaining manual work, such as a service that still refers to ZooKeeper.
+    pub findings: Vec<Finding>,
+}
+
+/// A Compose project or a StatefulSet. The platform itself stores what each node is to run, so every method can be
+/// repeated after an interruption, and none depends on `PLAN/state`. No method deletes a volume or a claim.
+pub trait Platform: Sync {
+    /// Lists the running containers that may be brokers.
+    fn candidates(&self) -> anyhow::Result<Vec<Candidate>>;
+
+    /// Returns the default listeners of the controllers. `ids` that are brokers' become combined nodes.
+    fn controllers(
+        &self,
+        ids: &[NodeId],
+        port: u16,
+        brokers: &BTreeMap<NodeId, Broker>,
+    ) -> anyhow::Result<BTreeMap<NodeId, Endpoint>>;
+
+    /// Reports what prevents or endangers a migration on this platform. Changes nothing.
+    fn check(&self, cluster: &Cluster<'_>) -> anyhow::Result<Vec<Finding>>;
+
+    /// Creates a temporary container of `image` in the brokers' network. It does not depend on any node.
+    fn gateway(&self, image: &str) -> anyhow::Result<TaskContainer>;
+
+    /// Creates a temporary container with the image, user, variables, files and volumes that `workload` would have.
+    /// The node is not affected, and may be running. The bundle may not be installed yet.
+    fn trial(&self, cluster: &Cluster<'_>, workload: &Workload) -> anyhow::Result<TaskContainer>;
+
+    /// Returns a container for `task`, with the node's user, files and volumes. The node may be running, held or
+    /// not created yet. If it is running, a task that looks for its process finds it.
+    fn task_container(
+        &self,
+        cluster: &Cluster<'_>,
+        node: NodeId,
+        task: Task,
+    ) -> anyhow::Result<TaskContainer>;
+
+    /// Stores a backup with the platform's secrets, and replaces an earlier one.
+    fn write_backup(&self, content: &[u8]) -> anyhow::Result<()>;
+
+    /// Returns the backup, if there is one.
+    fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>>;
+
+    /// Returns the services or pods that no longer have the definition that kraft-bridge wrote.
+    fn overwritten(&self) -> anyhow::Result<Vec<String>>;
+
+    /// Restores the overwritten definitions whose containers were not replaced. Restarts no node: only the sequencer can
+    /// decide what a replaced container may run.
+    fn restore_definitions(&self, cluster: &Cluster<'_>) -> anyhow::Result<()>;
+
+    /// Shuts nodes down cleanly, and holds them: nothing but [`Platform::start`] starts their programs again.
+    fn stop(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()>;
+
+    /// Returns the services, or the brokers' pods, that [`Platform::stop`] has stopped and still holds.
+    fn held(&self) -> anyhow::Result<Vec<String>>;
+
+    /// Returns the brokers' pods that are being deleted. Their programs may still run.
+    fn terminating(&self) -> anyhow::Result<Vec<String>> {
+        Ok(Vec::new())
+    }
+
+    /// Starts nodes, without waiting until they are ready.
+    fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()>;
+
+    /// Describes those of the started `nodes` whose program has exited by itself or cannot start, with the last
+    /// lines of its log. A deleted pod is not such a failure.
+    fn failures(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<Vec<String>>;
+
+    /// Starts ZooKeeper again if [`Platform::finish`] has removed it, without waiting until it is ready.
+    fn restore_zookeeper(&self, _: &Cluster<'_>) -> anyhow::Result<()> {
+        Ok(())
+    }
+
+    /// Removes what only a run needs, once it has reached its goal. Restarts no node.
+    fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables>;
+}

@@ -1,0 +1,119 @@
+//! The files and variables that a configuration or a JVM option refers to.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use kraft_bridge_config::keys::CONFIG_PROVIDERS;
+use kraft_bridge_node::kafka::{Settings, is_store};
+use kraft_bridge_protocol::properties;
+
+use super::transfer::Files;
+use super::variables::Variables;
+
+/// The characters around a path in a list, a JAAS entry or a JVM option.
+pub(super) const SEPARATORS: [char; 11] = [' ', '\t', '\r', '\n', '"', '\'', '=', ',', ';', ':', '}'];
+
+/// The place from which one of Kafka's config providers takes a value.
+pub(super) enum ValueSource<'a> {
+    Variable(&'a str),
+    /// A properties file and a key.
+    Property(PathBuf, &'a str),
+    File(PathBuf),
+}
+
+/// Returns each `${…}` that one of Kafka's config providers resolves, with its source.
+pub(super) fn references(settings: &Settings) -> impl Iterator<Item = (String, ValueSource<'_>)> {
+    let starts = settings.values().flat_map(|value| value.split("${").skip(1));
+    starts.filter_map(|start| {
+        let (reference, _) = start.split_once('}')?;
+        let (provider, rest) = reference.split_once(':')?;
+        let class = settings.get(&format!("{CONFIG_PROVIDERS}.{provider}.class"))?;
+        let source = match (class.trim().rsplit('.').next()?, rest.split_once(':')) {
+            ("EnvVarConfigProvider", None) => ValueSource::Variable(rest),
+            ("FileConfigProvider", Some((path, key))) => ValueSource::Property(path.into(), key),
+            ("DirectoryConfigProvider", Some((path, name))) => ValueSource::File(Path::new(path).join(name)),
+            _ => return None,
+        };
+        Some((format!("${{{reference}}}"), source))
+    })
+}
+
+/// Returns the settings with the values from one container's variables and files.
+pub(super) fn resolve(settings: &Settings, variables: &Variables, files: &Files) -> Settings {
+    let lookup = |source| match source {
+        ValueSource::Variable(name) => variables.get(name).cloned(),
+        ValueSource::Property(path, key) => properties::decode(files.get(&path)?).ok()?.remove(key),
+        ValueSource::File(path) => String::from_utf8(files.get(&path)?.clone()).ok(),
+    };
+    let mut resolved = settings.clone();
+    for (reference, source) in references(settings) {
+        if let Some(replacement) = lookup(source) {
+            resolved
+                .values_mut()
+                .for_each(|value| *value = value.replace(&reference, &replacement));
+        }
+    }
+    resolved
+}
+
+/// Returns the key stores, the trust stores and the files of the config providers.
+pub(super) fn stores(settings: &Settings) -> BTreeSet<PathBuf> {
+    let values = settings
+        .iter()
+        .filter(|(key, _)| is_store(key))
+        .map(|(_, value)| value.trim());
+    let sources = references(settings).filter_map(|(_, source)| match source {
+        ValueSource::Variable(_) => None,
+        ValueSource::Property(path, _) | ValueSource::File(path) => Some(path),
+    });
+    values
+        .filter(|value| !value.is_empty() && !value.contains("${"))
+        .map(PathBuf::from)
+        .chain(sources)
+        .collect()
+}
+
+/// Returns the words that may be the absolute path of an input. They may also be parts of secrets.
+pub(super) fn paths<'a>(texts: impl IntoIterator<Item = &'a String>) -> BTreeSet<PathBuf> {
+    let words = texts.into_iter().flat_map(|text| text.split(SEPARATORS));
+    // In a URL, two slashes precede the host, which is empty for a file.
+    let paths = words.map(|word| Path::new(word.strip_prefix("//").unwrap_or(word)));
+    let is_input = |path: &&Path| {
+        path.is_absolute()
+            && !["/dev", "/proc", "/sys"].iter().any(|it| path.starts_with(it))
+            && !path
+                .extension()
+                .is_some_and(|it| it == "log" || it == "hprof" || it == "jfr")
+    };
+    paths.filter(is_input).map(Path::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_found_in_options_and_jaas_entries() {
+        let text = r#"-javaagent:/a.jar=7071:/b.yml -Dc=file:///c keyTab="/d"; SSL://host:1 file:/dev/urandom /e.log"#;
+        assert_eq!(
+            paths([&text.to_owned()]),
+            ["/a.jar", "/b.yml", "/c", "/d"].map(PathBuf::from).into()
+        );
+    }
+
+    #[test]
+    fn store_behind_references_is_found_once_resolved() {
+        let file = b"config.providers.e.class=a.EnvVarConfigProvider
+            config.providers.d.class=a.DirectoryConfigProvider
+            ssl.keystore.location=${e:STORES}/${d:/secrets:name}";
+        let settings = properties::decode(file).unwrap();
+        assert_eq!(stores(&settings), [PathBuf::from("/secrets/name")].into());
+        let files = Files::from([("/secrets/name".into(), b"k.jks".to_vec())]);
+        let resolved = resolve(
+            &settings,
+            &[("STORES".to_owned(), "/tls".to_owned())].into(),
+            &files,
+        );
+        assert_eq!(stores(&resolved), [PathBuf::from("/tls/k.jks")].into());
+    }
+}

@@ -1,0 +1,3 @@
+//! The places where nodes run.
+
+pub mod containers;

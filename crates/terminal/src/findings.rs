@@ -1,0 +1,210 @@
+//! Findings as diagnostics: most severe first, and grouped by code.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Notice, Severity};
+use kraft_bridge_migration::parity::summary::LINE_MAX;
+use kraft_bridge_protocol::text::{Escaped, counted, shell_quoted, short_list};
+
+use super::Diagnostic;
+
+/// Maximum number of findings described per diagnostic.
+const EXAMPLES_MAX: usize = 5;
+
+/// The part that the findings of one diagnostic share.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Group<'a> {
+    severity: Reverse<Severity>,
+    code: &'a str,
+    /// Impact and fix.
+    advice: (&'a str, &'a str),
+}
+
+/// The findings of one diagnostic.
+#[derive(Default)]
+struct Members<'a> {
+    /// Path and problem of each finding.
+    findings: Vec<(&'a str, &'a str)>,
+    /// The options that override the findings.
+    accept: Vec<String>,
+}
+
+/// Findings for display. Each diagnostic is followed by an empty line.
+#[derive(Default)]
+pub struct FindingsText<'a> {
+    groups: BTreeMap<Group<'a>, Members<'a>>,
+    /// True for a plan's run, which the operator confirms. It lists every distinct problem, and shows `not checked` in
+    /// place of the severity of a check that had no result.
+    is_for_run: bool,
+}
+
+impl<'a> FindingsText<'a> {
+    /// Groups the findings of a command that takes `--accept`.
+    pub fn new(findings: &'a [Finding]) -> FindingsText<'a> {
+        let mut text = FindingsText::default();
+        for finding in findings {
+            let group = Group {
+                severity: Reverse(finding.severity),
+                code: finding.code.name(),
+                advice: (&finding.impact, &finding.fix),
+            };
+            let members = text.groups.entry(group).or_default();
+            members.accept.extend(accept_option(finding));
+            members.findings.push((&finding.path, &finding.problem));
+        }
+        text
+    }
+
+    /// Groups the findings of a plan's run or dry run.
+    pub fn for_run(findings: &'a [Finding]) -> FindingsText<'a> {
+        FindingsText {
+            is_for_run: true,
+            ..FindingsText::new(findings)
+        }
+    }
+
+    /// Groups the notices of a parity report.
+    pub fn from_notices(notices: impl IntoIterator<Item = &'a Notice>) -> FindingsText<'a> {
+        let mut text = FindingsText::default();
+        for notice in notices {
+            let group = Group {
+                severity: Reverse(notice.severity),
+                code: &notice.code,
+                advice: notice.advice(),
+            };
+            let members = text.groups.entry(group).or_default();
+            members.findings.push((&notice.path, &notice.problem));
+        }
+        text
+    }
+}
+
+impl fmt::Display for FindingsText<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (group, Members { findings, accept }) in &self.groups {
+            let (code, (impact, fix)) = (group.code, group.advice);
+            let info = Code::from_name(code).map(Code::info);
+            let has_note = info.is_some_and(|info| !info.note.is_empty());
+            let is_inconclusive = info.is_some_and(|info| info.is_inconclusive);
+            let link = (has_note && group.severity.0 > Severity::Info)
+                .then(|| format!("docs/reference/findings.md#{code}"));
+            let mut diagnostic = describe(group, findings, self.is_for_run);
+            if self.is_for_run && is_inconclusive && group.severity.0 < Severity::Blocker {
+                diagnostic = diagnostic.title("not checked");
+            }
+            // Each further attempt of a run can take minutes.
+            let options = accept
+                .iter()
+                .unique()
+                .take(if self.is_for_run { usize::MAX } else { 1 })
+                .join(" ");
+            let accept = (!options.is_empty()).then(|| format!("to continue anyway, pass `{options}`"));
+            let diagnostic = diagnostic
+                .code(code)
+                .line("impact", impact)
+                .lines("fix", (!fix.is_empty()).then_some(fix))
+                .lines("accept", accept)
+                .lines("see", link);
+            writeln!(f, "{diagnostic}")?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns true if a confirmation must show the finding. Node tasks check what `not-checked-here` reports.
+pub fn needs_review(finding: &Finding) -> bool {
+    finding.severity > Severity::Info
+        || (finding.code.info().is_inconclusive && finding.code != Code::NotCheckedHere)
+}
+
+/// Returns a diagnostic with the headline and the locations of a non-empty group.
+fn describe(group: &Group<'_>, findings: &[(&str, &str)], lists_all: bool) -> Diagnostic {
+    let bounded = |text: &str| Escaped(text).truncated(LINE_MAX);
+    let (severity, (path, problem)) = (group.severity.0, findings[0]);
+    let count = counted(findings.len(), "finding", "findings");
+    if findings.len() == 1 {
+        return Diagnostic::new(severity, bounded(problem)).line("at", bounded(path));
+    }
+    let mut diagnostic;
+    let mut listed = EXAMPLES_MAX;
+    if findings.iter().all(|(_, other)| *other == problem) {
+        let paths = short_list(findings.iter().map(|(path, _)| bounded(path)));
+        diagnostic = Diagnostic::new(severity, format!("{} ({count})", bounded(problem))).line("at", paths);
+    } else {
+        let summary = Code::from_name(group.code).map_or(group.code, |code| code.info().summary);
+        diagnostic = Diagnostic::new(severity, format!("{summary} ({count})"));
+        if lists_all {
+            listed = findings.len();
+        }
+        for (path, problem) in findings.iter().take(listed) {
+            diagnostic = diagnostic.line("at", format!("{}: {}", bounded(path), bounded(problem)));
+        }
+    }
+    if findings.len() > listed {
+        diagnostic.line("", format!("use --json to list all {count}"))
+    } else {
+        diagnostic
+    }
+}
+
+/// Returns how to override a blocker, if `--accept` allows that.
+fn accept_option(finding: &Finding) -> Option<String> {
+    if finding.severity < Severity::Blocker {
+        return None;
+    }
+    let (code, path) = (finding.code.name(), &finding.path);
+    let is_valid = |argument: &String| argument.parse::<Acceptance>().is_ok();
+    // Accepting one key leaves the check in force for the others.
+    let for_key = finding
+        .key()
+        .map(|key| format!("{code}@{key}"))
+        .filter(|_| is_valid(&code.to_owned()));
+    let argument = for_key
+        .into_iter()
+        .chain([code.to_owned(), format!("{code}@{path}")])
+        .find(is_valid)?;
+    // Znode names can contain characters that a shell interprets, such as those of `<default>`.
+    Some(format!("--accept {}", shell_quoted(&argument)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn run_prints_the_acceptance_of_every_finding() {
+        let findings = ["a", "b"].map(|group| Code::GroupStopped.at_key("group", group, "silent"));
+        let text = FindingsText::for_run(&findings).to_string();
+        assert!(
+            text.contains("group-stopped@a") && text.contains("group-stopped@b"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn run_lists_every_distinct_problem() {
+        let finding = |index| Code::UnknownQuota.at("/config/users/a", format!("key{index}"));
+        let findings = Vec::from_iter((0..7).map(finding));
+        let text = FindingsText::for_run(&findings).to_string();
+        assert!(text.contains("key6") && !text.contains("--json"), "{text}");
+    }
+
+    #[test]
+    fn findings_are_grouped_by_code_and_sorted_by_severity() {
+        let mut findings = Vec::new();
+        for index in 0..7 {
+            findings.push(Code::DuplicateAcl.at(format!("/kafka-acl/Topic/t{index}"), "duplicate ACL"));
+            findings
+                .push(Code::UnknownQuota.at("/config/users/a", format!("key{index} is not a valid quota")));
+        }
+        findings.push(Code::NoClusterId.at("/cluster/id", "the cluster has no id"));
+        findings.push(Code::Undecodable.at("/config/users/<default>", "malformed payload: \u{1b}[2J"));
+
+        let text = FindingsText::new(&findings).to_string();
+
+        kraft_bridge_harness::assert_snapshot("fixtures/output/grouped-findings.txt", &text);
+    }
+}
