@@ -107,7 +107,7 @@ impl Driver<'_> {
         while let Some(pending) = watch.pending().filter(|_| !interrupt::is_requested()) {
             if reported.elapsed() >= REPORT_INTERVAL {
                 reported = Clock::start();
-                self.report(Progress::Waiting(format!("no client activity yet: {pending}")))?;
+                self.report(Progress::Waiting(format!("no client activity yet: {pending}")));
             }
             pause(sampler.interval());
             watch.add(sampler.sample());

@@ -10,7 +10,7 @@ use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, exact_span, span};
-use kraft_bridge_terminal::{FindingsText, LineWriter, Terminal};
+use kraft_bridge_terminal::{FindingsText, Output, Terminal};
 use serde::Serialize;
 
 use super::findings::Findings;
@@ -42,7 +42,7 @@ pub(super) enum Event {
 /// The terminal, or whatever stdin and stdout are.
 #[derive(Debug)]
 pub(super) struct Console {
-    pub(super) lines: LineWriter,
+    pub(super) out: Output,
     /// True if `--yes` answers the question.
     pub(super) is_confirmed: bool,
     pub(super) findings: Findings,
@@ -56,33 +56,36 @@ impl Console {
     }
 
     /// Prints the findings that this run has not printed yet.
-    pub(super) fn print_new_findings(&mut self) -> io::Result<()> {
+    pub(super) fn print_new_findings(&mut self) {
         let findings = self.findings.take_new();
-        self.print(&Event::Findings(findings))
+        self.print_findings(findings);
     }
 
-    /// Prints an event immediately.
-    pub(super) fn print(&mut self, event: &Event) -> io::Result<()> {
-        if matches!(event, Event::Findings(findings) if findings.is_empty()) {
-            return Ok(());
+    pub(super) fn print_findings(&mut self, findings: Vec<Finding>) {
+        if !findings.is_empty() {
+            self.print(&Event::Findings(findings));
         }
-        let written = self.lines.line(event).and_then(|()| self.lines.flush());
-        // Ctrl-C also ends a `tee` that reads stdout, and the restart must still complete.
-        if interrupt::is_requested() {
-            Ok(())
-        } else {
-            written
+    }
+
+    /// Prints a line immediately. A failure must not end the run, which may be between a stop and its start.
+    pub(super) fn print(&mut self, line: &(impl Serialize + fmt::Display)) {
+        if !matches!(self.out.print_line(line), Ok(true)) {
+            interrupt::close_terminal();
+            interrupt::print(line);
         }
     }
 
     /// Prints all findings and the question, and returns true if the answer is `yes`.
     pub(super) fn confirm(&mut self, question: String) -> io::Result<bool> {
         let findings = self.findings.take_all();
-        self.print(&Event::Findings(findings))?;
+        self.print_findings(findings);
         if self.is_confirmed {
             return Ok(true);
         }
-        self.print(&Event::Question(question))?;
+        self.print(&Event::Question(question));
+        if interrupt::is_requested() {
+            return Ok(false);
+        }
         if io::stdin().is_terminal() {
             write!(
                 io::stderr(),

@@ -64,7 +64,8 @@ impl Driver<'_> {
             return Ok(());
         };
         if self.dry_run.is_some() {
-            return self.report(Progress::Warning(format!("{problem}; a real run restores it")));
+            self.report(Progress::Warning(format!("{problem}; a real run restores it")));
+            return Ok(());
         }
         cluster
             .platform()
@@ -72,7 +73,8 @@ impl Driver<'_> {
             .context(problem.clone())?;
         self.report(Progress::Warning(format!(
             "{problem}; restored it for the containers that were not replaced. Pause the tool that deploys it"
-        )))
+        )));
+        Ok(())
     }
 
     /// Starts ZooKeeper for a revert, after it has left the definitions. A dry run only requires that it runs.
@@ -104,7 +106,7 @@ impl Driver<'_> {
         }
         self.report(Progress::Waiting(
             "ZooKeeper is not accepting connections".to_owned(),
-        ))?;
+        ));
         let clock = Clock::start();
         while !is_zookeeper_open(self.plan)? {
             ensure!(
@@ -115,7 +117,8 @@ impl Driver<'_> {
         }
         self.report(Progress::Warning(
             "ZooKeeper was down; it is defined and running again for the revert".to_owned(),
-        ))
+        ));
+        Ok(())
     }
 
     /// Runs a check that changes nothing, and repeats it if a replaced container may have failed it.
@@ -160,7 +163,7 @@ impl Driver<'_> {
                     "the containers of these nodes may be restarting: {}",
                     short_list(awaited)
                 );
-                self.report(Progress::Waiting(reason))?;
+                self.report(Progress::Waiting(reason));
             }
             pause(POLL_INTERVAL / 3);
         }

@@ -129,14 +129,17 @@ pub(crate) fn run(
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
-    interrupt::install(move || {
-        let findings = Findings::load(&files::findings(&own_plan, goal));
-        let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
-        match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {
-            Ok(summary) => summary.to_string(),
-            Err(error) => plain_text(&error),
-        }
-    })?;
+    interrupt::install(
+        options.executor.is_manual() && !plan.has_containers(),
+        move || {
+            let findings = Findings::load(&files::findings(&own_plan, goal));
+            let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
+            match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {
+                Ok(summary) => summary.to_string(),
+                Err(error) => plain_text(&error),
+            }
+        },
+    )?;
     let ending = driver.drive(goal, &mut sequencer);
     let finished = ending.and_then(|ending| Ok((driver.finish_containers(&ending)?, ending)));
     let (deliverables, mut ending) = finished.map_err(|error| {
@@ -156,13 +159,12 @@ pub(crate) fn run(
         _ => None,
     };
     let report = recorder.end(plan, &ending, &driver.console.findings);
-    driver.console.print_new_findings()?;
+    driver.console.print_new_findings();
     let mut summary = Summary::new(&ending, plan, goal, options, report)?;
     summary.sessions = sessions;
     summary.deliverables = deliverables;
     summary.has_stopped_clients = driver.has_stopped_clients;
-    driver.console.lines.line(&summary)?;
-    driver.console.lines.flush()?;
+    driver.console.print(&summary);
     Ok(ending)
 }
 
@@ -218,7 +220,7 @@ impl<'a> Driver<'a> {
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
             executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
             console: Console {
-                lines: out.lines(),
+                out: out.clone(),
                 is_confirmed: options.is_confirmed,
                 findings: Findings::load(&files::findings(plan, goal))?,
             },
@@ -243,7 +245,7 @@ impl<'a> Driver<'a> {
             self.report(Progress::Waiting(format!(
                 "hooks of an earlier run have not exited: {}",
                 short_list(orphans)
-            )))?;
+            )));
         }
         self.executor.supervisor.wait_for_orphans()
     }
@@ -262,13 +264,11 @@ impl<'a> Driver<'a> {
                 .take()
                 .expect("the last effect of a step exits or has an input");
             let now = Timestamp(start.0.saturating_add(clock.elapsed().as_millis().try_into()?));
-            if interrupt::is_requested() {
-                sequencer.interrupt();
-            }
+            interrupt::forward(sequencer);
             for effect in sequencer.step(now, next) {
                 match effect {
                     Effect::Record(entry) => self.journal.append(entry)?,
-                    Effect::Report(progress) => self.report(progress)?,
+                    Effect::Report(progress) => self.report(progress),
                     Effect::Observe(scope) => input = Some(Input::Observed(self.observe(scope))),
                     Effect::FindProcesses(nodes) => {
                         let found = self.find_processes(nodes);
@@ -387,7 +387,7 @@ impl<'a> Driver<'a> {
             };
         }
         self.restore_definitions()?;
-        self.console.print_new_findings()?;
+        self.console.print_new_findings();
         self.executor
             .control(verb, &self.services(launches)?, &mut self.console)
     }
@@ -429,18 +429,17 @@ impl<'a> Driver<'a> {
             .with_context(|| format!("the plan has no node {id}"))
     }
 
-    fn report(&mut self, progress: Progress) -> anyhow::Result<()> {
+    fn report(&mut self, progress: Progress) {
         if let Progress::Started { number, title, .. } = &progress {
             self.console.findings.begin_step(*number, title);
         }
         match (&mut self.dry_run, progress) {
-            (None, progress) => self.console.print(&Event::Progress(progress))?,
+            (None, progress) => self.console.print(&Event::Progress(progress)),
             (Some(result), Progress::Warning(text)) if !result.warnings.contains(&text) => {
                 result.warnings.push(text)
             }
             (Some(_), _) => {}
         }
-        Ok(())
     }
 }
 

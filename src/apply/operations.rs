@@ -84,8 +84,10 @@ impl Driver<'_> {
     }
 
     fn verify(&mut self, with_data: bool) -> anyhow::Result<()> {
-        let warning = verify(self.plan, with_data, &mut self.console.findings)?;
-        warning.map_or(Ok(()), |warning| self.report(Progress::Warning(warning)))
+        if let Some(warning) = verify(self.plan, with_data, &mut self.console.findings)? {
+            self.report(Progress::Warning(warning));
+        }
+        Ok(())
     }
 }
 

@@ -44,7 +44,7 @@ impl Driver<'_> {
                 "node {} has empty directories; it copies its data from the other nodes",
                 node.id
             );
-            self.report(Progress::Warning(warning))?;
+            self.report(Progress::Warning(warning));
             tasks::exchange(plan, &self.executor, &[node], request, &mut self.console)?;
         }
         Ok(())
@@ -66,7 +66,7 @@ impl Driver<'_> {
                 "if the quorum is already dynamic, a formatted controller is only an observer; make it a voter as \
                  \"Add or replace a controller\" in docs/serve.md describes"
                     .to_owned(),
-            ))?;
+            ));
         }
         Ok(())
     }

@@ -57,7 +57,7 @@ impl Driver<'_> {
                 .join(", then ");
             self.report(Progress::Warning(format!(
                 "the brokers must start in this order: {order}"
-            )))?;
+            )));
         }
         Ok(Input::Reordered(batches))
     }

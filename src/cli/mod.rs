@@ -230,6 +230,8 @@ fn init_logging(json: bool) {
     let log = tracing_subscriber::fmt()
         .with_env_filter(tracing_subscriber::EnvFilter::new(filter))
         .with_ansi(Terminal::stderr().color)
+        // Its report of a failed write panics if the terminal is closed.
+        .log_internal_errors(false)
         .with_writer(io::stderr);
     if json {
         log.json().flatten_event(true).init()

@@ -25,7 +25,7 @@ pub use self::table::Column;
 pub use self::terminal::Terminal;
 
 /// Writes a command's results in the selected format.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Output {
     json: bool,
 }

@@ -30,13 +30,16 @@ impl Services for Manual {
                     service.config.display()
                 ),
             };
-            console.print(&Event::Instruction {
-                action: verb.name(),
-                node: id,
-                program: Some(service.program.to_string()),
-                config: Some(service.config.clone()),
-                text,
-            })?;
+            anyhow::ensure!(
+                console.out.print_line(&Event::Instruction {
+                    action: verb.name(),
+                    node: id,
+                    program: Some(service.program.to_string()),
+                    config: Some(service.config.clone()),
+                    text,
+                })?,
+                "stdout is closed"
+            );
         }
         Ok(())
     }
@@ -82,7 +85,7 @@ fn delegate(exchanges: &[&Exchange<'_>], console: &mut Console) -> anyhow::Resul
     for exchange in exchanges {
         let (request, response) = (quoted(&exchange.request), quoted(&exchange.response));
         let (id, host) = (exchange.node.id, &exchange.node.host);
-        console.print(&Event::Instruction {
+        anyhow::ensure!(console.out.print_line(&Event::Instruction {
             action: "run-task",
             node: id,
             program: None,
@@ -91,7 +94,7 @@ fn delegate(exchanges: &[&Exchange<'_>], console: &mut Console) -> anyhow::Resul
                 "run the task of node {id} on {host} as Kafka's user or root, for example: `ssh {host} sudo \
                  kraft-bridge run-task < {request} > {response}`"
             ),
-        })?;
+        })?, "stdout is closed");
     }
     // A response that cannot be read yet is still being written.
     while exchanges.iter().any(|exchange| read_response(exchange).is_err()) {

@@ -57,7 +57,7 @@ fn read(
     }
     fs::create_dir_all(files::logs(plan))?;
     let mut console = Console {
-        lines: out.lines(),
+        out: out.clone(),
         is_confirmed: false,
         findings: Findings::default(),
     };

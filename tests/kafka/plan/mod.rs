@@ -3,6 +3,7 @@
 //!
 //! `./test soak plan` covers the online method, rollback, other releases and the other executors.
 
+mod closed_terminal;
 pub(crate) mod migration;
 mod own_output;
 mod soak;

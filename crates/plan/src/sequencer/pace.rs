@@ -33,6 +33,8 @@ pub(super) struct Pacer {
     /// The index of the step that [`Pace::until`] names.
     until: Option<usize>,
     pub(super) is_interrupted: bool,
+    /// True once the terminal is closed.
+    pub(super) is_unattended: bool,
     /// The number of broker restarts that this run has completed, and their total duration in milliseconds.
     restarts: usize,
     restarts_ms: i64,
@@ -82,7 +84,10 @@ impl Pacer {
             // A step whose last restart reaches the limit is still recorded as finished.
             && situation.restarts_in_step() != Some(0);
         let is_at_step = self.until.is_some_and(|index| history.procedure().next >= index);
-        (self.is_interrupted || is_at_limit || is_at_step) && !situation.is_restarting()
+        let mut brokers = situation.manifest.brokers();
+        let is_abandoned =
+            self.is_unattended && brokers.all(|node| history.process(node.id) == Process::Ready);
+        (self.is_interrupted || is_abandoned || is_at_limit || is_at_step) && !situation.is_restarting()
     }
 
     /// Returns the rest of the interval, if a restart is next.

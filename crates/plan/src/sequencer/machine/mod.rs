@@ -169,6 +169,12 @@ impl Sequencer {
         self.pacer.is_interrupted = true;
     }
 
+    /// Like [`Sequencer::interrupt`], but an outage continues to its end or to its question, because the operator
+    /// would not see that the cluster is down.
+    pub fn close_terminal(&mut self) {
+        self.pacer.is_unattended = true;
+    }
+
     /// Returns the titles of the steps that remained at the beginning, or when the cluster last required others.
     pub fn planned(&self) -> Vec<String> {
         self.planned

@@ -88,6 +88,8 @@ pub(super) struct Driver {
     pub(super) pace: Pace,
     /// The index in `effects` during which the operator presses Ctrl-C.
     pub(super) interrupt_after: Option<usize>,
+    /// The index in `effects` during which the terminal is closed.
+    pub(super) hangup_after: Option<usize>,
     /// Actions that take effect later, in order.
     delayed: VecDeque<(i64, Action, Context)>,
     context: Context,
@@ -116,6 +118,7 @@ impl Driver {
             options: Options::default(),
             pace: Pace::default(),
             interrupt_after: None,
+            hangup_after: None,
             delayed: VecDeque::new(),
             context: Context::default(),
             has_injected_fault: false,
@@ -184,6 +187,13 @@ impl Driver {
                 .is_some()
             {
                 sequencer.interrupt();
+            }
+            if self
+                .hangup_after
+                .take_if(|index| *index < self.effects.len())
+                .is_some()
+            {
+                sequencer.close_terminal();
             }
             let mut effects = sequencer.step(Timestamp(self.cluster.now), next);
             let is_last = |effect: &Effect| !matches!(effect, Effect::Record(_) | Effect::Report(_));
