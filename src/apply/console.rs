@@ -1,15 +1,14 @@
 //! The progress output of `apply`, and its questions.
 
 use std::io::{self, IsTerminal, Write};
-use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, thread};
 
 use kraft_bridge_diagnostics::{Finding, name_brokers};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::sequencer::Progress;
-use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, exact_span, span};
+use kraft_bridge_site::{Instruct, Instruction};
 use kraft_bridge_terminal::{FindingsText, Output, Terminal};
 use serde::Serialize;
 
@@ -24,13 +23,7 @@ const INDENT: usize = 8;
 #[serde(rename_all = "camelCase")]
 pub(super) enum Event {
     /// An action that the operator must perform.
-    Instruction {
-        action: &'static str,
-        node: NodeId,
-        program: Option<String>,
-        config: Option<PathBuf>,
-        text: String,
-    },
+    Instruction(Instruction),
     /// The question of a confirmation.
     Question(String),
     /// The findings of checks. Before the question, those of all steps so far.
@@ -97,6 +90,15 @@ impl Console {
     }
 }
 
+/// Returns the function that prints the instructions of a manual run, which cannot continue without them.
+pub(super) fn instructor(out: Output) -> Instruct {
+    Box::new(move |instruction| {
+        let is_printed = out.clone().print_line(&Event::Instruction(instruction))?;
+        anyhow::ensure!(is_printed, "stdout is closed");
+        Ok(())
+    })
+}
+
 /// Reads a line from stdin; `None` at its end, or after Ctrl-C, which does not interrupt a read.
 fn read_answer() -> io::Result<Option<String>> {
     let reader = thread::Builder::new().spawn(|| io::stdin().lines().next().transpose())?;
@@ -140,7 +142,7 @@ impl fmt::Display for Event {
             Event::Progress(Progress::Finished { elapsed_ms }) => {
                 (String::new(), format!("done in {}", exact_span(*elapsed_ms)))
             }
-            Event::Instruction { text, .. } => ("to do:".to_owned(), text.clone()),
+            Event::Instruction(Instruction { text, .. }) => ("to do:".to_owned(), text.clone()),
             Event::Findings(findings) => {
                 let text = FindingsText::for_run(findings).to_string();
                 return writeln!(f, "\n{}", text.trim_end());

@@ -13,16 +13,18 @@ use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, accept};
-use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_files::atomic_file::{FileError, replace};
+use kraft_bridge_log_dir::listing::BrokerListing;
+use kraft_bridge_log_dir::offsets_file;
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
+use kraft_bridge_node::task::{ListSegments, Recorded};
 use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings, PlanInputs};
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::sequencer::Task;
-use kraft_bridge_plan::{Method, Node, Plan};
+use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_site::Outputs;
 
-use super::task::Response;
 use super::{Driver, files, plain_text, record};
 use crate::DataCheckOptions;
 
@@ -32,18 +34,18 @@ const STOPPED: &str = "stopped.json";
 const LATEST: &str = "latest.json";
 const NOT_CHECKED: &str = "the messages, segments and group offsets were not checked";
 
-type Responses<'a> = [(&'a Node, Response)];
+type Segments<'a> = Outputs<'a, Option<BrokerListing>>;
 
 impl Driver<'_> {
-    /// Replaces the recordings with those of the running cluster, given the responses to [`Task::Check`].
+    /// Replaces the recordings with those of the running cluster.
     ///
     /// # Errors
     ///
     /// Fails if a file cannot be written.
-    pub(super) fn record_data(&mut self, responses: &Responses<'_>) -> anyhow::Result<()> {
+    pub(super) fn record_data(&mut self, segments: Segments<'_>) -> anyhow::Result<()> {
         let (plan, directory) = (self.plan, files::data(self.plan));
         files::recreate(&directory)?;
-        files::write_json(&directory.join(RUNNING), &listing(responses))?;
+        files::write_json(&directory.join(RUNNING), &listing(segments))?;
         if plan.manifest.method == Method::Offline {
             return Ok(());
         }
@@ -65,14 +67,14 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Reports the segments that stopped brokers have lost, given the responses to [`Task::CheckPrepared`].
+    /// Reports the segments that stopped brokers have lost.
     ///
     /// # Errors
     ///
     /// Fails if a stored listing is invalid.
-    pub(super) fn check_stopped_segments(&mut self, responses: &Responses<'_>) -> anyhow::Result<()> {
+    pub(super) fn check_stopped_segments(&mut self, segments: Segments<'_>) -> anyhow::Result<()> {
         let listings = Listings {
-            latest: listing(responses),
+            latest: listing(segments),
             ..read_listings(&files::data(self.plan))?
         };
         let mut findings = listings.check_stopped();
@@ -97,13 +99,11 @@ impl Driver<'_> {
             return Ok(());
         }
         let brokers = self.plan.manifest.brokers().collect_vec();
-        let responses = self
-            .send_task(Task::ListSegments, &brokers)
-            .unwrap_or_else(|error| {
-                self.note_failure("the segments could not be listed", &error);
-                Vec::new()
-            });
-        files::write_json(&directory.join(LATEST), &listing(&responses))
+        let segments = self.send(&brokers, |_| ListSegments).unwrap_or_else(|error| {
+            self.note_failure("the segments could not be listed", &error);
+            Vec::new()
+        });
+        files::write_json(&directory.join(LATEST), &listing(segments))
     }
 
     /// Runs the data check of an online migration.
@@ -168,13 +168,25 @@ pub(super) fn options(
     })
 }
 
-/// Adds the segments of the stopped brokers among `responses` to the recording in `directory`.
+/// Writes the offsets files of stopped brokers to `offsets`, and adds their segments to the recording in `directory`.
 ///
 /// # Errors
 ///
 /// Fails if the file is invalid or cannot be written.
-pub(super) fn store_stopped(directory: &Path, responses: &Responses<'_>) -> anyhow::Result<()> {
-    let mut stopped = listing(responses);
+pub(super) fn store_stopped(
+    offsets: &Path,
+    directory: &Path,
+    brokers: Outputs<'_, Recorded>,
+) -> anyhow::Result<()> {
+    for (node, recorded) in &brokers {
+        replace(&offsets_file(offsets, node.id), recorded.offsets.as_bytes())?;
+    }
+    let mut stopped = listing(
+        brokers
+            .into_iter()
+            .map(|(node, it)| (node, it.segments))
+            .collect(),
+    );
     if stopped.brokers.is_empty() {
         return Ok(());
     }
@@ -206,10 +218,8 @@ pub(super) fn findings(check: &DataCheck, gaps: &[Notice], notices: &[Notice]) -
     listed.chain(gaps).chain(passed).collect()
 }
 
-fn listing(responses: &Responses<'_>) -> Listing {
-    let brokers = responses
-        .iter()
-        .filter_map(|(node, response)| Some((node.id, response.segments.clone()?)));
+fn listing(segments: Segments<'_>) -> Listing {
+    let brokers = segments.into_iter().filter_map(|(node, it)| Some((node.id, it?)));
     Listing {
         time: rfc3339(wall()),
         brokers: brokers.collect(),

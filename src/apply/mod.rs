@@ -4,25 +4,22 @@
 //!              ┌─ Record ──▶ journal
 //! Sequencer ───┼─ Observe ─▶ observer ─────────────────▶ ZooKeeper, controllers, brokers
 //!     ▲        ├─ Execute ─▶ operations ───────────────▶ ZooKeeper, controllers
-//!     │        │             executor ─▶ hook, Ansible or the operator ─▶ services, `run-task`
+//!     │        │             site ─────────────────────▶ services, `run-task`
 //!     └─ Input ┴─ Report, Confirm ─▶ console
 //! ```
 
 mod activity;
 mod clients;
 mod console;
-mod containers;
 mod data;
 mod dry_run;
 mod edits;
-mod executor;
 mod files;
 mod findings;
 mod interrupt;
 mod operations;
 mod parts;
 mod preview;
-mod process;
 mod programs;
 pub(crate) mod readiness;
 mod record;
@@ -32,7 +29,6 @@ mod restart;
 mod revert;
 mod settings;
 mod summary;
-pub(crate) mod task;
 mod tasks;
 pub(crate) mod verification;
 
@@ -54,14 +50,14 @@ use kraft_bridge_plan::sequencer::{
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_site::containers::Deliverables;
+use kraft_bridge_site::process::Supervisor;
+use kraft_bridge_site::{ExecutorOptions, Service, Site, Verb};
 use kraft_bridge_terminal::{Output, error_message};
 
 use self::activity::Recording;
 use self::console::{Console, Event};
-use self::containers::ContainerWatch;
 use self::dry_run::DryRun;
-pub(crate) use self::executor::ExecutorOptions;
-use self::executor::{Executor, Service, Verb};
 use self::findings::Findings;
 use self::parts::CaptureParts;
 pub(crate) use self::preview::Preview;
@@ -70,6 +66,9 @@ pub(crate) use self::remedy::parallel_argument;
 use self::revert::{Revert, RevertChanges};
 pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
+
+/// The build of this program. A node rejects the requests of another one.
+pub(crate) const BUILD: &str = env!("KRAFT_BRIDGE_BUILD_ID");
 
 /// Options of [`run`].
 #[derive(Clone, Debug)]
@@ -93,7 +92,7 @@ struct Driver<'a> {
     options: &'a ApplyOptions,
     journal: Journal,
     observer: Observer,
-    executor: Executor<'a>,
+    site: Box<dyn Site + 'a>,
     console: Console,
     /// `None` unless the goal is a revert or its undo.
     revert: Option<Revert<'a>>,
@@ -104,10 +103,19 @@ struct Driver<'a> {
     /// The nodes whose settings this run has read.
     read_nodes: BTreeSet<NodeId>,
     capture: CaptureParts,
-    containers: ContainerWatch,
+    /// The last check or action, if it failed.
+    failed: Option<FailedAttempt>,
     /// The activity of the clients since the beginning of the run, until its step has saved it.
     recording: Option<Recording>,
     has_stopped_clients: bool,
+}
+
+/// A failure that the sequencer may retry, and the state that then replaces the attempt's findings.
+struct FailedAttempt {
+    problem: String,
+    /// The cause, if it is an error of the command and not of a step.
+    error: Option<anyhow::Error>,
+    before: (Findings, Vec<(Code, String)>),
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
@@ -129,20 +137,18 @@ pub(crate) fn run(
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
-    interrupt::install(
-        options.executor.is_manual() && !plan.has_containers(),
-        move || {
-            let findings = Findings::load(&files::findings(&own_plan, goal));
-            let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
-            match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {
-                Ok(summary) => summary.to_string(),
-                Err(error) => plain_text(&error),
-            }
-        },
-    )?;
+    interrupt::install(driver.site.is_manual(), move || {
+        let findings = Findings::load(&files::findings(&own_plan, goal));
+        let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
+        match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {
+            Ok(summary) => summary.to_string(),
+            Err(error) => plain_text(&error),
+        }
+    })?;
     let ending = driver.drive(goal, &mut sequencer);
-    let finished = ending.and_then(|ending| Ok((driver.finish_containers(&ending)?, ending)));
+    let finished = ending.and_then(|ending| Ok((driver.finish(&ending)?, ending)));
     let (deliverables, mut ending) = finished.map_err(|error| {
+        driver.console.print_new_findings();
         recorder.abort(plan, &error, &driver.console.findings);
         match driver.console.findings.step() {
             "" => error,
@@ -185,7 +191,9 @@ impl<'a> Driver<'a> {
             open_for_append(&plan.started())?;
             journal.append(entry)?;
         }
-        let timeout = (plan.has_containers() || !options.executor.is_manual()).then_some(options.timeout);
+        let instruct = console::instructor(out.clone());
+        let site = options.executor.site(plan, options.hook_timeout, instruct)?;
+        let timeout = (!site.is_manual()).then_some(options.timeout);
         let sequencer = Sequencer::new(
             &plan.manifest,
             journal.entries(),
@@ -213,12 +221,12 @@ impl<'a> Driver<'a> {
             reported_clients: Vec::new(),
             read_nodes: BTreeSet::new(),
             capture: CaptureParts::default(),
-            containers: ContainerWatch::default(),
+            failed: None,
             recording: None,
             has_stopped_clients: false,
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
-            executor: Executor::new(plan, &options.executor, options.hook_timeout)?,
+            site,
             console: Console {
                 out: out.clone(),
                 is_confirmed: options.is_confirmed,
@@ -234,27 +242,26 @@ impl<'a> Driver<'a> {
     fn remedies(&self, sequencer: &Sequencer) -> Vec<Remedy> {
         let mut remedies = self.console.findings.remedies.clone();
         remedies.extend(sequencer.remedies());
-        // The platform chooses the host of a container.
-        remedies.retain(|it| !(self.plan.has_containers() && matches!(it, Remedy::MoveController(_))));
-        Vec::from_iter(remedies)
+        Vec::from_iter(remedies.into_iter().filter_map(|it| self.site.remedy(it)))
     }
 
     fn wait_for_orphans(&mut self) -> anyhow::Result<()> {
-        let orphans = self.executor.supervisor.orphans()?;
+        let supervisor = Supervisor::new(&self.plan.state(), self.options.hook_timeout);
+        let orphans = supervisor.orphans()?;
         if !orphans.is_empty() {
             self.report(Progress::Waiting(format!(
                 "hooks of an earlier run have not exited: {}",
                 short_list(orphans)
             )));
         }
-        self.executor.supervisor.wait_for_orphans()
+        supervisor.wait_for_orphans()
     }
 
     fn drive(&mut self, goal: Goal, sequencer: &mut Sequencer) -> anyhow::Result<Ending> {
         self.wait_for_orphans()?;
         self.restore_definitions()?;
         if matches!(goal, Goal::Revert(_)) {
-            self.restore_zookeeper()?;
+            self.warn(self.site.restore_zookeeper(self.dry_run.is_some())?);
         }
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
@@ -269,29 +276,75 @@ impl<'a> Driver<'a> {
                 match effect {
                     Effect::Record(entry) => self.journal.append(entry)?,
                     Effect::Report(progress) => self.report(progress),
-                    Effect::Observe(scope) => input = Some(Input::Observed(self.observe(scope))),
+                    Effect::Observe(scope) => {
+                        let mut seen = self.observer.observe(scope);
+                        seen.add_states(self.site.states(scope));
+                        input = Some(Input::Observed(seen));
+                    }
                     Effect::FindProcesses(nodes) => {
                         let found = self.find_processes(nodes);
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
                     }
-                    Effect::Execute(action) if action.is_check() => {
-                        input = Some(self.undisturbed(|driver| driver.execute(action.clone()))?)
-                    }
-                    Effect::Execute(action) => input = Some(self.execute(action)?),
-                    Effect::Check(check) => {
-                        input = Some(self.undisturbed(|driver| driver.check(goal, check.clone()))?)
-                    }
+                    Effect::Execute(action) => input = Some(self.attempt(|it| it.execute(action))),
+                    Effect::Check(check) => input = Some(self.attempt(|it| it.check(goal, check))),
                     Effect::Confirm(question) => {
                         input = Some(Input::Answered(self.console.confirm(question)?))
                     }
                     Effect::Sleep(duration) => {
                         pause(duration);
-                        input = Some(self.exited_containers()?.map_or(Input::Elapsed, Input::Blocked));
+                        input = Some(Input::Elapsed);
                     }
-                    Effect::Exit(ending) => return Ok(ending),
+                    Effect::Exit(ending) => {
+                        return self.failed.take().and_then(|it| it.error).map_or(Ok(ending), Err);
+                    }
                 }
             }
         }
+    }
+
+    /// Runs a check or an action.
+    fn attempt(&mut self, run: impl FnOnce(&mut Self) -> anyhow::Result<Input>) -> Input {
+        self.discard_failure();
+        let before = (self.console.findings.clone(), self.reported_clients.clone());
+        let (input, error) = match run(self) {
+            Ok(input) => (input, None),
+            Err(error) => (Input::Blocked(plain_text(&error)), Some(error)),
+        };
+        if let Input::Executed(Err(problem)) | Input::Blocked(problem) = input.clone() {
+            self.failed = Some(FailedAttempt {
+                problem,
+                error,
+                before,
+            });
+        }
+        input
+    }
+
+    /// Drops the findings of a failed attempt, because the run continues.
+    fn discard_failure(&mut self) {
+        if let Some(failed) = self.failed.take() {
+            (self.console.findings, self.reported_clients) = failed.before;
+        }
+    }
+
+    fn restore_definitions(&mut self) -> anyhow::Result<()> {
+        self.site.restore(self.dry_run.is_some()).map(|it| self.warn(it))
+    }
+
+    /// Lets the site write the final definitions if the run has reached its goal.
+    fn finish(&mut self, ending: &Ending) -> anyhow::Result<Option<Deliverables>> {
+        let uses_zookeeper = match ending {
+            Ending::Migrated { .. } => false,
+            // A revert can also begin before the last step of the migration.
+            Ending::RevertUndone if self.position()?.next.is_none() => false,
+            Ending::RolledBack | Ending::Reverted { .. } => true,
+            _ => return Ok(None),
+        };
+        self.restore_definitions()?;
+        let deliverables = self.site.finish(uses_zookeeper)?;
+        let findings = deliverables.iter().flat_map(|it| it.findings.clone());
+        self.console.findings.replace("definitions", findings);
+        Ok(deliverables)
     }
 
     /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.
@@ -308,9 +361,7 @@ impl<'a> Driver<'a> {
 
     fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Input> {
         let result = match check {
-            Check::Programs(programs) => self
-                .check_platform()
-                .and_then(|()| self.check_programs(&programs)),
+            Check::Programs(programs) => self.check_programs(&programs),
             Check::Settings(restarts) if goal == Goal::Migrate => self
                 .compare_settings(goal, &restarts)
                 .and_then(|()| self.check_clients(|id| restarts.iter().any(|it| it.running.node == id))),
@@ -380,16 +431,9 @@ impl<'a> Driver<'a> {
     }
 
     fn control(&mut self, verb: Verb, launches: &[Launch]) -> anyhow::Result<()> {
-        for launch in launches {
-            match verb {
-                Verb::Start => self.containers.running.insert(launch.node),
-                Verb::Stop => self.containers.running.remove(&launch.node),
-            };
-        }
         self.restore_definitions()?;
         self.console.print_new_findings();
-        self.executor
-            .control(verb, &self.services(launches)?, &mut self.console)
+        self.site.control(verb, &self.services(launches)?)
     }
 
     fn services(&self, launches: &[Launch]) -> anyhow::Result<Vec<Service<'a>>> {
@@ -429,9 +473,22 @@ impl<'a> Driver<'a> {
             .with_context(|| format!("the plan has no node {id}"))
     }
 
+    fn warn(&mut self, warning: Option<String>) {
+        if let Some(text) = warning {
+            self.report(Progress::Warning(text));
+        }
+    }
+
     fn report(&mut self, progress: Progress) {
         if let Progress::Started { number, title, .. } = &progress {
+            self.discard_failure();
             self.console.findings.begin_step(*number, title);
+        }
+        if let (Progress::Waiting(reason), Some(failed), None) = (&progress, &self.failed, &self.dry_run)
+            && *reason == failed.problem
+        {
+            let blockers = self.console.findings.step_blockers.clone();
+            self.console.print_findings(Vec::from_iter(blockers));
         }
         match (&mut self.dry_run, progress) {
             (None, progress) => self.console.print(&Event::Progress(progress)),

@@ -13,7 +13,7 @@ use kraft_bridge_migration::online::status::MigrationStatus;
 use kraft_bridge_migration::parity::Verdict;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::sequencer::{Operation, Progress, Remedy, Task};
+use kraft_bridge_plan::sequencer::{Operation, Task};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
@@ -84,10 +84,7 @@ impl Driver<'_> {
     }
 
     fn verify(&mut self, with_data: bool) -> anyhow::Result<()> {
-        if let Some(warning) = verify(self.plan, with_data, &mut self.console.findings)? {
-            self.report(Progress::Warning(warning));
-        }
-        Ok(())
+        verify(self.plan, with_data, &mut self.console.findings).map(|warning| self.warn(warning))
     }
 }
 
@@ -95,19 +92,16 @@ impl Driver<'_> {
 pub(super) fn preflight(plan: &Plan, findings: &mut Findings) -> anyhow::Result<()> {
     let digest = files::config_digest(plan)?;
     let report = check_plan(plan)?;
-    findings
-        .remedies
-        .extend(report.findings.iter().filter_map(Remedy::for_finding));
-    let blockers = report
-        .findings
-        .iter()
-        .filter(|it| it.severity == Severity::Blocker);
-    findings.step_blockers = blockers.cloned().collect();
-    ensure!(
-        report.is_clear(),
-        "`preflight` found blockers:\n{}",
-        strip_str(&report.to_string())
-    );
+    if !report.is_clear() {
+        findings.add(
+            None,
+            report
+                .findings
+                .into_iter()
+                .filter(|it| it.severity == Severity::Blocker),
+        );
+        bail!("`preflight` found blockers; see the errors above");
+    }
     let warnings: Vec<Finding> = files::read_json(&plan.warnings())?.unwrap_or_default();
     findings.replace("plan", warnings);
     findings.replace("preflight", report.for_review());

@@ -19,19 +19,25 @@ impl Driver<'_> {
     /// Fails if a required program cannot start. Reports the other failures, start commands that shorten retention,
     /// and what the executor cannot check.
     pub(super) fn check_programs(&mut self, programs: &Programs) -> anyhow::Result<()> {
+        let position = self.position()?;
+        let is_last_chance = position.is_at_confirmation || position.revert.is_some_and(|it| it.has_written);
+        let mut findings = self.site.findings(is_last_chance)?;
+        accept(&mut findings, &self.plan.manifest.accepted);
+        // Plans have saved the site's findings under this name.
+        self.console.findings.replace("containers", findings);
         let Programs { required, fallback } = programs;
         self.console.findings.replace(CHECK, Vec::<Finding>::new());
         let mut findings = Vec::new();
         // One call suffices unless it fails, and each playbook adds seconds to an outage.
         let launches = [required.as_slice(), fallback].concat();
-        let mut outputs = self.executor.check(&self.services(&launches)?);
+        let mut outputs = self.site.check(&self.services(&launches)?);
         if let Err(error) = &outputs
             && !fallback.is_empty()
         {
             let mut names = fallback.iter().map(|launch| launch.program).sorted().dedup();
             let problem = plain_text(error).split_whitespace().join(" ");
             findings.push(Code::FallbackCannotStart.at(names.join(", "), problem));
-            outputs = self.executor.check(&self.services(required)?);
+            outputs = self.site.check(&self.services(required)?);
         }
         let outputs = outputs.map_err(|error| {
             let problem = plain_text(&error);

@@ -33,9 +33,7 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
             "if the log of broker {id} says that its alter-partition-channel-manager has stopped, it cannot change its \
              ISRs; shut it down, and the next run starts it again"
         ),
-        Remedy::StartControllers if plan.has_containers() => {
-            "start the containers of the controllers".to_owned()
-        }
+        Remedy::StartContainers => "start the containers of the controllers".to_owned(),
         Remedy::StartControllers => format!(
             "start each controller as it last ran: in dual write with `kraft-bridge serve --config \
              {path}/nodes/ID/migration.properties`, and after the migration with its server file"

@@ -5,20 +5,20 @@ use itertools::Itertools;
 use kraft_bridge_admin::describe_quorum;
 use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
 use kraft_bridge_health::ClusterHealth;
+use kraft_bridge_node::task::{Content, Join};
 use kraft_bridge_plan::Node;
-use kraft_bridge_plan::sequencer::{Progress, Task};
+use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::short_list;
 
-use super::task::{Request, Response};
-use super::{Driver, tasks};
+use super::Driver;
 use crate::workflows::quorum::Quorum;
 
-impl Driver<'_> {
-    /// Formats the nodes whose responses to [`Task::Join`] report empty directories.
-    pub(super) fn format_replacements(&mut self, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
-        let plan = self.plan;
-        if let Some((node, _)) = responses.iter().find(|(_, response)| response.is_reverted) {
+impl<'a> Driver<'a> {
+    /// Formats those of the nodes whose directories are empty.
+    pub(super) fn format_replacements(&mut self, nodes: &[&'a Node]) -> anyhow::Result<()> {
+        let contents = self.send(nodes, |_| Join(false))?;
+        if let Some((node, _)) = contents.iter().find(|(_, it)| *it == Content::Reverted) {
             ensure!(
                 !self.position()?.is_past_rollback,
                 "a revert that the journal does not record has converted the directories of broker {}; run \
@@ -28,12 +28,7 @@ impl Driver<'_> {
                 node.id
             );
         }
-        let request = |node: &Node| {
-            let mut request = Request::new(plan, Task::Join, node, None)?;
-            request.may_format = true;
-            Ok(request)
-        };
-        for (node, _) in responses.iter().filter(|(_, response)| !response.is_formatted) {
+        for (node, _) in contents.iter().filter(|(_, it)| *it == Content::Empty) {
             if node.controller.is_some() {
                 self.require_leader(node)?;
             }
@@ -45,7 +40,7 @@ impl Driver<'_> {
                 node.id
             );
             self.report(Progress::Warning(warning));
-            tasks::exchange(plan, &self.executor, &[node], request, &mut self.console)?;
+            self.send(&[node], |_| Join(true))?;
         }
         Ok(())
     }

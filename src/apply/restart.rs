@@ -2,13 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Context, bail};
+use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_health::{ClusterHealth, PartitionHealth, version};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_node::revert::CommittedMetadata;
+use kraft_bridge_node::task::revert::exports;
+use kraft_bridge_node::task::{ReadCoordinators, ReadProducers};
 use kraft_bridge_observe::data_check::{find_hanging, reverted_topics};
 use kraft_bridge_plan::restart::{
     BrokerLogs, RestartAssessment, RestartCheck, RestartPoint, TRANSACTIONS_TOPIC,
@@ -17,7 +19,6 @@ use kraft_bridge_plan::sequencer::{Input, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, operations, plain_text};
-use crate::apply::task::revert::exports;
 
 /// Observations until the partitions count as unknown. One can fall into an election.
 const OBSERVATIONS_MAX: usize = 5;
@@ -174,22 +175,18 @@ impl Driver<'_> {
     ) -> anyhow::Result<BTreeMap<NodeId, BrokerLogs>> {
         let (plan, has_transactions) = (self.plan, topology.has_transactions());
         let accepts_missing = point.is_revert() && plan.manifest.needs_start_order(true);
-        let task = match point {
-            RestartPoint::OfflineStart | RestartPoint::RevertStart if has_transactions => Task::ReadProducers,
+        let brokers = plan.manifest.brokers().collect_vec();
+        let logs = match point {
+            RestartPoint::OfflineStart | RestartPoint::RevertStart if has_transactions => {
+                self.send(&brokers, |_| ReadProducers)?
+            }
             RestartPoint::Rolled => return Ok(BTreeMap::new()),
             _ if has_transactions || accepts_missing || point == RestartPoint::UndoStart => {
-                Task::ReadCoordinators
+                self.send(&brokers, |_| ReadCoordinators)?
             }
             _ => return Ok(BTreeMap::new()),
         };
-        let responses = self.send_task(task, &plan.manifest.brokers().collect_vec())?;
-        let logs = responses.into_iter().map(|(node, response)| {
-            let logs = response
-                .logs
-                .with_context(|| format!("broker {} returned no replicas", node.id))?;
-            Ok((node.id, logs))
-        });
-        logs.collect()
+        Ok(logs.into_iter().map(|(node, logs)| (node.id, logs)).collect())
     }
 
     /// Returns the hanging transactions according to the running brokers.

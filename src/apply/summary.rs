@@ -121,7 +121,7 @@ impl<'a> Summary<'a> {
             "disable the services of the controllers, and those that start the brokers in KRaft mode";
         let next = [management, services.to_owned()].into_iter();
         Diagnostic::ok(format!("the cluster runs Kafka {release} in ZooKeeper mode"))
-            .lines("next", next.filter(|_| !plan.has_containers()))
+            .lines("next", next.filter(|_| self.deliverables.is_none()))
             .line("kept", aside)
             .line(
                 "kept",
@@ -173,7 +173,7 @@ impl<'a> Summary<'a> {
             diagnostic = report.with_checks(diagnostic);
         }
         diagnostic = diagnostic.line("note", zookeeper);
-        if plan.has_containers() {
+        if self.deliverables.is_some() {
             return diagnostic.line("next", "keep the plan for as long as you may need `kraft-bridge revert`, then delete it: it contains secrets");
         }
         diagnostic.line(

@@ -1,92 +1,129 @@
 //! Sends a task to several nodes, and checks and stores their responses.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_files::atomic_file::{self, FileError};
-use kraft_bridge_files::private::write_transient;
-use kraft_bridge_log_dir::offsets_file;
+use kraft_bridge_diagnostics::{Finding, count_blockers};
+use kraft_bridge_files::atomic_file;
+use kraft_bridge_node::task::{self, BLOCKED, Checked, NodeTask, Prepared, Request, Response};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Capture, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_site::{Outputs, exchange};
 
-use super::console::Console;
-use super::executor::{Exchange, Executor};
 use super::verification::require_cluster;
-use super::{Driver, data, files, in_revert, operations};
-use crate::apply::task::{Request, Response, blocker_report};
+use super::{BUILD, Driver, data, files, operations};
 
-impl Driver<'_> {
-    /// Runs a task on the nodes' hosts.
+impl<'a> Driver<'a> {
+    /// Runs the task of a step on the nodes' hosts.
     ///
     /// # Errors
     ///
     /// Fails if the task fails on any node, or if the nodes' results contradict each other.
     pub(super) fn run_task(&mut self, task: Task, nodes: Vec<NodeId>) -> anyhow::Result<()> {
-        let (plan, nodes) = (self.plan, self.nodes(nodes)?);
-        if let Task::Revert(task) = task {
-            return in_revert(&mut self.revert)?.run_task(task, &nodes, &self.executor, &mut self.console);
-        }
-        let responses = self.send_task(task, &nodes)?;
-        self.confirm_findings(task, &responses)?;
+        let (plan, nodes) = (self.plan, &self.nodes(nodes)?);
         match task {
             Task::Check => {
-                check_owners(&responses)?;
-                check_earlier_logs(plan, &responses)?;
-                store_samples(plan, &responses)?;
-                self.record_data(&responses)
+                let checked = self.send(nodes, |_| task::Check)?;
+                check_owners(&checked)?;
+                check_earlier_logs(plan, &checked)?;
+                store_samples(plan, &checked)?;
+                self.record_data(
+                    checked
+                        .into_iter()
+                        .map(|(node, it)| (node, it.segments))
+                        .collect(),
+                )
             }
-            Task::CheckPrepared => self.check_stopped_segments(&responses),
-            Task::Join => self.format_replacements(&responses),
             Task::Prepare => {
-                check_digests(&responses)?;
-                store_offsets(&files::offsets(plan), &responses)?;
-                data::store_stopped(&files::data(plan), &responses)
+                // The task only takes longer without the samples.
+                let samples = |node: &Node| fs::read_to_string(files::samples(plan, node)).ok();
+                let prepared = self.send(nodes, |node| task::Prepare(samples(node)))?;
+                check_digests(&prepared)?;
+                let brokers = prepared
+                    .into_iter()
+                    .filter_map(|(node, it)| Some((node, it.broker?)));
+                data::store_stopped(&files::offsets(plan), &files::data(plan), brokers.collect())
             }
-            _ => Ok(()),
+            Task::CheckPrepared => {
+                let segments = self.send(nodes, |_| task::CheckPrepared)?;
+                self.check_stopped_segments(segments)
+            }
+            Task::Join => self.format_replacements(nodes),
+            Task::Revert(task) => self.run_revert_task(task, nodes),
+            Task::Recheck => self.send(nodes, |_| task::Recheck).map(drop),
+            Task::CheckRestart => self.send(nodes, |_| task::CheckRestart).map(drop),
+            Task::CheckUnstarted => self.send(nodes, |_| task::CheckUnstarted).map(drop),
+            Task::CheckKraft => self.send(nodes, |_| task::CheckKraft).map(drop),
+            Task::Format => self.send(nodes, |_| task::Format).map(drop),
+            Task::Undo => self.send(nodes, |_| task::Undo).map(drop),
+            _ => bail!("internal error: {task:?} is not a step"),
         }
     }
 
-    /// Repeats a task with a new capture where it has unconfirmed findings, and reports those that it finds again.
-    fn confirm_findings(&mut self, task: Task, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
-        let doubtful = responses
-            .iter()
-            .filter(|(_, response)| !response.unconfirmed.is_empty());
-        let (nodes, first): (Vec<_>, Vec<_>) = doubtful
-            .map(|(node, response)| (*node, &response.unconfirmed))
-            .unzip();
-        if nodes.is_empty() {
-            return Ok(());
-        }
-        let mut repeated = self.send_task(task, &nodes)?;
-        for ((node, second), first) in repeated.iter_mut().zip(first) {
-            let confirmed = Vec::from_iter(first.intersection(&second.unconfirmed).cloned());
-            second.problem = blocker_report(&confirmed);
-            if second.problem.is_none() {
-                self.console.findings.add(Some(node.id), confirmed);
-            }
-        }
-        require_success(&repeated)
-    }
-
-    /// Sends a task with the capture that it reads, and returns the responses.
-    pub(super) fn send_task<'n>(
+    /// Runs a task, and reports its findings. Unconfirmed findings count only if a new capture leads to them too.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the task fails on any node.
+    pub(super) fn send<T: NodeTask>(
         &mut self,
-        task: Task,
-        nodes: &[&'n Node],
-    ) -> anyhow::Result<Vec<(&'n Node, Response)>> {
+        nodes: &[&'a Node],
+        task: impl Fn(&Node) -> T,
+    ) -> anyhow::Result<Outputs<'a, T::Output>> {
+        let mut first = BTreeMap::new();
+        let outputs = self.exchange(nodes, &task, &mut first)?;
+        if !first.is_empty() {
+            let mut second = BTreeMap::new();
+            self.exchange(&self.nodes(first.keys().copied())?, &task, &mut second)?;
+            let mut blockers = 0;
+            for (id, findings) in second {
+                let confirmed = Vec::from_iter(&findings & &first[&id]);
+                blockers += count_blockers(&confirmed);
+                self.console.findings.add(Some(id), confirmed);
+            }
+            ensure!(blockers == 0, BLOCKED);
+        }
+        Ok(outputs)
+    }
+
+    fn exchange<T: NodeTask>(
+        &mut self,
+        nodes: &[&'a Node],
+        task: &dyn Fn(&Node) -> T,
+        unconfirmed: &mut BTreeMap<NodeId, BTreeSet<Finding>>,
+    ) -> anyhow::Result<Outputs<'a, T::Output>> {
         let plan = self.plan;
         files::recreate(&files::tasks(plan))?;
-        let capture = capture_for(plan, task)?;
+        let capture = capture_for(plan, T::KIND)?;
         if let Some(path) = &capture {
             self.capture.load(plan, path, nodes)?;
         }
-        let parts = capture.and(Some(&self.capture));
-        let request = |node: &Node| Request::new(plan, task, node, parts.map(|parts| parts.get(node)));
-        exchange(plan, &self.executor, nodes, request, &mut self.console)
+        let request = |node: &Node| {
+            let part = capture.as_ref().map(|_| self.capture.get(node));
+            let mut request = Request::new(BUILD, plan, task(node), node, part)?;
+            for path in self.revert.iter().flat_map(|revert| revert.files(T::KIND, node)) {
+                request.add_file(plan, &path)?;
+            }
+            Ok(request)
+        };
+        let (mut outputs, mut problems) = (Vec::new(), Vec::new());
+        for (node, Response { result, notes, .. }) in exchange(&*self.site, plan, nodes, request)? {
+            self.console.findings.add(Some(node.id), notes.findings);
+            if !notes.unconfirmed.is_empty() {
+                unconfirmed.insert(node.id, notes.unconfirmed);
+            }
+            match result {
+                Ok(output) => outputs.push((node, output)),
+                Err(problem) => problems.push((node, problem)),
+            }
+        }
+        ensure!(problems.is_empty(), describe(&problems));
+        Ok(outputs)
     }
 
     /// Returns those of the nodes whose processes run.
@@ -95,45 +132,25 @@ impl Driver<'_> {
     ///
     /// Fails if the task cannot run on one of their hosts.
     pub(super) fn find_processes(&mut self, ids: Vec<NodeId>) -> anyhow::Result<Vec<NodeId>> {
-        let nodes = self.nodes(ids)?;
-        let mut responses = self
-            .send_task(Task::FindProcess, &nodes)
-            .context("cannot check whether a node that does not respond is running")?;
-        responses.retain(|(_, response)| response.is_running != Some(false));
-        Ok(responses.iter().map(|(node, _)| node.id).collect())
+        let found = self.send(&self.nodes(ids)?, |_| task::FindProcess);
+        let mut found = found.context("cannot check whether a node that does not respond is running")?;
+        found.retain(|(_, is_running)| *is_running);
+        Ok(found.iter().map(|(node, _)| node.id).collect())
     }
 }
 
-/// Sends a request to each node, through the directory [`files::tasks`].
-///
-/// # Errors
-///
-/// Fails if the task fails on any node.
-pub(super) fn exchange<'a>(
-    plan: &Plan,
-    executor: &Executor<'_>,
-    nodes: &[&'a Node],
-    request: impl Fn(&Node) -> anyhow::Result<Request>,
-    console: &mut Console,
-) -> anyhow::Result<Vec<(&'a Node, Response)>> {
-    let directory = files::tasks(plan);
-    files::recreate(&directory)?;
-    let exchanges = write_requests(&directory, nodes, request)?;
-    executor.deliver(&exchanges, console)?;
-    let mut responses = Vec::new();
-    for exchange in &exchanges {
-        let response = read_response(exchange)?;
-        files::append(&files::node_log(plan, exchange.node), &response.log)?;
-        console
-            .findings
-            .add(Some(exchange.node.id), response.findings.iter().cloned());
-        console.findings.remedies.extend(&response.remedies);
-        responses.push((exchange.node, response));
-    }
-    // The requests contain copies of the capture.
-    files::recreate(&directory)?;
-    require_success(&responses)?;
-    Ok(responses)
+/// Lists the problems with their nodes. One playbook fails for several nodes with the same message.
+fn describe(problems: &[(&Node, String)]) -> String {
+    let line = |group: &[(&Node, String)]| {
+        let nodes = group
+            .iter()
+            .map(|(it, _)| format!("node {} on {}", it.id, it.host));
+        format!("{}: {}", nodes.format(", "), group[0].1.trim_end())
+    };
+    problems
+        .chunk_by(|one, other| one.1 == other.1)
+        .map(line)
+        .join("\n")
 }
 
 /// Returns the capture that a task reads, after taking it if it must be current.
@@ -164,59 +181,8 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
     })
 }
 
-fn write_requests<'a>(
-    directory: &Path,
-    nodes: &[&'a Node],
-    request: impl Fn(&Node) -> anyhow::Result<Request>,
-) -> anyhow::Result<Vec<Exchange<'a>>> {
-    let exchange = |node: &&'a Node| {
-        let request = request(node)?;
-        let path = directory.join(format!("request-{}.json", node.id));
-        write_transient(&path, &serde_json::to_vec(&request)?)?;
-        Ok(Exchange {
-            node,
-            task: request.task,
-            id: request.id,
-            request: path,
-            response: directory.join(format!("response-{}.json", node.id)),
-        })
-    };
-    nodes.iter().map(exchange).collect()
-}
-
-/// Reads the response to a request. It is the last line of the file, because a login script may print others.
-pub(super) fn read_response(exchange: &Exchange<'_>) -> anyhow::Result<Response> {
-    let path = &exchange.response;
-    let text = fs::read_to_string(path).map_err(FileError::at(path, "read"))?;
-    let response = serde_json::from_str::<Response>(text.trim_end().lines().last().unwrap_or_default());
-    let response = response.ok().filter(|response| response.id == exchange.id);
-    response.with_context(|| {
-        format!(
-            "{} is not the response of node {}; the executor must pass its stdin to `kraft-bridge run-task` \
-             and print that command's stdout",
-            path.display(),
-            exchange.node.id
-        )
-    })
-}
-
-fn require_success(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
-    let failed = responses.iter().filter_map(|(node, response)| {
-        let problem = response.problem.as_ref()?;
-        Some(format!(
-            "node {} on {}: {}",
-            node.id,
-            node.host,
-            problem.trim_end()
-        ))
-    });
-    let failed = failed.collect_vec();
-    ensure!(failed.is_empty(), "{}", failed.join("\n"));
-    Ok(())
-}
-
 /// Fails if Kafka does not run as root, but a controller's files would belong to root.
-fn check_owners(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+fn check_owners(responses: &[(&Node, Checked)]) -> anyhow::Result<()> {
     let owned_by_root = |is_broker: bool| {
         responses
             .iter()
@@ -240,7 +206,7 @@ fn check_owners(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
 }
 
 /// Fails if a controller has a metadata log that the cluster may depend on. The migration sets any other aside.
-fn check_earlier_logs(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+fn check_earlier_logs(plan: &Plan, responses: &[(&Node, Checked)]) -> anyhow::Result<()> {
     let Some((node, _)) = responses.iter().find(|(_, response)| response.is_formatted) else {
         return Ok(());
     };
@@ -266,7 +232,7 @@ fn check_earlier_logs(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::R
 }
 
 /// Fails unless all controllers wrote the same records.
-fn check_digests(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+fn check_digests(responses: &[(&Node, Prepared)]) -> anyhow::Result<()> {
     let controllers = responses.iter().filter(|(node, _)| node.controller.is_some());
     let digests = controllers.map(|(node, response)| (node.id, response.digest.as_deref().unwrap_or("none")));
     ensure!(
@@ -279,21 +245,11 @@ fn check_digests(responses: &[(&Node, Response)]) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn store_samples(plan: &Plan, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+fn store_samples(plan: &Plan, responses: &[(&Node, Checked)]) -> anyhow::Result<()> {
     for (node, response) in responses {
         if let Some(samples) = &response.samples {
             atomic_file::replace(&files::samples(plan, node), samples.as_bytes())?;
         }
-    }
-    Ok(())
-}
-
-/// Writes the brokers' offsets files into `directory`.
-pub(super) fn store_offsets(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
-    for (node, response) in responses.iter().filter(|(node, _)| node.broker.is_some()) {
-        let offsets = response.offsets.as_ref();
-        let offsets = offsets.with_context(|| format!("broker {} returned no offsets", node.id))?;
-        atomic_file::replace(&offsets_file(directory, node.id), offsets.as_bytes())?;
     }
     Ok(())
 }
@@ -319,9 +275,9 @@ pub(super) mod tests {
     #[test]
     fn controller_directory_may_belong_to_root_only_if_a_broker_directory_does() {
         let (broker, controller) = (node(1, true), node(9, false));
-        let owner = |is_root: bool| Response {
+        let owner = |is_root: bool| Checked {
             owned_by_root: Vec::from_iter(is_root.then(|| "/data".into())),
-            ..Response::default()
+            ..Checked::default()
         };
         let check = |of_broker, of_controller| {
             check_owners(&[(&broker, owner(of_broker)), (&controller, owner(of_controller))])
@@ -334,31 +290,11 @@ pub(super) mod tests {
     #[test]
     fn different_digests_are_rejected() {
         let (first, second) = (node(8, false), node(9, false));
-        let wrote = |digest: &str| Response {
+        let wrote = |digest: &str| Prepared {
             digest: Some(digest.to_owned()),
-            ..Response::default()
+            broker: None,
         };
         assert!(check_digests(&[(&first, wrote("a")), (&second, wrote("a"))]).is_ok());
         assert!(check_digests(&[(&first, wrote("a")), (&second, wrote("b"))]).is_err());
-    }
-
-    #[test]
-    fn response_must_repeat_the_id_of_the_request() {
-        let (directory, node) = (tempfile::tempdir().unwrap(), node(1, true));
-        let exchange = Exchange {
-            task: Task::Check,
-            node: &node,
-            id: "new".to_owned(),
-            request: directory.path().join("request"),
-            response: directory.path().join("response"),
-        };
-        for (id, is_accepted) in [("new", true), ("old", false)] {
-            fs::write(
-                &exchange.response,
-                format!("Welcome\n{{\"id\":\"{id}\",\"log\":\"\"}}\n"),
-            )
-            .unwrap();
-            assert_eq!(read_response(&exchange).is_ok(), is_accepted);
-        }
     }
 }

@@ -8,12 +8,14 @@ use clap::Args;
 use kraft_bridge_health::Parallel;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
+use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::plan_args::{AcceptArgs, PlanArgs};
 use super::verify::duration;
-use crate::apply::{self, ApplyOptions, ExecutorOptions, Preview, parallel_argument};
+use crate::apply;
+use crate::apply::{ApplyOptions, Preview, parallel_argument};
 
 const TIMEOUT: &str = "30m";
 const WATCH: &str = "30s";

@@ -14,11 +14,12 @@ use kraft_bridge_plan::Method;
 use kraft_bridge_plan::generate::{DEFAULT_CONTROLLER_LOG_DIR, DEFAULT_METRICS, Options};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
+use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
 use super::container_args::ContainerArgs;
-use crate::apply::{ExecutorOptions, process_settings};
+use crate::apply::process_settings;
 use crate::workflows::clients::ClientOptions;
 use crate::workflows::plan::{PlanRequest, RefreshRequest, create_plan, refresh_plan};
 
@@ -172,7 +173,7 @@ impl Plan {
 fn refresh(request: &RefreshRequest, directory: &Path, out: &mut Output) -> anyhow::Result<Outcome> {
     let executor = ExecutorOptions::last_used(&kraft_bridge_plan::Plan::load_for_refresh(directory)?)?;
     let result = refresh_plan(request, directory, &mut |plan, nodes| {
-        process_settings(plan, nodes, &executor, out)
+        process_settings(plan, nodes, &executor)
     })?;
     out.print(&result)?;
     Ok(Outcome::from_success(result.report.is_clear()))

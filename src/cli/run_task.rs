@@ -4,9 +4,9 @@ use std::io::{self, IsTerminal, Write};
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use kraft_bridge_node::task::Request;
 
 use super::Outcome;
-use crate::apply::task::Request;
 
 /// Run one step of `apply` on a node's host.
 ///
@@ -28,7 +28,7 @@ impl RunTask {
             "stdin is not a request of this kraft-bridge build; pass the file that `apply` wrote unchanged, and \
              install the same build on all hosts",
         )?;
-        let response = serde_json::to_string(&request.run()?)?;
+        let response = serde_json::to_string(&request.run(crate::apply::BUILD)?)?;
         writeln!(io::stdout(), "{response}")?;
         Ok(Outcome::Done)
     }

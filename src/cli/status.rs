@@ -8,13 +8,13 @@ use anyhow::ensure;
 use clap::Args;
 use kraft_bridge_observe::cluster::Observer;
 use kraft_bridge_plan::Plan;
+use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
 use super::Outcome;
 use super::target::{Target, TargetArgs};
 use super::verify::duration;
-use crate::apply::ExecutorOptions;
 use crate::workflows::status::{ClusterStatus, Condition, Subject, quorum_status};
 
 /// ANSI sequence that moves the cursor home and clears the screen.

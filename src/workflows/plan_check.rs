@@ -1,9 +1,7 @@
 //! `preflight PLAN`: checks a plan's files against each other, the old files and the cluster.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::fmt;
-use std::net::UdpSocket;
 
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
@@ -21,6 +19,7 @@ use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_site::containers::Deployment;
+use kraft_bridge_site::local_hosts;
 use kraft_bridge_terminal::{Diagnostic, FindingsText, Terminal, needs_review};
 use serde::Serialize;
 
@@ -265,17 +264,6 @@ fn metadata_findings(
         InPlan::CausedByApply => !is_started,
     });
     findings
-}
-
-/// Returns the nodes' hosts that are addresses of this host.
-pub(crate) fn local_hosts(plan: &Plan) -> BTreeSet<String> {
-    // A container has its own files and processes, even if it advertises an address of this host.
-    if kraft_bridge_tunnel::is_routed() {
-        return BTreeSet::new();
-    }
-    let mut hosts: BTreeSet<String> = plan.manifest.nodes.iter().map(|node| node.host.clone()).collect();
-    hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
-    hosts
 }
 
 /// Returns the warnings about other ZooKeeper sessions, and the reason if the check is incomplete.

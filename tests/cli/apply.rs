@@ -42,7 +42,8 @@ pub(crate) fn request(plan: &Path, task: &str) -> Value {
         .iter()
         .map(|(name, bytes)| (name.display().to_string(), json!(STANDARD.encode(bytes))));
     json!({
-        "id": "1", "version": env!("KRAFT_BRIDGE_BUILD_ID"), "task": task, "node": 3000, "plan": "/the/plan",
+        "id": "1", "version": env!("KRAFT_BRIDGE_BUILD_ID"), "task": task, "input": null,
+        "node": 3000, "plan": "/the/plan",
         "manifest": manifest, "files": files.collect::<serde_json::Map<_, _>>(),
     })
 }
@@ -147,14 +148,17 @@ fn controller_tasks_can_be_repeated_and_undone() {
 
     let first = run_task(&request(&plan, "prepare"));
     assert!(
-        first["problem"].is_null() && first["digest"].is_string(),
+        first["result"]["Err"].is_null() && first["result"]["Ok"]["digest"].is_string(),
         "{first:#}"
     );
-    assert_eq!(run_task(&request(&plan, "prepare"))["digest"], first["digest"]);
+    assert_eq!(
+        run_task(&request(&plan, "prepare"))["result"]["Ok"]["digest"],
+        first["result"]["Ok"]["digest"]
+    );
     assert!(log_dir.join("__cluster_metadata-0").is_dir());
 
     for _ in 0..2 {
-        assert_eq!(run_task(&request(&plan, "undo"))["problem"], Value::Null);
+        assert_eq!(run_task(&request(&plan, "undo"))["result"]["Err"], Value::Null);
     }
     let aside = [".kraft-bridge-aside.attempt-1", ".kraft-bridge-aside.attempt-2"];
     assert_eq!(names(&log_dir), aside);
@@ -164,13 +168,13 @@ fn controller_tasks_can_be_repeated_and_undone() {
 fn node_is_running_while_its_directory_is_locked() {
     let dir = tempfile::tempdir().unwrap();
     let request = request(&offline_plan(dir.path()), "find-process");
-    assert_eq!(run_task(&request)["isRunning"], false);
+    assert_eq!(run_task(&request)["result"]["Ok"], false);
 
     let log_dir = dir.path().join("controllers/3000");
     fs::create_dir_all(&log_dir).unwrap();
     let _lock = DirLock::try_acquire(&log_dir).unwrap();
 
-    assert_eq!(run_task(&request)["isRunning"], true);
+    assert_eq!(run_task(&request)["result"]["Ok"], true);
 }
 
 #[test]
@@ -179,7 +183,7 @@ fn failed_task_names_the_file_in_the_plan() {
     let mut request = request(&offline_plan(dir.path()), "prepare");
     request["files"]["nodes/3000/server.properties"] = json!("");
 
-    let problem = run_task(&request)["problem"].to_string();
+    let problem = run_task(&request)["result"]["Err"].to_string();
 
     assert!(
         problem.contains("/the/plan/nodes/3000/server.properties"),

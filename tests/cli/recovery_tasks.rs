@@ -44,9 +44,9 @@ impl Host {
         request
     }
 
-    fn join(&self) -> Value {
+    fn join(&self, may_format: bool) -> Value {
         let mut request = self.request("join");
-        request["mayFormat"] = json!(true);
+        request["input"] = json!(may_format);
         request
     }
 
@@ -74,26 +74,26 @@ impl Host {
 
 fn assert_passes(request: &Value) -> Value {
     let response = run_task(request);
-    assert_eq!(response["problem"], Value::Null);
+    assert_eq!(response["result"]["Err"], Value::Null);
     response
 }
 
 fn assert_fails(request: &Value, expected: &str) {
-    let problem = run_task(request)["problem"].to_string();
+    let problem = run_task(request)["result"]["Err"].to_string();
     assert!(problem.contains(expected), "{problem}");
 }
 
 #[test]
 fn join_formats_once_and_only_if_the_quorum_has_a_leader() {
     let host = Host::new(3000);
-    assert_eq!(assert_passes(&host.request("join"))["isFormatted"], false);
+    assert_eq!(assert_passes(&host.join(false))["result"]["Ok"], "Empty");
     assert!(!host.log_dir.exists());
 
-    assert_passes(&host.join());
+    assert_passes(&host.join(true));
     let formatted = tree(&host.log_dir);
 
-    for request in [host.request("join"), host.join()] {
-        assert_eq!(assert_passes(&request)["isFormatted"], true);
+    for request in [host.join(false), host.join(true)] {
+        assert_eq!(assert_passes(&request)["result"]["Ok"], "Formatted");
         assert_eq!(tree(&host.log_dir), formatted);
     }
 }
@@ -102,17 +102,20 @@ fn join_formats_once_and_only_if_the_quorum_has_a_leader() {
 fn join_rejects_a_directory_with_other_content() {
     let host = Host::new(3000);
     host.write("precious", "");
-    assert_fails(&host.join(), "is not empty");
+    assert_fails(&host.join(true), "is not empty");
 
     host.write("meta.properties", "version=1\nnode.id=3000\ncluster.id=other\n");
-    assert_fails(&host.join(), "does not belong to node 3000");
+    assert_fails(&host.join(true), "does not belong to node 3000");
 }
 
 #[test]
 fn check_accepts_the_log_of_a_stopped_controller() {
     let host = Host::new(3000);
     assert_passes(&host.request("prepare"));
-    assert_eq!(assert_passes(&host.request("check"))["isFormatted"], true);
+    assert_eq!(
+        assert_passes(&host.request("check"))["result"]["Ok"]["is_formatted"],
+        true
+    );
 
     let _lock = DirLock::try_acquire(&host.log_dir).unwrap();
     assert_fails(&host.request("check"), "stop it");
@@ -164,18 +167,24 @@ fn replicas_are_reported_as_not_checked_without_a_capture() {
     assert_fails(&request, "is not prepared");
 
     host.write_identity(1);
-    assert_eq!(assert_passes(&request)["findings"][0]["code"], "state-missing");
+    assert_eq!(
+        assert_passes(&request)["notes"]["findings"][0]["code"],
+        "state-missing"
+    );
 }
 
 #[test]
 fn segments_are_listed_or_reported_as_not_checked() {
     let host = Host::new(1);
     let request = host.request("list-segments");
-    assert_eq!(assert_passes(&request)["findings"][0]["code"], "data-not-checked");
+    assert_eq!(
+        assert_passes(&request)["notes"]["findings"][0]["code"],
+        "data-not-checked"
+    );
 
     host.write("orders-0/00000000000000000000.log", "records");
     assert_eq!(
-        assert_passes(&request)["segments"]["orders-0"]["segments"][0]["bytes"],
+        assert_passes(&request)["result"]["Ok"]["orders-0"]["segments"][0]["bytes"],
         json!([7, 0])
     );
 }

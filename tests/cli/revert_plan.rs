@@ -149,17 +149,17 @@ fn controller_is_exported_stamped_and_set_aside() {
     let task = |name: &str| {
         let mut request = request(&plan, "");
         request["task"] = json!({"revert": name});
-        request["revert"] = json!({"release": "2.8", "stage": "final"});
+        request["input"] = json!({"release": "2.8", "stage": "final"});
         let response = run_task(&request);
-        assert_eq!(response["problem"], Value::Null);
-        response
+        assert_eq!(response["result"]["Err"], Value::Null);
+        response["result"]["Ok"].clone()
     };
 
     let exported = task("export-final");
-    assert!(exported["export"].is_string() && exported["metadataStamp"][0].is_string());
-    assert_eq!(task("check-stopped")["metadataStamp"], exported["metadataStamp"]);
+    assert!(exported[1].is_string() && exported[0]["metadata"][0].is_string());
+    assert_eq!(task("check-stopped")["metadata"], exported[0]["metadata"]);
     fs::write(log_dir.join("__cluster_metadata-0/quorum-state"), "{}").unwrap();
-    assert_ne!(task("check-stopped")["metadataStamp"], exported["metadataStamp"]);
+    assert_ne!(task("check-stopped")["metadata"], exported[0]["metadata"]);
 
     task("set-aside");
     assert_eq!(names(&log_dir), [".kraft-bridge-aside.attempt-1"]);

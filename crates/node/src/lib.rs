@@ -8,3 +8,4 @@ pub mod offline;
 pub mod prepare_broker;
 pub mod record_offsets;
 pub mod revert;
+pub mod task;

@@ -1,3 +1,134 @@
-//! The places where nodes run.
+//! The boundary between `apply` and the nodes: a [`Site`] stops and starts them, and carries tasks to their hosts.
+//!
+//! A site makes no decision about the migration. The sequencer observes whether an action had any effect.
 
+mod ansible;
 pub mod containers;
+mod exchange;
+pub mod files;
+mod hook;
+mod local;
+mod manual;
+mod options;
+pub mod process;
+
+use std::fs;
+use std::path::PathBuf;
+
+use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
+use kraft_bridge_plan::{Node, Plan, Program, Stage};
+
+use self::containers::Deliverables;
+pub use self::exchange::{Exchange, Outputs, exchange};
+pub use self::local::local_hosts;
+pub use self::manual::{Instruct, Instruction};
+pub use self::options::ExecutorOptions;
+
+/// One result for each node of a call, in the same order.
+pub type PerNode<T> = Vec<anyhow::Result<T>>;
+
+/// The place where a plan's nodes run: hosts that hooks, Ansible or the operator control, or a container platform.
+pub trait Site {
+    /// Stops or starts all `services` at once: one may not become ready without the others.
+    fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()>;
+
+    /// Fails if a service cannot start. Returns the output of each check, which can contain the start command, or
+    /// `None` if the service was not checked. Starts nothing.
+    fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>>;
+
+    /// Passes each request to `kraft-bridge run-task` on its node's host, and waits until the responses are written.
+    fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>>;
+
+    /// Returns the known states of the nodes. For [`Scope::Nodes`], they may be some seconds old.
+    fn states(&self, _: Scope) -> Result<NodeStates, String> {
+        Ok(NodeStates::new())
+    }
+
+    /// Reports what endangers a stop. If `is_last_chance`, the next [`Site::check`] uses no earlier result.
+    fn findings(&self, _is_last_chance: bool) -> anyhow::Result<Vec<Finding>> {
+        Ok(Vec::new())
+    }
+
+    /// Restores the nodes' definitions if another tool has overwritten them, and then returns a warning.
+    fn restore(&self, _is_dry_run: bool) -> anyhow::Result<Option<String>> {
+        Ok(None)
+    }
+
+    /// Starts ZooKeeper for a revert if [`Site::finish`] has removed it, and then returns a warning.
+    fn restore_zookeeper(&self, _is_dry_run: bool) -> anyhow::Result<Option<String>> {
+        Ok(None)
+    }
+
+    /// Writes the final definitions once a run has reached its goal; `None` if the operator maintains them.
+    fn finish(&self, _uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
+        Ok(None)
+    }
+
+    /// Returns the form that a remedy has here; `None` if it does not apply.
+    fn remedy(&self, remedy: Remedy) -> Option<Remedy> {
+        Some(remedy)
+    }
+
+    /// Returns true if the operator stops and starts the nodes.
+    fn is_manual(&self) -> bool {
+        false
+    }
+
+    /// Returns true if the operator runs the tasks on other hosts.
+    fn has_manual_tasks(&self) -> bool {
+        false
+    }
+
+    /// Returns true if a node's configuration file outlives its process.
+    fn keeps_files(&self) -> bool {
+        true
+    }
+}
+
+/// A change to a node's process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verb {
+    /// A clean shutdown.
+    Stop,
+    /// A start, without waiting until the node is ready.
+    Start,
+}
+
+/// A node, and what it runs or is to run.
+#[derive(Debug)]
+pub struct Service<'a> {
+    /// The node.
+    pub node: &'a Node,
+    /// Its software.
+    pub program: Program,
+    /// The stage of its configuration.
+    pub stage: Stage,
+    /// The plan's file for that stage.
+    pub config: PathBuf,
+    /// The other programs that a broker has run. Empty for a controller, which can have moved to a broker's host.
+    pub replaced: Vec<Program>,
+}
+
+impl Verb {
+    fn name(self) -> &'static str {
+        match self {
+            Verb::Stop => "stop",
+            Verb::Start => "start",
+        }
+    }
+}
+
+impl Service<'_> {
+    /// Returns the file that receives the output of its check.
+    fn check_output(&self, plan: &Plan) -> PathBuf {
+        files::tasks(plan).join(format!("checked-{}-{}", self.node.id, self.program))
+    }
+
+    fn read_check_output(&self, plan: &Plan) -> anyhow::Result<Option<String>> {
+        let path = self.check_output(plan);
+        let bytes = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+        Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
+    }
+}

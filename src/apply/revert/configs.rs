@@ -9,11 +9,11 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::AUTHORIZER_CLASS_NAME;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
 use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_node::task::revert::exports;
 use kraft_bridge_plan::generate::{BrokerFile, revert_config};
 use kraft_bridge_plan::{Node, Plan, Stage};
 
 use super::{Revert, files};
-use crate::apply::task::revert::exports;
 
 /// Prefixes of the keys that the written data, or its checks, depend on.
 const FIXED_KEYS: [&str; 7] = [

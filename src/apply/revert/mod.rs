@@ -15,23 +15,22 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use kraft_bridge_files::atomic_file::{self, sync_parent};
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_node::revert::{CommittedMetadata, export_file, receipt_file};
+use kraft_bridge_node::task;
+use kraft_bridge_node::task::revert::{DirectoryChanges, RevertInput, exports};
 use kraft_bridge_observe::data_check::{check_reverted, reverted_topics};
 use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
+use kraft_bridge_site::Outputs;
 use kraft_bridge_terminal::Terminal;
 use serde::Serialize;
 
 use super::console::Console;
-use super::executor::Executor;
-use super::{data, files, tasks};
-use crate::apply::task::revert::{DirectoryChanges, RevertInput, exports};
-use crate::apply::task::{Request, Response};
+use super::{Driver, data, files, in_revert};
 use crate::workflows::revert::{MetadataOutput, MetadataRevert, Mode, TreeSummary, revert_metadata};
 
 /// One run of a plan's revert or its undo.
@@ -161,76 +160,75 @@ impl<'a> Revert<'a> {
         })
     }
 
-    /// Runs a task and stores its results.
-    pub(super) fn run_task(
-        &mut self,
-        task: RevertTask,
-        nodes: &[&Node],
-        executor: &Executor<'_>,
-        console: &mut Console,
-    ) -> anyhow::Result<()> {
-        let plan = self.plan;
-        let directory = exports(plan, !matches!(task, RevertTask::Export | RevertTask::Check));
-        if task == RevertTask::Undo {
-            stamps::remove_reverted(&directory, nodes)?;
-        }
-        let request = |node: &Node| self.request(task, node, &directory);
-        let responses = tasks::exchange(plan, executor, nodes, request, console)?;
+    /// Returns the files that a task reads besides the node's own.
+    pub(super) fn files(&self, task: Task, node: &Node) -> Vec<PathBuf> {
+        let Task::Revert(task @ (RevertTask::Check | RevertTask::CheckFinal | RevertTask::Apply)) = task
+        else {
+            return Vec::new();
+        };
+        let (plan, exports) = (self.plan, exports(self.plan, task != RevertTask::Check));
+        let mut files = vec![plan.config(node, self.stage())];
+        files.extend(plan.manifest.controllers().map(|it| export_file(&exports, it.id)));
+        files.extend((task == RevertTask::Apply).then(|| receipt_file(&exports)));
+        files
+    }
+}
+
+impl<'a> Driver<'a> {
+    /// Runs a task of a revert, and stores its results.
+    pub(super) fn run_revert_task(&mut self, task: RevertTask, nodes: &[&'a Node]) -> anyhow::Result<()> {
+        let (plan, revert) = (self.plan, in_revert(&mut self.revert)?);
+        let (directory, release, stages) = (&exports(plan, true), revert.release, revert.stages.clone());
+        let input = |node: &Node| RevertInput {
+            release,
+            stage: stages.get(&node.id).copied().unwrap_or(Stage::Final),
+        };
         match task {
-            RevertTask::Export => store_exports(&directory, &responses)?,
+            RevertTask::Export => store_exports(
+                &exports(plan, false),
+                self.send(nodes, |it| task::Export(input(it)))?,
+            ),
+            RevertTask::Check => {
+                let changes = self.send(nodes, |it| task::CheckRevert(input(it)))?;
+                in_revert(&mut self.revert)?.directories = changes.into_iter().flat_map(|it| it.1).collect();
+                Ok(())
+            }
             RevertTask::ExportFinal => {
-                store_exports(&directory, &responses)?;
-                stamps::store_exported(&directory, &responses)?;
+                let (mut stamps, mut exports) = (Vec::new(), Vec::new());
+                for (node, (own, export)) in self.send(nodes, |it| task::ExportFinal(input(it)))? {
+                    stamps.push((node, own));
+                    exports.extend(export.map(|export| (node, export)));
+                }
+                store_exports(directory, exports)?;
+                stamps::store_exported(directory, &stamps)
             }
             RevertTask::CheckFinal => {
-                tasks::store_offsets(&directory, &responses)?;
-                data::store_stopped(&files::revert_data(plan), &responses)?;
+                let brokers = self.send(nodes, |it| task::CheckFinal(input(it)))?;
+                data::store_stopped(directory, &files::revert_data(plan), brokers)
             }
-            RevertTask::CheckStopped => stamps::compare(&directory, &responses)?,
-            RevertTask::CheckUndo => stamps::compare_reverted(&directory, &responses)?,
-            RevertTask::Apply => stamps::store_reverted(&directory, &responses)?,
-            RevertTask::Check => {
-                let changes = responses.into_iter().map(|(_, response)| response.directories);
-                self.directories = itertools::concat(changes);
+            RevertTask::CheckStopped => {
+                stamps::compare(directory, &self.send(nodes, |it| task::CheckStopped(input(it)))?)
             }
-            RevertTask::Undo | RevertTask::SetAside => {}
-        }
-        Ok(())
-    }
-
-    fn request(&self, task: RevertTask, node: &Node, exports: &Path) -> anyhow::Result<Request> {
-        let plan = self.plan;
-        let mut request = Request::new(plan, Task::Revert(task), node, None)?;
-        request.revert = Some(RevertInput {
-            release: self.release,
-            stage: self.stages.get(&node.id).copied().unwrap_or(Stage::Final),
-        });
-        if matches!(
-            task,
-            RevertTask::Check | RevertTask::CheckFinal | RevertTask::Apply
-        ) {
-            let exports = plan
-                .manifest
-                .controllers()
-                .map(|node| export_file(exports, node.id));
-            for path in exports.chain([plan.config(node, self.stage())]) {
-                request.add_file(plan, &path)?;
+            RevertTask::Apply => {
+                stamps::store_reverted(directory, &self.send(nodes, |it| task::ApplyRevert(input(it)))?)
             }
+            RevertTask::CheckUndo => {
+                stamps::compare_reverted(directory, &self.send(nodes, |it| task::CheckUndo(input(it)))?)
+            }
+            RevertTask::Undo => {
+                stamps::remove_reverted(directory, nodes)?;
+                self.send(nodes, |it| task::UndoRevert(input(it))).map(drop)
+            }
+            RevertTask::SetAside => self.send(nodes, |it| task::SetAside(input(it))).map(drop),
         }
-        if task == RevertTask::Apply {
-            request.add_file(plan, &receipt_file(exports))?;
-        }
-        Ok(request)
     }
 }
 
 /// Replaces the content of `directory` with the controllers' exports.
-fn store_exports(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+fn store_exports(directory: &Path, exports: Outputs<'_, String>) -> anyhow::Result<()> {
     files::recreate(directory)?;
     sync_parent(directory)?;
-    for (node, response) in responses.iter().filter(|(node, _)| node.controller.is_some()) {
-        let export = response.export.as_ref();
-        let export = export.with_context(|| format!("controller {} returned no export", node.id))?;
+    for (node, export) in exports {
         atomic_file::write_new(&export_file(directory, node.id), export.as_bytes())?;
     }
     Ok(())

@@ -5,26 +5,27 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists};
+use kraft_bridge_node::task::revert::{Stamp, Stamps};
 use kraft_bridge_plan::Node;
-
-use crate::apply::task::Response;
-use crate::apply::task::revert::Stamp;
 
 const EXPORTED: &str = "exported";
 const REVERTED: &str = "reverted";
 
 /// Stores the state of the metadata logs at the final export.
-pub(super) fn store_exported(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+pub(super) fn store_exported(directory: &Path, responses: &[(&Node, Stamps)]) -> anyhow::Result<()> {
     for (node, response) in responses {
-        store(&file(directory, node, EXPORTED), &response.metadata_stamp)?;
+        store(&file(directory, node, EXPORTED), &response.metadata)?;
     }
     Ok(())
 }
 
 /// Stores the state of the brokers' directories after their revert.
-pub(super) fn store_reverted(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+pub(super) fn store_reverted(directory: &Path, responses: &[(&Node, Stamps)]) -> anyhow::Result<()> {
     for (node, response) in responses {
-        store(&file(directory, node, REVERTED), &response.broker_stamp)?;
+        store(
+            &file(directory, node, REVERTED),
+            &response.broker.clone().unwrap_or_default(),
+        )?;
     }
     Ok(())
 }
@@ -36,15 +37,15 @@ pub(super) fn remove_reverted(directory: &Path, nodes: &[&Node]) -> Result<(), F
 }
 
 /// Fails if a node has run since its stamps were stored.
-pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+pub(super) fn compare(directory: &Path, responses: &[(&Node, Stamps)]) -> anyhow::Result<()> {
     // This comes first, because the other error recommends an undo.
     compare_reverted(directory, responses)?;
     for (node, response) in responses {
         let exported = load(&file(directory, node, EXPORTED))?.unwrap_or_default();
         // `revert-broker` sets the files of a broker's metadata log aside, and may have been interrupted.
-        let is_aside = node.broker.is_some() && response.metadata_stamp.is_subset(&exported);
+        let is_aside = node.broker.is_some() && response.metadata.is_subset(&exported);
         ensure!(
-            is_aside || exported == response.metadata_stamp,
+            is_aside || exported == response.metadata,
             "node {} on {} has run in KRaft mode since the final export, which may therefore be out of date; \
              disable its automatic restart, undo the revert, and then run it again",
             node.id,
@@ -55,7 +56,7 @@ pub(super) fn compare(directory: &Path, responses: &[(&Node, Response)]) -> anyh
 }
 
 /// Fails if a broker has run since its directories were reverted.
-pub(super) fn compare_reverted(directory: &Path, responses: &[(&Node, Response)]) -> anyhow::Result<()> {
+pub(super) fn compare_reverted(directory: &Path, responses: &[(&Node, Stamps)]) -> anyhow::Result<()> {
     for (node, response) in responses {
         let reverted = load(&file(directory, node, REVERTED))?;
         // The stamps exist only while every broker is reverted.
@@ -68,8 +69,7 @@ pub(super) fn compare_reverted(directory: &Path, responses: &[(&Node, Response)]
              brokers in ZooKeeper mode by hand; see docs/revert.md"
         };
         ensure!(
-            !response.has_run_in_zookeeper_mode
-                && reverted.is_none_or(|stamp| stamp == response.broker_stamp),
+            response.broker.is_some() && (reverted.is_none() || reverted == response.broker),
             "broker {} on {} has run in ZooKeeper mode, so neither an undo nor writing the metadata again is \
              safe; keep the controllers stopped, and {fix}",
             node.id,
@@ -97,11 +97,10 @@ mod tests {
     use super::*;
     use crate::apply::tasks::tests::node;
 
-    fn response(metadata: &[&str], broker: &str) -> Response {
-        Response {
-            metadata_stamp: metadata.iter().map(ToString::to_string).collect(),
-            broker_stamp: [broker.to_owned()].into(),
-            ..Response::default()
+    fn response(metadata: &[&str], broker: &str) -> Stamps {
+        Stamps {
+            metadata: metadata.iter().map(ToString::to_string).collect(),
+            broker: Some([broker.to_owned()].into()),
         }
     }
 
@@ -129,7 +128,7 @@ mod tests {
     fn start_is_recommended_only_while_every_broker_is_reverted() {
         let (directory, node) = (tempfile::tempdir().unwrap(), node(1, true));
         let mut responses = [(&node, response(&[], "x"))];
-        responses[0].1.has_run_in_zookeeper_mode = true;
+        responses[0].1.broker = None;
         let may_start = || {
             let error = compare_reverted(directory.path(), &responses).unwrap_err();
             !error.to_string().contains("start no other broker")

@@ -8,6 +8,7 @@ use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
+use kraft_bridge_node::task::ProcessConfig;
 use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
@@ -17,7 +18,6 @@ use kraft_bridge_plan::{Replaced, RunningConfig};
 pub(crate) use self::processes::process_settings;
 use self::read::Reading;
 use super::Driver;
-use super::task::ProcessConfig;
 
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.

@@ -1,87 +1,55 @@
 //! Reads the configuration of the nodes' processes, for a run and for `plan --refresh`.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::time::Duration;
 
+use anyhow::bail;
 use kraft_bridge_admin::RunningConfigs;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_node::task::{CommandLine, ProcessConfig, ReadSettings, Request};
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_terminal::Output;
+use kraft_bridge_site::{ExecutorOptions, Site, exchange};
 
-use crate::apply::console::Console;
-use crate::apply::executor::Executor;
-use crate::apply::task::{CommandLine, ProcessConfig, Request};
-use crate::apply::{ExecutorOptions, Findings, files, plain_text, tasks};
-use crate::workflows::plan_check::local_hosts;
+use crate::apply::{BUILD, plain_text};
 
 const TASK_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) type Processes = BTreeMap<NodeId, Result<ProcessConfig, String>>;
 
 /// Returns the settings in each node's file and command line, or why they are unknown.
-pub(crate) fn process_settings(
-    plan: &Plan,
-    nodes: &[&Node],
-    options: &ExecutorOptions,
-    out: &mut Output,
-) -> RunningConfigs {
-    if nodes.is_empty() {
-        return RunningConfigs::new();
-    }
-    match (read(plan, nodes, options, out), nodes) {
-        (Ok(settings), _) => settings,
-        (Err(error), [node]) => [(node.id, Err(plain_text(&error)))].into(),
-        // One host must not fail the task for the others.
-        (Err(_), _) => nodes
-            .chunks(nodes.len().div_ceil(2))
-            .flat_map(|half| process_settings(plan, half, options, out))
-            .collect(),
-    }
-}
-
-fn read(
-    plan: &Plan,
-    nodes: &[&Node],
-    options: &ExecutorOptions,
-    out: &mut Output,
-) -> anyhow::Result<RunningConfigs> {
-    let executor = Executor::new(plan, options, TASK_TIMEOUT)?;
-    if executor.has_manual_tasks() {
-        let hosts = local_hosts(plan);
-        anyhow::ensure!(
-            nodes.iter().all(|node| hosts.contains(&node.host)),
-            "the plan has no executor that reaches it"
-        );
-    }
-    fs::create_dir_all(files::logs(plan))?;
-    let mut console = Console {
-        out: out.clone(),
-        is_confirmed: false,
-        findings: Findings::default(),
+pub(crate) fn process_settings(plan: &Plan, nodes: &[&Node], options: &ExecutorOptions) -> RunningConfigs {
+    let instruct = Box::new(|_| bail!("the plan has no executor that reaches it"));
+    let processes = match options.site(plan, TASK_TIMEOUT, instruct) {
+        Ok(site) => read(plan, &*site, nodes, &BTreeMap::new()),
+        Err(error) => unknown(nodes, &error),
     };
-    let processes = request(plan, &executor, nodes, &BTreeMap::new(), &mut console)?.into_iter();
-    Ok(processes
-        .map(|(id, process)| (id, process.map(|it| it.settings)))
-        .collect())
+    BTreeMap::from_iter(
+        processes
+            .into_iter()
+            .map(|(id, it)| (id, it.map(|it| it.settings))),
+    )
 }
 
 /// Runs the task that reads the processes. `last` has the command lines of the nodes that are stopped.
-pub(super) fn request(
+pub(super) fn read(
     plan: &Plan,
-    executor: &Executor<'_>,
+    site: &dyn Site,
     nodes: &[&Node],
     last: &BTreeMap<NodeId, CommandLine>,
-    console: &mut Console,
-) -> anyhow::Result<Processes> {
-    let request = |node: &Node| {
-        let mut request = Request::new(plan, Task::ReadSettings, node, None)?;
-        request.last_command_line = last.get(&node.id).cloned();
-        Ok(request)
-    };
-    let responses = tasks::exchange(plan, executor, nodes, request, console)?.into_iter();
-    Ok(responses
-        .filter_map(|(node, response)| Some((node.id, response.settings?)))
-        .collect())
+) -> Processes {
+    if nodes.is_empty() || !(last.is_empty() || site.keeps_files()) {
+        return Processes::new();
+    }
+    let request = |it: &Node| Request::new(BUILD, plan, ReadSettings(last.get(&it.id).cloned()), it, None);
+    match exchange(site, plan, nodes, request) {
+        Ok(responses) => responses
+            .into_iter()
+            .map(|(node, it)| (node.id, it.result))
+            .collect(),
+        Err(error) => unknown(nodes, &error),
+    }
+}
+
+fn unknown(nodes: &[&Node], error: &anyhow::Error) -> Processes {
+    nodes.iter().map(|it| (it.id, Err(plain_text(error)))).collect()
 }

@@ -8,20 +8,18 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_node::task::ProcessConfig;
 use kraft_bridge_observe::cluster::describe_nodes;
+use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_plan::sequencer::{Launch, Restart};
-use kraft_bridge_plan::{Node, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::not_checked;
-use super::processes::{self, Processes};
-use crate::apply::task::{CommandLine, ProcessConfig};
-use crate::apply::{Driver, files, plain_text};
+use super::{not_checked, processes};
+use crate::apply::{Driver, files};
 
 const HIDES_VALUES: &str = "DescribeConfigs hides some values";
 
@@ -132,9 +130,13 @@ impl Driver<'_> {
     /// Returns a reading for each restart.
     pub(super) fn read_settings(&mut self, restarts: &[Restart]) -> anyhow::Result<Vec<Reading>> {
         let running = restarts.iter().filter(|restart| !restart.is_interrupted);
-        let nodes = self.nodes(running.map(|restart| restart.running.node))?;
+        let mut nodes = self.nodes(running.map(|restart| restart.running.node))?;
         let mut described = describe_nodes(self.plan, &nodes);
-        let mut processes = self.read_running_processes(nodes, &described)?;
+        if self.site.has_manual_tasks() {
+            // Each task on another host is work for the operator.
+            nodes.retain(|node| !described[&node.id].as_ref().is_ok_and(RunningConfig::is_complete));
+        }
+        let mut processes = processes::read(self.plan, &*self.site, &nodes, &BTreeMap::new());
         let read = |restart: &Restart| {
             let launch = restart.running;
             match described.remove(&launch.node) {
@@ -173,23 +175,6 @@ impl Driver<'_> {
         Ok(settings.matches(&file) && times.is_some_and(|(edit, refresh)| edit <= refresh))
     }
 
-    fn read_running_processes(
-        &mut self,
-        nodes: Vec<&Node>,
-        described: &RunningConfigs,
-    ) -> anyhow::Result<Processes> {
-        // A host that is down must not fail the task for the nodes that respond.
-        let (mut responding, silent): (Vec<_>, Vec<_>) =
-            nodes.into_iter().partition(|node| described[&node.id].is_ok());
-        if self.executor.has_manual_tasks() {
-            // Each task on another host is work for the operator.
-            responding.retain(|node| !described[&node.id].as_ref().is_ok_and(RunningConfig::is_complete));
-        }
-        let mut processes = self.read_processes(&responding, &BTreeMap::new())?;
-        processes.extend(self.read_processes(&silent, &BTreeMap::new())?);
-        Ok(processes)
-    }
-
     /// Reads the files of the nodes that an earlier run stopped again, unless a start has replaced them.
     fn add_edits(&mut self, restarts: &[Restart], readings: &mut [Reading]) -> anyhow::Result<()> {
         let mut last = BTreeMap::new();
@@ -204,7 +189,7 @@ impl Driver<'_> {
             }
         }
         let nodes = self.nodes(last.keys().copied())?;
-        let mut current = self.read_processes(&nodes, &last)?;
+        let mut current = processes::read(self.plan, &*self.site, &nodes, &last);
         for reading in readings {
             if let Some(process) = current.remove(&reading.launch.node) {
                 reading.add_edits(process);
@@ -213,33 +198,17 @@ impl Driver<'_> {
         Ok(())
     }
 
-    fn read_processes(
-        &mut self,
-        nodes: &[&Node],
-        last: &BTreeMap<NodeId, CommandLine>,
-    ) -> anyhow::Result<Processes> {
-        // The file of a stopped container is gone, and its path may lead to the sample file of an image.
-        if nodes.is_empty() || (self.plan.has_containers() && !last.is_empty()) {
-            return Ok(Processes::new());
-        }
-        let result = processes::request(self.plan, &self.executor, nodes, last, &mut self.console);
-        Ok(result.unwrap_or_else(|error| {
-            nodes
-                .iter()
-                .map(|node| (node.id, Err(plain_text(&error))))
-                .collect()
-        }))
-    }
-
     /// Reads the file in the last known command line of a node that is down; `None` if that fails.
     fn last_file(&mut self, launch: Launch) -> anyhow::Result<Option<ProcessConfig>> {
         let Some(process) = self.saved(launch)?.process else {
             return Ok(None);
         };
-        let mut read = self.read_processes(
+        let mut read = processes::read(
+            self.plan,
+            &*self.site,
             &[self.node(launch.node)?],
             &[(launch.node, process.command_line)].into(),
-        )?;
+        );
         Ok(read.remove(&launch.node).and_then(Result::ok))
     }
 

@@ -1,17 +1,15 @@
 //! Reads plain JMX with Kafka's `JmxTool`.
 
-use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::list_names;
 use kraft_bridge_metadata::version::release_line;
-use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_plan::clients::MBEANS;
-use tempfile::NamedTempFile;
+use kraft_bridge_site::process::wait;
 
 /// Returns the tool's output for the JMX service at `url`.
 pub(super) fn read(kafka_home: Option<&Path>, url: &str, timeout: Duration) -> anyhow::Result<Vec<u8>> {
@@ -33,31 +31,23 @@ fn run_tool(kafka_home: Option<&Path>, url: &str, timeout: Duration) -> anyhow::
     let libs = kafka_home
         .context("JMX needs Kafka's JmxTool; pass --kafka-home DIR")?
         .join("libs");
-    let (output, errors) = (NamedTempFile::new()?, NamedTempFile::new()?);
     let java = kraft_bridge_node::kafka::java();
-    let mut child = Command::new(&java)
+    let child = Command::new(&java)
         .args(["-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp"])
         .arg(libs.join("*"))
         .args(tool_arguments(&libs)?)
         .args(["--jmx-url", url])
         .args(["--one-time", "true", "--report-format", "properties"])
         .stdin(Stdio::null())
-        .stdout(output.reopen()?)
-        .stderr(errors.reopen()?)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
         .spawn()
         .with_context(|| format!("cannot run {}; set JAVA_HOME", java.display()))?;
-    let clock = Clock::start();
-    while child.try_wait()?.is_none() {
-        if clock.elapsed() > timeout {
-            child.kill().and_then(|()| child.wait())?;
-            bail!("JmxTool did not finish within {timeout:?}");
-        }
-        pause(Duration::from_millis(50));
-    }
-    let (output, errors) = (fs::read(output)?, fs::read(errors)?);
-    let errors = String::from_utf8_lossy(&errors);
+    let ended =
+        wait(child, timeout)?.with_context(|| format!("JmxTool did not finish within {timeout:?}"))?;
+    let (output, errors) = (ended.stdout, String::from_utf8_lossy(&ended.stderr));
     ensure!(
-        child.wait()?.success() && !output.is_empty(),
+        ended.status.success() && !output.is_empty(),
         "JmxTool failed: {}",
         errors
             .lines()

@@ -15,7 +15,7 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::{Broker, Endpoint};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_site::containers::concurrently;
+use kraft_bridge_site::process::concurrently;
 use kraft_bridge_tunnel::dial_blocking;
 
 /// Connect timeout per address.

@@ -68,7 +68,7 @@ impl Subject {
         let is_in_kraft = position.is_past_rollback && self.revert.is_none_or(|state| !state.is_past_undo);
         let mut seen = reconcile(seen, &plan.manifest, is_in_kraft, condition);
         if let Some(deployment) = Deployment::load(plan)? {
-            deployment.exclude_terminating(&mut seen);
+            seen.add_states(deployment.cluster(plan).states());
         }
         Ok((seen, Some(position)))
     }

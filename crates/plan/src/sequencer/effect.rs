@@ -44,8 +44,7 @@ pub enum Input {
     Found(Result<Vec<NodeId>, String>),
     /// The result of [`Effect::Execute`] or [`Effect::Check`].
     Executed(Result<(), String>),
-    /// The result of an [`Effect::Execute`] that failed, and that no further attempt can change. Also ends an
-    /// [`Effect::Sleep`] if waiting is futile, because a node has exited.
+    /// The result of an [`Effect::Execute`] that failed, and that no further attempt can change.
     Blocked(String),
     /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
     Reordered(Vec<Vec<NodeId>>),

@@ -191,8 +191,6 @@ pub struct Position {
     pub running: BTreeMap<NodeId, Launch>,
     /// The nodes that the plan has stopped or started, and that have not been ready since.
     pub down: Vec<NodeId>,
-    /// The nodes that were ready after their last start, and that the plan has not stopped.
-    pub ready: Vec<NodeId>,
     /// The revert; `None` unless the goal is a revert or its undo.
     pub revert: Option<RevertState>,
 }
@@ -205,10 +203,11 @@ pub struct Position {
 pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Rejection> {
     let history = History::replay(manifest, journal)?;
     let nodes = manifest.nodes.iter();
-    let (ready, down) = nodes
+    let down = nodes
         .filter(|node| node.broker.is_some() || history.may_have_run(node.id))
         .map(|node| node.id)
-        .partition(|&id| history.process(id) == Process::Ready);
+        .filter(|&id| history.process(id) != Process::Ready)
+        .collect();
     Ok(Position {
         finished: history.procedure().next,
         total: history.procedure().steps.len(),
@@ -221,7 +220,6 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
             && !history.attempt.is_past_rollback,
         is_start_in_doubt: history.is_start_in_doubt(),
         down,
-        ready,
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,
     })

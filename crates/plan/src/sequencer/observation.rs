@@ -27,6 +27,9 @@ pub struct Observation {
     pub listening: BTreeSet<NodeId>,
     /// The other nodes with a port that neither accepts nor refuses connections. The rest have closed ports.
     pub unreachable: BTreeSet<NodeId>,
+    /// The nodes according to whatever restarts them. A node whose state is unknown is missing.
+    #[serde(skip)]
+    pub states: NodeStates,
     /// The brokers that have an ephemeral znode in `/brokers/ids`; `None` if ZooKeeper was not read.
     pub zookeeper_brokers: Option<BTreeSet<NodeId>>,
     /// Those of them that have responded, with the mode that they report. The controllers may reject them.
@@ -47,7 +50,44 @@ pub struct Observation {
     pub problems: Vec<String>,
 }
 
+/// The known states of the nodes.
+pub type NodeStates = BTreeMap<NodeId, NodeState>;
+
+/// A node according to the service manager or the container platform.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NodeState {
+    /// Its program runs, or is expected to start.
+    Running,
+    /// It stays stopped until a run starts it.
+    Held,
+    /// It is being shut down for a replacement, and may still run.
+    Replacing,
+    /// Its program has exited or cannot start, for this reason.
+    Exited(String),
+}
+
 impl Observation {
+    /// Adds the states. No restart may rely on a broker that is being replaced, so its replicas count as out of sync.
+    pub fn add_states(&mut self, states: Result<NodeStates, String>) {
+        self.states = states.clone().unwrap_or_default();
+        let Some(health) = self.health.as_mut().filter(|it| it.partitions.is_some()) else {
+            return;
+        };
+        if let Err(problem) = states {
+            health.partitions = None;
+            self.problems
+                .push(format!("cannot read the states of the nodes: {problem}"));
+        }
+        for (id, state) in &self.states {
+            if *state == NodeState::Replacing && health.brokers.contains_key(id) {
+                self.problems.push(format!("broker {id} is being replaced"));
+                for partition in health.partitions.iter_mut().flatten() {
+                    partition.isr.retain(|replica| replica != id);
+                }
+            }
+        }
+    }
+
     /// Returns true if a broker runs in a mode that the controllers no longer accept, so that it serves no clients.
     pub fn is_rejected(&self, broker: NodeId) -> bool {
         let mode = self.zookeeper_processes.get(&broker).map(|process| process.mode);
@@ -93,4 +133,47 @@ pub struct MigrationState {
     pub blockers: Vec<String>,
     /// The blockers of `rollback`.
     pub rollback_blockers: Vec<String>,
+}
+
+#[cfg(test)]
+mod tests {
+    use kraft_bridge_health::PartitionHealth;
+
+    use super::*;
+
+    #[test]
+    fn no_restart_is_safe_while_a_pod_may_be_terminating() {
+        let is_safe = |states| {
+            let ids = [NodeId(0), NodeId(1)];
+            let broker = LiveBroker {
+                host: String::new(),
+                rack: None,
+                mode: BrokerMode::Kraft,
+                version: None,
+            };
+            let partition = PartitionHealth {
+                replicas: ids.into(),
+                isr: ids.into(),
+                leader: Some(ids[0]),
+                ..Default::default()
+            };
+            let health = ClusterHealth {
+                brokers: ids.map(|id| (id, broker.clone())).into(),
+                partitions: Some(vec![partition]),
+            };
+            let mut seen = Observation {
+                health: Some(health),
+                ..Default::default()
+            };
+            seen.add_states(states);
+            seen.health
+                .unwrap()
+                .next_to_restart(Phase::DualWrite, None)
+                .is_ok()
+        };
+
+        assert!(is_safe(Ok(NodeStates::new())));
+        assert!(!is_safe(Ok([(NodeId(1), NodeState::Replacing)].into())));
+        assert!(!is_safe(Err("timeout".to_owned())));
+    }
 }

@@ -25,6 +25,8 @@ pub enum Remedy {
     StopLeader(NodeId),
     /// Start the controllers by hand, because their program is unknown.
     StartControllers,
+    /// Start the containers of the controllers, whose definitions have their program.
+    StartContainers,
     /// Move the replicas of the removed brokers.
     Reassign,
     /// Repeat the run with the files of the plan, although the settings of a node are unknown.

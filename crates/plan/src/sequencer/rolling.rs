@@ -9,7 +9,7 @@ use super::history::Process;
 use super::journal::Event;
 use super::situation::{Decision, Situation};
 use super::step::{Group, Setup};
-use super::{Action, Goal, Launch, Task};
+use super::{Action, Goal, Launch, NodeState, Task};
 use crate::Stage;
 use crate::restart::recovery_order;
 
@@ -104,6 +104,12 @@ impl Situation<'_> {
         if brokers.iter().all(|&broker| self.is_down(broker)) {
             return self.degraded_warning(brokers);
         }
+        // The replicas of an evicted broker already count as out of sync, which would hide the risk of its stop.
+        let is_replaced = |id| self.observation.states.get(&id) == Some(&NodeState::Replacing);
+        let evicted = select(brokers, |id| {
+            is_replaced(id) && self.history.process(id) == Process::Ready
+        });
+        none_are("broker", evicted, "being replaced")?;
         self.is_healthy_without(brokers)?;
         self.partitions()?;
         let risk = self.health()?.restart_risk(&brokers.iter().copied().collect());

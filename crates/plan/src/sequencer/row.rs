@@ -8,12 +8,11 @@ pub struct Row {
     pub(crate) title: &'static str,
     /// The text after the title in the runbook, which lists only the steps of a migration and its rollback.
     pub(crate) details: &'static str,
-    pub(super) is_check: bool,
+    /// True if the step changes nothing.
+    pub is_check: bool,
     pub(super) is_retried: bool,
     /// The capture that a task receives.
     pub capture: Option<Capture>,
-    /// True if a task ends with a listing of a broker's segments, for the data check.
-    pub lists_segments: bool,
 }
 
 /// A capture of ZooKeeper, as the input of a task.
@@ -51,13 +50,6 @@ impl Row {
     pub(super) fn reads(mut self, capture: Capture) -> Row {
         self.capture = Some(capture);
         self
-    }
-
-    pub(super) fn listing(self, lists_segments: bool) -> Row {
-        Row {
-            lists_segments,
-            ..self
-        }
     }
 
     /// Marks a step that can fail for a transient reason, such as an election or a pending parity check.

@@ -36,23 +36,20 @@ steps! {
     /// Any node, while the old cluster runs: check its directories and key stores.
     Check = "check" => check("Check the directories and key stores of every node")
         .details("This changes nothing.")
-        .reads(Capture::Live)
-        .listing(true),
+        .reads(Capture::Live),
     /// Any node, before the confirmation: repeat the parts of `Check` that still apply.
-    Recheck = "recheck" => Task::Check.row().reads(Capture::LiveIfOnline).listing(false),
+    Recheck = "recheck" => Task::Check.row().reads(Capture::LiveIfOnline),
     /// Offline, any stopped node: write a controller's metadata log from the capture, record a broker's offsets
     /// and prepare its directories.
     Prepare = "prepare" => change("Write the metadata log and prepare the brokers")
         .details("The written log is read back and verified, and each broker's offsets are recorded.")
-        .reads(Capture::Stored)
-        .listing(true),
+        .reads(Capture::Stored),
     /// Offline, a stopped broker: fail unless it is prepared.
     CheckPrepared = "check-prepared" => check("Check that every broker is prepared")
         .details("An unprepared broker would start with empty replicas.")
-        .reads(Capture::Stored)
-        .listing(true),
+        .reads(Capture::Stored),
     /// Offline, a stopped broker that an earlier run tried to start: like `CheckPrepared`, unless it did start.
-    CheckRestart = "check-restart" => Task::CheckPrepared.row().listing(false),
+    CheckRestart = "check-restart" => Task::CheckPrepared.row(),
     /// Offline, a broker that may have been started: fail if it runs, has run in KRaft mode, or is being reverted.
     CheckUnstarted = "check-unstarted" => check("Check that no broker has run in KRaft mode"),
     /// A broker, which may be running: list its replicas, and read its transaction coordinator.
@@ -60,7 +57,7 @@ steps! {
     /// A stopped broker: like `ReadCoordinators`, and read the open transactions of every replica.
     ReadProducers = "read-producers" => Task::ReadCoordinators.row(),
     /// A running broker: list the segments of its replicas.
-    ListSegments = "list-segments" => check("List the segments").listing(true),
+    ListSegments = "list-segments" => check("List the segments"),
     /// Online, a controller: format its directory.
     Format = "format" => change("Format the controllers")
         .details("Their log directories must be empty."),
@@ -94,8 +91,7 @@ steps! {
     /// Any stopped node: note the state of its metadata log, and export a controller's.
     ExportFinal = "export-final" => check("Export the final metadata"),
     /// A stopped broker: the dry run of `revert-broker` with the final export, and record its offsets.
-    CheckFinal = "check-final" => check("Check the brokers' directories again, and record the offsets")
-        .listing(true),
+    CheckFinal = "check-final" => check("Check the brokers' directories again, and record the offsets"),
     /// Any node: fail if it has run since `ExportFinal`.
     CheckStopped = "check-stopped" => check("Check that no node has run since the export"),
     /// A stopped broker: `revert-broker --apply`.

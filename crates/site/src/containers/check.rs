@@ -36,7 +36,7 @@ pub(super) struct KafkaInstallation {
 /// # Errors
 ///
 /// Fails with every reason that it would not start.
-pub fn check_workload(cluster: &Cluster<'_>, workload: &Workload) -> anyhow::Result<String> {
+pub(super) fn check_workload(cluster: &Cluster<'_>, workload: &Workload) -> anyhow::Result<String> {
     let Workload {
         node, program, image, ..
     } = workload;

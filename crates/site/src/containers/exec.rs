@@ -5,24 +5,20 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::mpsc;
 use std::time::Duration;
 use std::{iter, thread};
 
 use anyhow::{Context, bail};
 use itertools::Itertools;
-use rustix::io::Errno;
-use rustix::process::{Pid, Signal, kill_process_group};
 
 use super::{TaskContainer, bundle};
+use crate::process::{quote_end, wait};
 
 /// The time for a short script, a transfer of files, or the removal of a container.
 pub(super) const TIMEOUT: Duration = Duration::from_mins(5);
 /// The time for a command that neither pulls an image nor waits for a node.
 pub(super) const COMMAND_TIMEOUT: Duration = Duration::from_mins(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Number of a failed command's last lines that the error quotes.
-const QUOTED_LINES_MAX: usize = 15;
 
 /// The arguments that run a command in one container and pass stdin to it, such as `docker exec -i ID`.
 #[derive(Clone, Debug)]
@@ -96,23 +92,13 @@ impl Drop for TaskContainer {
 /// Fails with the end of its stderr unless it exits with 0 within `timeout`.
 pub(super) fn run(mut command: Command, stdin: &[u8], timeout: Duration) -> anyhow::Result<Vec<u8>> {
     let mut child = spawn(command.stderr(Stdio::piped()))?;
-    let (title, group) = (title(&command), Pid::from_child(&child));
+    let title = title(&command);
     let (mut pipe, input) = (child.stdin.take().context("stdin is not a pipe")?, stdin.to_vec());
     // A write fails only if the command has stopped reading, and its exit status then has the reason.
     thread::Builder::new().spawn(move || pipe.write_all(&input))?;
-    let (sender, receiver) = mpsc::channel();
-    thread::Builder::new().spawn(move || sender.send(child.wait_with_output()))?;
-    let Ok(output) = receiver.recv_timeout(timeout) else {
-        match kill_process_group(group, Signal::KILL) {
-            Ok(()) | Err(Errno::SRCH) => {
-                bail!("`{title}` did not exit within {timeout:?}, and was terminated")
-            }
-            Err(error) => {
-                bail!("`{title}` did not exit within {timeout:?}, and cannot be terminated: {error}")
-            }
-        }
-    };
-    let output = output.with_context(|| format!("cannot read the output of `{title}`"))?;
+    let output = wait(child, timeout).with_context(|| format!("cannot wait for `{title}`"))?;
+    let output =
+        output.with_context(|| format!("`{title}` did not exit within {timeout:?}, and was terminated"))?;
     if !output.status.success() {
         bail!("`{title}` failed ({}){}", output.status, last_lines(&output));
     }
@@ -158,16 +144,6 @@ fn last_lines(output: &Output) -> String {
     } else {
         &output.stderr
     })
-}
-
-/// Returns the last lines of a failed command's output, each indented and after a line break.
-pub fn quote_end(output: &[u8]) -> String {
-    let text = String::from_utf8_lossy(output);
-    let lines = text.lines().filter(|line| !line.trim().is_empty());
-    lines
-        .tail(QUOTED_LINES_MAX)
-        .map(|line| format!("\n  {line}"))
-        .join("")
 }
 
 #[cfg(test)]

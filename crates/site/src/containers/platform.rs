@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use kraft_bridge_diagnostics::Finding;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::sequencer::{NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::Serialize;
@@ -104,17 +104,11 @@ pub trait Platform: Sync {
     /// Returns the services, or the brokers' pods, that [`Platform::stop`] has stopped and still holds.
     fn held(&self) -> anyhow::Result<Vec<String>>;
 
-    /// Returns the brokers' pods that are being deleted. Their programs may still run.
-    fn terminating(&self) -> anyhow::Result<Vec<String>> {
-        Ok(Vec::new())
-    }
-
     /// Starts nodes, without waiting until they are ready.
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()>;
 
-    /// Describes those of the started `nodes` whose program has exited by itself or cannot start, with the last
-    /// lines of its log. A deleted pod is not such a failure.
-    fn failures(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<Vec<String>>;
+    /// Returns the state of each node. A program that has exited is described with the last lines of its log.
+    fn states(&self, cluster: &Cluster<'_>) -> anyhow::Result<NodeStates>;
 
     /// Starts ZooKeeper again if [`Platform::finish`] has removed it, without waiting until it is ready.
     fn restore_zookeeper(&self, _: &Cluster<'_>) -> anyhow::Result<()> {

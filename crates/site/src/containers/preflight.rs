@@ -17,7 +17,8 @@ use kraft_bridge_terminal::error_message;
 use super::check::check_workload;
 use super::deployment::copy_of;
 use super::inspect::{Inspected, inspect};
-use super::{Cluster, Platform, concurrently};
+use super::{Cluster, Platform};
+use crate::process::concurrently;
 
 /// Inspects the running brokers among the containers whose names are selected, and orders them by id.
 pub fn running_brokers(

@@ -2,6 +2,7 @@
 
 mod checks;
 mod reconcile;
+mod restarts;
 mod waits;
 
 use std::mem;
@@ -12,6 +13,7 @@ use kraft_bridge_protocol::text::span;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::reconcile::Reconciled;
+use self::restarts::Watch;
 use self::waits::RETRY_INTERVAL;
 use super::comparisons::Compared;
 use super::gates::{Gate, Wait};
@@ -73,6 +75,7 @@ pub struct Sequencer {
     /// True if producers may have started since the transactions were checked.
     are_transactions_stale: bool,
     pacer: Pacer,
+    watch: Watch,
     compared: Compared,
     preconditions: Preconditions,
     pending: Pending,
@@ -130,6 +133,7 @@ impl Sequencer {
             // A resumed revert repeats its check, unless it has already stopped brokers.
             are_transactions_stale: matches!(goal, Goal::Migrate | Goal::RollBack),
             pacer: Pacer::default(),
+            watch: Watch::default(),
             compared: Compared::default(),
             preconditions: Preconditions {
                 has_paused: !journal.is_empty(),
@@ -197,6 +201,9 @@ impl Sequencer {
     /// effect is [`Effect::Exit`], or its result is the next input.
     pub fn step(&mut self, now: Timestamp, input: Input) -> Vec<Effect> {
         self.now = now;
+        let Some(input) = self.watch(input) else {
+            return mem::take(&mut self.effects);
+        };
         match self.pending {
             Pending::Confirm => self.compared = Compared::default(),
             Pending::Execute(_) | Pending::Sleep(_) => {
@@ -232,14 +239,13 @@ impl Sequencer {
                 self.note_progress();
                 self.observe(Scope::Nodes);
             }
-            (Pending::Check, Input::Executed(Err(problem))) => self.fail(problem),
+            (Pending::Check, Input::Executed(Err(problem)) | Input::Blocked(problem)) => self.fail(problem),
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false))
             | (Pending::Check | Pending::Execute(_), Input::Paused) => {
                 self.effects.push(Effect::Exit(Ending::Paused))
             }
             (Pending::Sleep(scope), Input::Elapsed) => self.observe(scope),
-            (Pending::Sleep(_), Input::Blocked(problem)) => self.fail(problem),
             (pending, _) => self.fail(format!(
                 "internal error: the input does not belong to {pending:?}"
             )),
@@ -386,12 +392,15 @@ impl Sequencer {
             action: action.clone(),
         });
         self.pending = Pending::Execute(action.clone());
+        if action.is_check() {
+            return self.begin_check(Effect::Execute(action));
+        }
         self.effects.push(Effect::Execute(action));
     }
 
     fn check(&mut self, check: Check) {
         self.pending = Pending::Check;
-        self.effects.push(Effect::Check(check));
+        self.begin_check(Effect::Check(check));
     }
 
     fn handle_confirmation(&mut self) {

@@ -54,6 +54,9 @@ impl Sequencer {
     }
 
     pub(super) fn sleep(&mut self, wait: Wait, interval_min: Duration) {
+        if let Some(problem) = self.exits() {
+            return self.fail(problem);
+        }
         let waited = elapsed(self.progress_at, self.now);
         if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
             let waited = span(self.now.0.saturating_sub(self.progress_at.0));
@@ -71,7 +74,7 @@ impl Sequencer {
         self.effects.push(Effect::Sleep(interval));
     }
 
-    fn report_wait(&mut self, reason: String) {
+    pub(super) fn report_wait(&mut self, reason: String) {
         // The lines after the first are the report of a failed check, whose offsets differ in every attempt.
         let is_due = |(last, at): &(String, Timestamp)| {
             let is_new = last.lines().next() != reason.lines().next();

@@ -84,6 +84,7 @@ impl Cluster {
     }
 
     fn stop_together(&mut self, nodes: &[NodeId], context: &Context) {
+        self.hold(nodes, context);
         let is_rolling = self.manifest.method == Method::Online && !context.is_revert;
         let mut partitions = self.partitions.iter();
         let is_shared = partitions.any(|it| it.replicas.iter().filter(|id| nodes.contains(id)).count() > 1);

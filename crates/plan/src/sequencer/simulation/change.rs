@@ -49,7 +49,7 @@ pub(super) struct ChangeModel {
     /// The journal is lost at the end of this run, except for this number of entries.
     pub(super) kept_entries: Option<usize>,
     /// The brokers that can be out of sync for another reason than a restart by the plan.
-    touched: BTreeSet<NodeId>,
+    pub(super) touched: BTreeSet<NodeId>,
     /// The controller that has a new address, and the nodes that were not started since.
     moved: Option<(NodeId, BTreeSet<NodeId>)>,
 }

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::actions::Violation;
 use super::change::ChangeModel;
+use super::restarts::RestartModel;
 use super::revert::RevertModel;
 use super::settings::SettingsModel;
 use super::{CONTROLLERS, Scenario};
@@ -85,6 +86,7 @@ pub(super) struct Cluster {
     /// True if a closed port is unreachable, like that of a stopped container.
     pub(super) hides_closed_ports: bool,
     pub(super) changes: ChangeModel,
+    pub(super) restarts: RestartModel,
     pub(super) revert: RevertModel,
     pub(super) settings: SettingsModel,
     /// The first invariant that was violated.
@@ -133,6 +135,7 @@ impl Cluster {
             unreachable: BTreeSet::new(),
             hides_closed_ports: false,
             changes: ChangeModel::default(),
+            restarts: RestartModel::default(),
             revert: RevertModel::default(),
             settings: SettingsModel::default(),
             violation: None,
@@ -188,6 +191,7 @@ impl Cluster {
     /// Lets `millis` pass.
     pub(super) fn advance(&mut self, millis: i64) {
         self.now += millis;
+        self.continue_restart();
         let now = self.now;
         self.processes
             .retain(|_, process| process.exits_at.is_none_or(|at| at > now));

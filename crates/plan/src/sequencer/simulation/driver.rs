@@ -216,7 +216,7 @@ impl Driver {
                     return Ok(Some(ending));
                 }
                 let takes_time = matches!(effect, Effect::Sleep(_) | Effect::Execute(_) | Effect::Confirm(_));
-                input = self.perform(effect, goal);
+                input = self.disturb(&effect).or_else(|| self.perform(effect, goal));
                 if takes_time {
                     self.maybe_change_setting();
                     self.maybe_change_cluster();
@@ -323,6 +323,7 @@ impl Driver {
             6 => observation.unreachable.append(&mut observation.listening),
             _ => {}
         }
+        observation.add_states(Ok(self.cluster.states()));
         if let Some(mutate) = self.mutant.observations {
             mutate(&mut observation);
         }

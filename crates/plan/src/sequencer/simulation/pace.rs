@@ -8,7 +8,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
 use super::driver::Driver;
-use super::runs::{METHODS, REVERT, migrated};
+use super::runs::{METHODS, REVERT, migrated, throughout_each_run};
 use crate::Method;
 use crate::sequencer::journal::Event;
 use crate::sequencer::{Action, Effect, Ending, Goal, Progress};
@@ -184,26 +184,15 @@ fn wait_names_the_reassignment_and_its_throttle() {
 
 #[test]
 fn closed_terminal_leaves_no_broker_down_in_any_direction() {
-    for scenario in METHODS.map(Scenario::standard) {
-        for (base, goal) in [
-            (Driver::new(&scenario, 1), Goal::Migrate),
-            (Driver::paused(&scenario), Goal::RollBack),
-            (migrated(&scenario), REVERT),
-        ] {
-            let mut whole = base.clone();
-            let expected = std::mem::discriminant(&whole.finish(goal));
-            let mut pauses = 0;
-            for index in base.effects.len()..whole.effects.len() {
-                let mut driver = base.clone();
-                driver.hangup_after = Some(index);
-                let mut ending = driver.finish(goal);
-                assert!(driver.are_brokers_serving(), "{goal:?} after effect {index}");
-                if ending == Ending::Paused {
-                    (pauses, ending) = (pauses + 1, driver.finish(goal));
-                }
-                assert_eq!(std::mem::discriminant(&ending), expected, "{ending:?}");
-            }
-            assert!(pauses > 0, "{goal:?}");
-        }
-    }
+    let mut pauses = 0;
+    throughout_each_run(|mut driver, goal, index| {
+        driver.hangup_after = Some(index);
+        let ending = driver.finish(goal);
+        assert!(driver.are_brokers_serving(), "{goal:?} after effect {index}");
+        assert!(!matches!(ending, Ending::Failed { .. }), "{ending:?}");
+        pauses += usize::from(ending == Ending::Paused);
+        driver.hangup_after = None;
+        driver.assert_reaches(goal);
+    });
+    assert!(pauses > 0);
 }

@@ -105,6 +105,15 @@ impl Driver {
         assert!(matches!(ending, Ending::Migrated { .. }), "{ending:?}");
     }
 
+    #[track_caller]
+    pub(super) fn assert_reaches(&mut self, goal: Goal) {
+        let ending = self.finish(goal);
+        assert!(
+            !matches!(ending, Ending::Paused | Ending::Failed { .. }),
+            "{goal:?}: {ending:?}"
+        );
+    }
+
     /// Asserts that a run waits for `reason`, and times out.
     pub(super) fn assert_times_out(&mut self, goal: Goal, reason: &str) {
         let (problem, _) = self.fail(goal);
@@ -113,5 +122,24 @@ impl Driver {
         let is_reason =
             |it: &Effect| matches!(it, Effect::Report(Progress::Waiting(text)) if text.contains(reason));
         assert!(self.effects.iter().any(is_reason), "{problem}");
+    }
+}
+
+/// Calls `test` with the driver before a migration, a rollback and a revert of each method, and with the indexes of
+/// that run's effects: every seventh, or all with `SEQUENCER_SEEDS`.
+pub(super) fn throughout_each_run(mut test: impl FnMut(Driver, Goal, usize)) {
+    let stride = if seeds(0).is_empty() { 7 } else { 1 };
+    for scenario in METHODS.map(Scenario::standard) {
+        for (base, goal) in [
+            (Driver::new(&scenario, 1), Goal::Migrate),
+            (Driver::paused(&scenario), Goal::RollBack),
+            (migrated(&scenario), REVERT),
+        ] {
+            let mut whole = base.clone();
+            whole.assert_reaches(goal);
+            for index in (base.effects.len()..whole.effects.len()).step_by(stride) {
+                test(base.clone(), goal, index);
+            }
+        }
     }
 }

@@ -11,7 +11,8 @@ use super::services::{manage, pin};
 use super::{Project, controller_services, definition, service_names};
 use crate::containers::exec::output;
 use crate::containers::workload::FIND_KAFKA;
-use crate::containers::{Cluster, Workload, concurrently};
+use crate::containers::{Cluster, Workload};
+use crate::process::concurrently;
 
 /// The exit status after SIGKILL.
 const KILLED: i64 = 137;

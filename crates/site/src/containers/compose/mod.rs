@@ -27,7 +27,7 @@ use anyhow::Context;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
 use kraft_bridge_files::private::FILE_MODE;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::sequencer::{NodeState, NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
@@ -231,16 +231,22 @@ impl Platform for Project {
         lifecycle::start(self, cluster, workloads)
     }
 
-    fn failures(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<Vec<String>> {
-        let containers = self.containers_of(&service_names(cluster, nodes.iter().copied())?)?;
-        let describe = |container: &Container| {
-            let (failure, log) = (container.failure()?, self.engine.last_log_lines(container));
-            Some(format!(
-                "service {} {failure}. Its log ends with:\n{log}",
-                container.service()
-            ))
-        };
-        Ok(containers.iter().filter_map(describe).collect())
+    fn states(&self, cluster: &Cluster<'_>) -> anyhow::Result<NodeStates> {
+        let (containers, mut states) = (self.containers()?, NodeStates::new());
+        for node in &cluster.plan.manifest.nodes {
+            let service = service_name(cluster, node.id)?;
+            let own = containers.iter().filter(|it| it.service() == service);
+            let state = match own.max_by_key(|it| it.is_running()).map(|it| (it, it.failure())) {
+                Some((container, _)) if container.is_held() => NodeState::Held,
+                Some((container, Some(failure))) => {
+                    let log = self.engine.last_log_lines(container);
+                    NodeState::Exited(format!("service {service} {failure}. Its log ends with:\n{log}"))
+                }
+                _ => NodeState::Running,
+            };
+            states.insert(node.id, state);
+        }
+        Ok(states)
     }
 
     fn restore_zookeeper(&self, cluster: &Cluster<'_>) -> anyhow::Result<()> {

@@ -34,7 +34,7 @@ use anyhow::Context;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_plan::Program;
-use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::sequencer::{NodeState, NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Serialize};
@@ -222,14 +222,6 @@ impl Platform for StatefulSet {
         Ok(held.map(|(name, _)| name).collect())
     }
 
-    fn terminating(&self) -> anyhow::Result<Vec<String>> {
-        let pods = self.snapshot(Role::Broker)?.pods.into_iter();
-        Ok(pods
-            .filter(is_terminating)
-            .map(|pod| name(&pod).to_owned())
-            .collect())
-    }
-
     fn start(&self, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
         for workload in workloads
             .iter()
@@ -262,16 +254,22 @@ impl Platform for StatefulSet {
         Ok(())
     }
 
-    fn failures(&self, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<Vec<String>> {
-        let pods = self.kubectl.list(&["pods"])?;
-        let mut failures = Vec::new();
-        for &node in nodes {
-            let (_, wanted) = self.locate(cluster, node)?;
-            if let Some(pod) = pods.iter().find(|pod| name(pod) == wanted) {
-                failures.extend(self.failure(pod)?);
+    fn states(&self, cluster: &Cluster<'_>) -> anyhow::Result<NodeStates> {
+        let (objects, mut states) = (self.kubectl.list(&["statefulsets,pods"])?, NodeStates::new());
+        for role in ROLES {
+            let snapshot = self.snapshot_in(role, &objects);
+            let assignments = snapshot.state()?.unwrap_or_default().pods;
+            for (name, id) in self.members(cluster, role)? {
+                let state = match snapshot.pod(&name) {
+                    Some(pod) if is_terminating(pod) => NodeState::Replacing,
+                    _ if assignments.get(&name).is_some_and(|it| it.is_held) => NodeState::Held,
+                    Some(pod) => self.failure(pod)?.map_or(NodeState::Running, NodeState::Exited),
+                    None => NodeState::Running,
+                };
+                states.insert(id, state);
             }
         }
-        Ok(failures)
+        Ok(states)
     }
 
     fn finish(&self, cluster: &Cluster<'_>, uses_zookeeper: bool) -> anyhow::Result<Deliverables> {

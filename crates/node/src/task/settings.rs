@@ -26,19 +26,20 @@ const ROUNDING_SECONDS: i64 = 2;
 /// The configuration of a node according to its host.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct ProcessConfig {
-    pub(crate) command_line: CommandLine,
+pub struct ProcessConfig {
+    /// The arguments of its process.
+    pub command_line: CommandLine,
     /// The content of the file, with the values of `--override`.
-    pub(crate) settings: RunningConfig,
+    pub settings: RunningConfig,
     /// True unless the file is known to be older than the process.
-    pub(crate) is_modified: bool,
+    pub is_modified: bool,
 }
 
 /// The arguments that configure a node. They can contain secrets.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct CommandLine {
+pub struct CommandLine {
     /// The absolute path of the configuration file, as the node sees it.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     overrides: Vec<(String, String)>,
 }
 

@@ -5,12 +5,24 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
 use kraft_bridge_log_dir::revert::is_reverted;
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_node::format::{FormatOptions, format_node};
 use kraft_bridge_plan::{Method, Stage};
+use serde::{Deserialize, Serialize};
 
 use super::directories;
 use super::inputs::migration_broker_config;
 use super::runner::Runner;
+use crate::format::{FormatOptions, format_node};
+
+/// The content of a node's directories.
+#[derive(PartialEq, Eq, Serialize, Deserialize)]
+pub enum Content {
+    /// Nothing.
+    Empty,
+    /// The identity of the node, and any data.
+    Formatted,
+    /// A broker's data that a revert has converted.
+    Reverted,
+}
 
 impl Runner<'_> {
     pub(super) fn format(&mut self) -> anyhow::Result<()> {
@@ -31,7 +43,7 @@ impl Runner<'_> {
     }
 
     /// Reports whether the directory is formatted, after formatting an empty one if that is allowed.
-    pub(super) fn join(&mut self, may_format: bool) -> anyhow::Result<()> {
+    pub(super) fn join(&mut self, may_format: bool) -> anyhow::Result<Content> {
         let (config, manifest) = (self.load(Stage::Final)?, &self.plan.manifest);
         let is_formatted = match self.node.broker {
             Some(_) => directories::first_entry(&config)?.is_some(),
@@ -54,10 +66,12 @@ impl Runner<'_> {
                 directories::restore_zookeeper_mode(&config, &manifest.cluster_id)?;
             }
         }
-        if is_formatted && self.node.broker.is_some() {
-            self.response.is_reverted = is_reverted(&directories::scan(&config)?)?;
-        }
-        self.response.is_formatted = is_formatted || may_format;
-        Ok(())
+        Ok(match (is_formatted, may_format) {
+            (true, _) if self.node.broker.is_some() && is_reverted(&directories::scan(&config)?)? => {
+                Content::Reverted
+            }
+            (false, false) => Content::Empty,
+            _ => Content::Formatted,
+        })
     }
 }

@@ -4,15 +4,15 @@ use std::mem;
 
 use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_log_dir::SegmentSamples;
-use kraft_bridge_log_dir::listing::list_segments;
-use kraft_bridge_node::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
+use kraft_bridge_log_dir::listing::{BrokerListing, list_segments};
+use kraft_bridge_log_dir::{SegmentSamples, read_logs};
+use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
-use kraft_bridge_terminal::error_message;
+use serde::{Deserialize, Serialize};
 
 use super::runner::Runner;
-use crate::apply::files;
+use crate::prepare_broker::{FormatCheck, PrepareMode, PrepareOutput, prepare_broker};
 
 /// The blockers that a replica can cause if it has changed since the capture.
 const CHANGED_REPLICAS: [Code; 5] = [
@@ -26,31 +26,61 @@ const CHANGED_REPLICAS: [Code; 5] = [
 /// The warnings that a replica causes if it was created since the capture.
 const NEW_REPLICAS: [Code; 2] = [Code::NotAReplica, Code::TopicUnknown];
 
+/// The data of a stopped broker, for the data check.
+#[derive(Serialize, Deserialize)]
+pub struct Recorded {
+    /// The content of its offsets file.
+    pub offsets: String,
+    /// Its segments; `None` if a finding reports that they were not listed.
+    pub segments: Option<BrokerListing>,
+}
+
 impl Runner<'_> {
+    pub(super) fn read_coordinators(&self) -> anyhow::Result<BrokerLogs> {
+        Ok(read_logs(&self.load(Stage::Final)?.log_dirs, false)?)
+    }
+
+    pub(super) fn read_producers(&self) -> anyhow::Result<BrokerLogs> {
+        Ok(read_logs(&self.load(Stage::Final)?.log_dirs, true)?)
+    }
+
+    pub(super) fn check_kraft(&mut self) -> anyhow::Result<()> {
+        self.check_before_kraft(self.first_kraft_stage(), PrepareMode::Online)
+            .map(drop)
+    }
+
     /// Checks a running broker that has yet to start in KRaft mode.
-    pub(super) fn check_before_kraft(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
+    pub(super) fn check_before_kraft(
+        &mut self,
+        stage: Stage,
+        mode: PrepareMode,
+    ) -> anyhow::Result<Option<String>> {
         let manifest = &self.plan.manifest;
         if manifest.upgrades_in_dual_write && manifest.release.is_at_least_4() {
-            return self.prepare_broker(stage, mode, FormatCheck::Strict).map(drop);
+            return self
+                .prepare_broker(stage, mode, FormatCheck::Strict)
+                .map(|_| None);
         }
         self.check_sampled(stage, mode)
     }
 
-    /// Checks a running broker. Before an outage, the response gets the samples of its segments.
-    pub(super) fn check_sampled(&mut self, stage: Stage, mode: PrepareMode) -> anyhow::Result<()> {
+    /// Checks a running broker. Before an outage, returns the samples of its segments.
+    pub(super) fn check_sampled(
+        &mut self,
+        stage: Stage,
+        mode: PrepareMode,
+    ) -> anyhow::Result<Option<String>> {
         let mut samples = SegmentSamples::default();
         self.prepare_broker(stage, mode, FormatCheck::Sampled(&mut samples))?;
-        if self.plan.manifest.method == Method::Offline {
-            self.response.samples = Some(serde_json::to_string(&samples)?);
-        }
-        Ok(())
+        let is_offline = self.plan.manifest.method == Method::Offline;
+        Ok(is_offline.then(|| serde_json::to_string(&samples)).transpose()?)
     }
 
-    /// Prepares a stopped broker, and adds its offsets to the response.
-    pub(super) fn prepare_and_record(&mut self) -> anyhow::Result<()> {
+    /// Prepares a stopped broker, and records its data.
+    pub(super) fn prepare_and_record(&mut self, samples: Option<String>) -> anyhow::Result<Recorded> {
         // Without valid samples, all segments are read again.
-        let known = files::read_json(&files::samples(self.plan, self.node));
-        let mut samples: SegmentSamples = known.ok().flatten().unwrap_or_default();
+        let mut samples: SegmentSamples =
+            serde_json::from_str(&samples.unwrap_or_default()).unwrap_or_default();
         let output = self.prepare_broker(
             Stage::Final,
             PrepareMode::Apply,
@@ -59,24 +89,20 @@ impl Runner<'_> {
         let offsets = output.into_offsets(&self.config(Stage::Final), &samples)?;
         let replicas = counted(offsets.replicas.len(), "replica", "replicas");
         self.log(&format!("recorded the offsets of {replicas}\n"));
-        self.response.offsets = Some(serde_json::to_string_pretty(&offsets)?);
-        Ok(())
+        let (offsets, segments) = (serde_json::to_string_pretty(&offsets)?, self.list_segments()?);
+        Ok(Recorded { offsets, segments })
     }
 
-    /// Adds the broker's segments to the response, or the reason why they will not be checked.
-    pub(super) fn list_segments(&mut self) {
-        match self
-            .load(Stage::Final)
-            .and_then(|config| Ok(list_segments(&config.log_dirs)?))
-        {
-            Ok(listing) => self.response.segments = Some(listing),
-            Err(error) => {
-                let problem = format!("the segments could not be listed: {}", error_message(&error));
-                self.response
-                    .findings
-                    .push(Code::DataNotChecked.at(format!("broker {}", self.node.id), problem));
-            }
+    /// Returns the broker's segments, or reports why they will not be checked.
+    pub(super) fn list_segments(&mut self) -> anyhow::Result<Option<BrokerListing>> {
+        let listing = list_segments(&self.load(Stage::Final)?.log_dirs);
+        if let Err(error) = &listing {
+            let problem = format!("the segments could not be listed: {error}");
+            self.report(vec![
+                Code::DataNotChecked.at(format!("broker {}", self.node.id), problem),
+            ])?;
         }
+        Ok(listing.ok())
     }
 
     /// Runs `prepare-broker` with the file of `stage`, and moves its findings to the response.
@@ -105,7 +131,7 @@ impl Runner<'_> {
                 Severity::Blocker => CHANGED_REPLICAS.contains(&it.code),
                 _ => NEW_REPLICAS.contains(&it.code),
             };
-            self.response
+            self.notes
                 .unconfirmed
                 .extend(output.plan.findings.extract_if(.., may_be_outdated));
         }

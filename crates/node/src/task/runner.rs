@@ -5,65 +5,58 @@ use std::net::TcpListener;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::ensure;
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
-use kraft_bridge_log_dir::{JOURNAL, log_dir_paths, read_logs};
-use kraft_bridge_node::migrate::{MigrateOptions, migrate_in_plan};
-use kraft_bridge_node::prepare_broker::{PrepareMode, undo_prepare};
+use kraft_bridge_log_dir::listing::BrokerListing;
+use kraft_bridge_log_dir::{JOURNAL, log_dir_paths};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::check::on_host;
-use kraft_bridge_plan::sequencer::{Remedy, Task};
 use kraft_bridge_plan::{Method, Node, Plan, Stage, Upgrade};
 use kraft_bridge_raft::format::FormatError;
-use kraft_bridge_terminal::{FindingsText, error_message, needs_review};
+use kraft_bridge_terminal::{FindingsText, needs_review};
+use serde::{Deserialize, Serialize};
 
 use super::inputs::voter_configs;
-use super::{Request, Response, directories, process, start};
+use super::{Notes, Recorded, directories, process};
+use crate::migrate::{MigrateOptions, migrate_in_plan};
+use crate::prepare_broker::{PrepareMode, undo_prepare};
+
+/// The problem of a task whose findings include a blocker.
+pub const BLOCKED: &str = "blockers were found; see the errors above";
+
+/// The state of a node before the migration.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Checked {
+    /// The log directories that belong to root, or will when they are created.
+    pub owned_by_root: Vec<PathBuf>,
+    /// True if a dedicated controller's directory is already formatted for it.
+    pub is_formatted: bool,
+    /// Offline, for a broker: the samples of its segments, which shorten [`Prepare`](super::Prepare).
+    pub samples: Option<String>,
+    /// The segments; `None` for a controller, or if a finding reports that they were not listed.
+    pub segments: Option<BrokerListing>,
+}
+
+/// The result of preparing a node for each of its roles.
+#[derive(Serialize, Deserialize)]
+pub struct Prepared {
+    /// The data of a broker.
+    pub broker: Option<Recorded>,
+    /// The digest of the records that were written for a controller.
+    pub digest: Option<String>,
+}
 
 /// Runs tasks for one node, on its host.
 pub(super) struct Runner<'a> {
     pub(super) plan: &'a Plan,
     pub(super) node: &'a Node,
-    pub(super) response: Response,
+    pub(super) notes: Notes,
 }
 
 impl Runner<'_> {
-    /// Runs the task, and adds its output to the response.
-    pub(super) fn run(&mut self, request: &Request) -> anyhow::Result<()> {
-        let task = request.task;
-        match task {
-            Task::Check => self.check().map(|()| self.defer_voter_check()),
-            Task::Recheck => self.recheck(),
-            Task::Prepare => self.prepare().map(|()| self.defer_voter_check()),
-            Task::CheckRestart if start::has_run_in_kraft_mode(&self.load(Stage::Final)?)? => Ok(()),
-            Task::CheckPrepared | Task::CheckRestart => self.check_prepared(),
-            Task::CheckUnstarted => self.check_unstarted(),
-            Task::ReadCoordinators | Task::ReadProducers => {
-                let config = self.load(Stage::Final)?;
-                self.response.logs = Some(read_logs(&config.log_dirs, task == Task::ReadProducers)?);
-                Ok(())
-            }
-            Task::Format => self.format(),
-            Task::Join => self.join(request.may_format),
-            Task::CheckKraft => self.check_before_kraft(self.first_kraft_stage(), PrepareMode::Online),
-            Task::Undo => self.undo(),
-            Task::ReadSettings => {
-                let settings = self.read_settings(request.last_command_line.clone());
-                self.response.settings = Some(settings.map_err(|error| error_message(&error)));
-                Ok(())
-            }
-            Task::FindProcess => self.find_process(),
-            Task::Revert(task) => self.revert(task, request.revert.context("the request has no release")?),
-            Task::ListSegments => Ok(()),
-        }?;
-        if task.row().lists_segments && self.node.broker.is_some() {
-            self.list_segments();
-        }
-        Ok(())
-    }
-
-    fn check(&mut self) -> anyhow::Result<()> {
+    pub(super) fn check(&mut self) -> anyhow::Result<Checked> {
+        let mut checked = Checked::default();
         let config = self.load(Stage::Final)?;
         let mut findings = on_host(&config);
         if self.plan.manifest.method == Method::Online {
@@ -72,39 +65,41 @@ impl Runner<'_> {
         self.require_no_blockers(findings)?;
         self.check_controller_port()?;
         if self.node.broker.is_some() {
-            self.check_before_kraft(Stage::Final, PrepareMode::Preview)?;
+            checked.samples = self.check_before_kraft(Stage::Final, PrepareMode::Preview)?;
+            checked.segments = self.list_segments()?;
         } else if directories::is_formatted(&config, &self.plan.manifest.cluster_id)? {
             process::require_stopped(&config, Duration::ZERO)?;
-            self.response.is_formatted = true;
+            checked.is_formatted = true;
         } else {
             directories::require_unused(&config)?;
         }
-        self.response.owned_by_root = directories::check_access(&config, rustix::process::geteuid())?;
+        checked.owned_by_root = directories::check_access(&config, rustix::process::geteuid())?;
         if self.node.controller.is_some() && self.plan.manifest.method == Method::Offline {
             let is_occupied =
                 |error: &anyhow::Error| matches!(error.downcast_ref(), Some(FormatError::Occupied { .. }));
             match self.migrate(true) {
                 // This follows the checks of the metadata, and `Prepare` sets the earlier log aside.
-                Err(error) if self.response.is_formatted && is_occupied(&error) => {}
-                result => result?,
+                Err(error) if checked.is_formatted && is_occupied(&error) => {}
+                result => drop(result?),
             }
         }
-        Ok(())
+        self.defer_voter_check();
+        Ok(checked)
     }
 
-    /// Drops the finding that the metadata log was not written yet. [`Task::CheckPrepared`] checks the voter.
+    /// Drops the finding that the metadata log was not written yet. `CheckPrepared` checks the voter.
     fn defer_voter_check(&mut self) {
-        self.response
+        self.notes
             .findings
             .retain(|finding| finding.code != Code::VoterNotChecked);
     }
 
-    fn recheck(&mut self) -> anyhow::Result<()> {
+    pub(super) fn recheck(&mut self) -> anyhow::Result<()> {
         let config = self.load(Stage::Final)?;
         self.require_no_blockers(on_host(&config))?;
         directories::check_access(&config, rustix::process::geteuid())?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
-            (Method::Online, true) => self.check_sampled(Stage::Final, PrepareMode::Online),
+            (Method::Online, true) => self.check_sampled(Stage::Final, PrepareMode::Online).map(drop),
             // `CheckPrepared` reads the directories just before the start.
             (Method::Offline, true) => self.check_controller_port(),
             (_, false) => Ok(()),
@@ -124,19 +119,22 @@ impl Runner<'_> {
         Ok(())
     }
 
-    fn prepare(&mut self) -> anyhow::Result<()> {
+    pub(super) fn prepare(&mut self, samples: Option<String>) -> anyhow::Result<Prepared> {
+        let (mut broker, mut digest) = (None, None);
         // The broker comes first, so that its undo journal has the original meta.properties.
         if self.node.broker.is_some() {
-            self.prepare_and_record()?;
+            broker = Some(self.prepare_and_record(samples)?);
         }
         if self.node.controller.is_some() {
             self.clear_controller(&self.load(Stage::Final)?)?;
-            self.migrate(false)?;
+            digest = self.migrate(false)?;
         }
-        Ok(())
+        self.defer_voter_check();
+        Ok(Prepared { broker, digest })
     }
 
-    fn migrate(&mut self, dry_run: bool) -> anyhow::Result<()> {
+    /// Writes the metadata log, and returns the digest of its records.
+    fn migrate(&mut self, dry_run: bool) -> anyhow::Result<Option<String>> {
         let own = self.config(Stage::Final);
         let mut options = MigrateOptions {
             release: self.plan.manifest.release,
@@ -152,11 +150,10 @@ impl Runner<'_> {
             finding.severity == Severity::Blocker || finding.code.info().in_plan != InPlan::Expected
         });
         self.require_no_blockers(output.findings)?;
-        self.response.digest = output.records.map(|records| records.digest);
-        Ok(())
+        Ok(output.records.map(|records| records.digest))
     }
 
-    fn undo(&mut self) -> anyhow::Result<()> {
+    pub(super) fn undo(&mut self) -> anyhow::Result<()> {
         let config = self.load(self.first_kraft_stage())?;
         match (self.plan.manifest.method, self.node.broker.is_some()) {
             (Method::Online, true) => {
@@ -181,11 +178,10 @@ impl Runner<'_> {
         }
     }
 
-    fn find_process(&mut self) -> anyhow::Result<()> {
+    pub(super) fn is_running(&mut self) -> anyhow::Result<bool> {
         let (is_running, text) = process::status(&self.load(Stage::Final)?)?;
-        self.response.is_running = Some(is_running);
-        self.response.log += &format!("{text}\n");
-        Ok(())
+        self.notes.log += &format!("{text}\n");
+        Ok(is_running)
     }
 
     /// Removes what an earlier `Prepare` or `Format` of this node wrote.
@@ -194,14 +190,14 @@ impl Runner<'_> {
             return directories::remove_unused_metadata_log(config, &self.plan.manifest.cluster_id);
         }
         for path in directories::set_aside_controller(config, &self.plan.manifest.cluster_id)? {
-            self.response.log += &format!("moved the controller's files to {}\n", path.display());
+            self.notes.log += &format!("moved the controller's files to {}\n", path.display());
         }
         Ok(())
     }
 
     /// Adds the text of a result to the node's log.
     pub(super) fn log(&mut self, output: &impl Display) {
-        self.response.log += &output.to_string();
+        self.notes.log += &output.to_string();
     }
 
     pub(super) fn require_no_blockers(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
@@ -211,25 +207,21 @@ impl Runner<'_> {
         self.report(findings)
     }
 
-    /// Fails with the findings if one is a blocker, and otherwise adds them to the response.
+    /// Adds the findings to the response, and fails if one is a blocker.
     pub(super) fn report(&mut self, mut findings: Vec<Finding>) -> anyhow::Result<()> {
-        self.response
-            .remedies
-            .extend(findings.iter().filter_map(Remedy::for_finding));
-        if let Some(problem) = blocker_report(&findings) {
-            bail!(problem);
-        }
+        let blockers = count_blockers(&findings);
         self.log(&FindingsText::for_run(&findings));
         // Preflight reports those that are not the principal of a node.
         findings.retain(|finding| finding.code != Code::SuperUsersAdded);
-        self.response
+        self.notes
             .findings
             .extend(findings.into_iter().filter(needs_review));
+        ensure!(blockers == 0, BLOCKED);
         Ok(())
     }
 
     /// Returns the first stage in which the node runs in KRaft mode.
-    fn first_kraft_stage(&self) -> Stage {
+    pub(super) fn first_kraft_stage(&self) -> Stage {
         match (self.plan.manifest.method, self.node.broker.is_some()) {
             (Method::Online, false) => Stage::Migration,
             _ => self.plan.manifest.kraft_stage(),
@@ -256,10 +248,4 @@ impl Runner<'_> {
         let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
         Ok(KafkaConfig::decode(properties)?)
     }
-}
-
-/// Returns the problem of a task with these findings; `None` if there is no blocker.
-pub(crate) fn blocker_report(findings: &[Finding]) -> Option<String> {
-    (count_blockers(findings) > 0)
-        .then(|| format!("blockers were found:\n{}", FindingsText::for_run(findings)))
 }

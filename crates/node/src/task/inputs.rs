@@ -1,18 +1,18 @@
 //! Selects the files that a task reads, so that a host receives no secrets that only other nodes need.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_config::keys::{CONFIG_PROVIDERS, SASL_JAAS_CONFIG};
 use kraft_bridge_config::{Properties, login_module_class};
 use kraft_bridge_controller::is_sensitive_broker_config;
+use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_migration::capture::redact::is_secret_config;
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
 use kraft_bridge_plan::sequencer::Task;
 use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::properties::escape;
-
-use crate::apply::files::{read, samples};
 
 /// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
 const REQUIRED_KEYS: [&str; 5] = [
@@ -43,11 +43,6 @@ pub(super) fn collect(
     let (is_broker, is_online) = (node.broker.is_some(), plan.manifest.method == Method::Online);
     if let Some(content) = capture.filter(|_| is_broker || !is_online) {
         files.insert(plan.capture(), content.to_vec());
-    }
-    if task == Task::Prepare {
-        // The task only takes longer without them.
-        let path = samples(plan, node);
-        files.extend(read(&path).ok().map(|content| (path, content)));
     }
     if let Some(path) = plan.existing_zookeeper_jaas() {
         let content = read(&path)?;
@@ -107,6 +102,10 @@ fn without_secrets(other: &Properties, own: &Properties) -> String {
 /// Reads a file without resolving config providers, which would add this host's secrets.
 pub(super) fn unresolved(path: &Path) -> anyhow::Result<Properties> {
     Ok(Properties::decode(path, &read(path)?)?)
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, FileError> {
+    fs::read(path).map_err(FileError::at(path, "read"))
 }
 
 #[cfg(test)]

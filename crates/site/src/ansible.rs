@@ -4,15 +4,15 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_terminal::error_message;
 use serde_json::{Value, json};
 
-use super::{CONCURRENCY_MAX, Exchange, Executor, Service, Services, Transport, Verb};
-use crate::apply::console::Console;
-use crate::apply::files::logs;
-use crate::apply::process::Job;
+use crate::hook::Hosts;
+use crate::process::{CONCURRENCY_MAX, Job};
+use crate::{Exchange, PerNode, Service, Site, Verb, files};
 
 macro_rules! embed {
     ($($name:literal),* $(,)?) => {
@@ -33,43 +33,42 @@ const FILES: &[(&str, &str)] = &embed![
     "roles/kraft_bridge/tasks/stop.yml",
 ];
 
-/// The path of an inventory.
-pub(super) struct Ansible<'a>(pub(super) &'a Path);
-
-impl Services for Ansible<'_> {
-    fn control(
-        &self,
-        executor: &Executor<'_>,
-        verb: Verb,
-        services: &[Service<'_>],
-        _: &mut Console,
-    ) -> anyhow::Result<()> {
-        let nodes = services.iter().map(variables).collect();
-        play(executor, self.0, verb.name(), nodes, services.len())
-    }
-
-    fn check(&self, executor: &Executor<'_>, services: &[Service<'_>]) -> anyhow::Result<()> {
-        let nodes = services.iter().map(|service| {
-            let mut variables = variables(service);
-            variables["response"] = json!(service.check_output(executor.plan));
-            variables
-        });
-        play(executor, self.0, "check", nodes.collect(), CONCURRENCY_MAX)
-    }
+/// Hosts in an inventory.
+pub(crate) struct Ansible<'a> {
+    pub(crate) hosts: Hosts<'a>,
+    pub(crate) inventory: &'a Path,
 }
 
-impl Transport for Ansible<'_> {
-    fn deliver(
-        &self,
-        executor: &Executor<'_>,
-        exchanges: &[Exchange<'_>],
-        _: &mut Console,
-    ) -> anyhow::Result<()> {
+impl Site for Ansible<'_> {
+    fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
+        let nodes = services.iter().map(variables).collect();
+        play(self, verb.name(), nodes, services.len())
+    }
+
+    fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
+        let plan = self.hosts.plan;
+        files::recreate(&files::tasks(plan))?;
+        let nodes = services.iter().map(|service| {
+            let mut variables = variables(service);
+            variables["response"] = json!(service.check_output(plan));
+            variables
+        });
+        play(self, "check", nodes.collect(), CONCURRENCY_MAX)?;
+        services.iter().map(|it| it.read_check_output(plan)).collect()
+    }
+
+    fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
         let nodes = exchanges.iter().map(|exchange| {
             let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
             json!({"id": node.id, "host": node.host, "request": request, "response": response})
         });
-        play(executor, self.0, "run", nodes.collect(), CONCURRENCY_MAX)
+        let played = play(self, "run", nodes.collect(), CONCURRENCY_MAX);
+        // A playbook continues on the other hosts after one has failed.
+        let result = |exchange: &Exchange<'_>| match &played {
+            Err(error) if exchange.read_response().is_err() => bail!(error_message(error)),
+            _ => Ok(()),
+        };
+        Ok(exchanges.iter().map(result).collect())
     }
 }
 
@@ -81,14 +80,11 @@ fn variables(service: &Service<'_>) -> Value {
     })
 }
 
-fn play(
-    executor: &Executor<'_>,
-    inventory: &Path,
-    action: &str,
-    nodes: Vec<Value>,
-    concurrency: usize,
-) -> anyhow::Result<()> {
-    let plan = executor.plan;
+fn play(site: &Ansible<'_>, action: &str, nodes: Vec<Value>, concurrency: usize) -> anyhow::Result<()> {
+    if nodes.is_empty() {
+        return Ok(());
+    }
+    let plan = site.hosts.plan;
     let search_path = std::env::var_os("PATH").unwrap_or_default();
     ensure!(
         std::env::split_paths(&search_path).any(|directory| directory.join(PROGRAM).is_file()),
@@ -115,7 +111,7 @@ fn play(
     let mut command = Command::new(PROGRAM);
     command
         .arg("-i")
-        .arg(inventory)
+        .arg(site.inventory)
         .args(["--forks", &forks])
         .arg(directory.join(PLAYBOOK));
     command
@@ -125,8 +121,8 @@ fn play(
     let job = Job {
         title,
         command,
-        log: logs(plan).join("ansible.log"),
+        log: files::logs(plan).join("ansible.log"),
         output: None,
     };
-    executor.supervisor.run([Ok(job)], 1)
+    site.hosts.supervisor.run(job)
 }

@@ -5,19 +5,33 @@ use std::time::Duration;
 use anyhow::ensure;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::Code;
+use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::revert::is_unfinished;
 use kraft_bridge_log_dir::{LogDir, log_dir_paths, ran_in_kraft_mode};
-use kraft_bridge_node::broker::broker_node;
-use kraft_bridge_node::prepare_broker::{FormatCheck, PrepareMode};
 use kraft_bridge_plan::Stage;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
 use super::runner::Runner;
 use super::{directories, process};
+use crate::broker::broker_node;
+use crate::prepare_broker::{FormatCheck, PrepareMode};
 
 impl Runner<'_> {
+    pub(super) fn check_and_list(&mut self) -> anyhow::Result<Option<BrokerListing>> {
+        self.check_prepared().and_then(|()| self.list_segments())
+    }
+
+    pub(super) fn check_restart(&mut self) -> anyhow::Result<()> {
+        let has_started = has_run_in_kraft_mode(&self.load(Stage::Final)?)?;
+        if has_started {
+            Ok(())
+        } else {
+            self.check_prepared()
+        }
+    }
+
     /// Fails unless the broker is prepared. Without a capture, it checks `meta.properties`, which is written last.
-    pub(super) fn check_prepared(&mut self) -> anyhow::Result<()> {
+    fn check_prepared(&mut self) -> anyhow::Result<()> {
         if self.plan.capture().exists() {
             return self
                 .prepare_broker(Stage::Final, PrepareMode::Check, FormatCheck::Skipped)
@@ -60,7 +74,7 @@ impl Runner<'_> {
 /// # Errors
 ///
 /// Fails if a directory cannot be read, or if a revert has converted it.
-pub(super) fn has_run_in_kraft_mode(config: &KafkaConfig) -> anyhow::Result<bool> {
+fn has_run_in_kraft_mode(config: &KafkaConfig) -> anyhow::Result<bool> {
     let (node, directories) = (broker_node(config), directories::scan(config)?);
     ensure!(
         !is_unfinished(&directories)?,

@@ -6,15 +6,12 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::ensure;
-use kraft_bridge_config::KafkaConfig;
+use anyhow::{bail, ensure};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::revert::RevertUndo;
 use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_node::revert::MetadataExport;
-use kraft_bridge_node::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 use kraft_bridge_observe::clock::report_time;
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
@@ -23,7 +20,9 @@ use kraft_bridge_raft::storage::file_names::METADATA_PARTITION;
 use serde::{Deserialize, Serialize};
 
 use super::runner::Runner;
-use super::{directories, process};
+use super::{BLOCKED, Recorded, directories, process};
+use crate::revert::MetadataExport;
+use crate::revert::broker::{RevertOptions, RevertOutput, revert_broker, undo_revert};
 
 /// The time for a node to exit after it has closed its ports, which is all that the manual executor observes.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
@@ -35,66 +34,85 @@ const FILE_DIFFERENCES: [Code; 2] = [Code::RestartChangesSetting, Code::Settings
 
 /// The parameters of a [`RevertTask`].
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct RevertInput {
-    pub(crate) release: ZkRelease,
+pub struct RevertInput {
+    /// The release that the brokers will run.
+    pub release: ZkRelease,
     /// The stage of the file that the node has in KRaft mode.
-    pub(crate) stage: Stage,
+    pub stage: Stage,
 }
 
 /// The name, size and modification time of each of the files that a node changes when it runs.
-pub(crate) type Stamp = BTreeSet<String>;
+pub type Stamp = BTreeSet<String>;
+
+/// The stamps of a stopped node.
+#[derive(Serialize, Deserialize)]
+pub struct Stamps {
+    /// The files of the metadata log, which change when the node runs in KRaft mode.
+    pub metadata: Stamp,
+    /// The files that change when a broker runs in either mode; `None` if it has used its reverted directories.
+    pub broker: Option<Stamp>,
+}
 
 /// The changes that `revert-broker` would make to a log directory.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct DirectoryChanges {
-    pub(crate) files_set_aside: usize,
-    pub(crate) converted_segments: usize,
+pub struct DirectoryChanges {
+    /// The number of files that the old release cannot read.
+    pub files_set_aside: usize,
+    /// The number of segments with converted coordinator records.
+    pub converted_segments: usize,
 }
 
 /// Returns the directory with the exports: the final ones, or those for the checks before the outage.
-pub(crate) fn exports(plan: &Plan, is_final: bool) -> PathBuf {
+pub fn exports(plan: &Plan, is_final: bool) -> PathBuf {
     plan.state()
         .join(if is_final { "revert" } else { "revert-check" })
 }
 
 impl Runner<'_> {
-    pub(super) fn revert(&mut self, task: RevertTask, input: RevertInput) -> anyhow::Result<()> {
-        let config = self.load(input.stage)?;
-        match task {
-            RevertTask::Export => self.export(&config)?,
-            RevertTask::Check => self.check_broker(task, input)?,
-            RevertTask::ExportFinal => {
-                self.stamp(&config, EXIT_TIMEOUT)?;
-                if self.node.controller.is_some() {
-                    self.export(&config)?;
-                }
-            }
-            RevertTask::CheckFinal => {
-                self.check_broker(task, input)?;
-                // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
-                let offsets = BrokerOffsets::record(&self.config(input.stage), report_time()?, |_| Ok(()))?;
-                self.response.offsets = Some(serde_json::to_string_pretty(&offsets)?);
-            }
-            RevertTask::CheckStopped => self.stamp(&config, Duration::ZERO)?,
-            RevertTask::Apply => {
-                let output = self.revert_broker(task, input)?;
-                ensure!(output.applied, "blockers were found:\n{output}");
-                self.log(&output);
-                self.stamp(&config, Duration::ZERO)?;
-            }
-            RevertTask::CheckUndo => self.check_undo(&config)?,
-            RevertTask::Undo => {
-                let output = undo_revert(&self.config(input.stage))?;
-                ensure!(output.findings.is_empty(), "blockers were found:\n{output}");
-                self.log(&output);
-            }
-            RevertTask::SetAside => self.clear_controller(&config)?,
+    pub(super) fn check_revert(&mut self, input: RevertInput) -> anyhow::Result<Vec<DirectoryChanges>> {
+        self.check_broker(RevertTask::Check, input)
+    }
+
+    pub(super) fn export_final(&self, input: RevertInput) -> anyhow::Result<(Stamps, Option<String>)> {
+        process::require_stopped(&self.load(input.stage)?, EXIT_TIMEOUT)?;
+        let stamps = self.stamps(input)?;
+        let export = self.node.controller.is_some().then(|| self.export(input));
+        Ok((stamps, export.transpose()?))
+    }
+
+    pub(super) fn check_final(&mut self, input: RevertInput) -> anyhow::Result<Recorded> {
+        self.check_broker(RevertTask::CheckFinal, input)?;
+        // `meta.properties` does not show the mode: it keeps version 0 in an online migration.
+        let offsets = BrokerOffsets::record(&self.config(input.stage), report_time()?, |_| Ok(()))?;
+        let (offsets, segments) = (serde_json::to_string_pretty(&offsets)?, self.list_segments()?);
+        Ok(Recorded { offsets, segments })
+    }
+
+    pub(super) fn apply_revert(&mut self, input: RevertInput) -> anyhow::Result<Stamps> {
+        let output = self.revert_broker(RevertTask::Apply, input)?;
+        self.log(&output);
+        if !output.applied {
+            self.notes.findings.extend(output.findings);
+            bail!(BLOCKED);
         }
+        self.stamps(input)
+    }
+
+    pub(super) fn undo_revert(&mut self, input: RevertInput) -> anyhow::Result<()> {
+        let output = undo_revert(&self.config(input.stage))?;
+        self.log(&output);
+        self.notes.findings = output.findings;
+        ensure!(self.notes.findings.is_empty(), BLOCKED);
         Ok(())
     }
 
-    fn export(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
+    pub(super) fn set_aside(&mut self, input: RevertInput) -> anyhow::Result<()> {
+        self.clear_controller(&self.load(input.stage)?)
+    }
+
+    pub(super) fn export(&self, input: RevertInput) -> anyhow::Result<String> {
+        let config = &self.load(input.stage)?;
         let export = MetadataExport::read(config)?;
         let (found, expected) = (&export.cluster_id, &self.plan.manifest.cluster_id);
         ensure!(
@@ -103,35 +121,38 @@ impl Runner<'_> {
              this node's host",
             config.metadata_log_dir.display()
         );
-        self.response.export = Some(serde_json::to_string_pretty(&export)?);
-        Ok(())
+        Ok(serde_json::to_string_pretty(&export)?)
     }
 
-    fn check_broker(&mut self, task: RevertTask, input: RevertInput) -> anyhow::Result<()> {
+    fn check_broker(
+        &mut self,
+        task: RevertTask,
+        input: RevertInput,
+    ) -> anyhow::Result<Vec<DirectoryChanges>> {
         directories::check_access(&self.load(input.stage)?, rustix::process::geteuid())?;
         let mut output = self.revert_broker(task, input)?;
         output
             .findings
             .retain(|finding| !FILE_DIFFERENCES.contains(&finding.code));
-        self.response.findings.extend(output.findings);
+        self.notes.findings.extend(output.findings);
         let changes = output.directories.iter().map(|directory| DirectoryChanges {
             files_set_aside: directory.files_set_aside,
             converted_segments: directory.converted_segments,
         });
-        self.response.directories = changes.collect();
         let stage = self.plan.manifest.revert_stage(input.release);
-        self.require_no_blockers(stores_on_host(self.plan, self.node, stage))
+        self.require_no_blockers(stores_on_host(self.plan, self.node, stage))?;
+        Ok(changes.collect())
     }
 
-    fn check_undo(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
-        self.stamp(config, Duration::ZERO)?;
-        let blockers = RevertUndo::new(&directories::scan(config)?)?.blockers;
+    pub(super) fn check_undo(&mut self, input: RevertInput) -> anyhow::Result<Stamps> {
+        let mut stamps = self.stamps(input)?;
+        let blockers = RevertUndo::new(&directories::scan(&self.load(input.stage)?)?)?.blockers;
         if blockers.iter().any(|it| it.code == Code::RevertNotInKraftMode) {
             // The fix depends on the other brokers.
-            self.response.has_run_in_zookeeper_mode = true;
-            return Ok(());
+            stamps.broker = None;
+            return Ok(stamps);
         }
-        self.require_no_blockers(blockers)
+        self.require_no_blockers(blockers).map(|()| stamps)
     }
 
     fn revert_broker(&self, task: RevertTask, input: RevertInput) -> anyhow::Result<RevertOutput> {
@@ -150,18 +171,19 @@ impl Runner<'_> {
         })
     }
 
-    /// Waits until the node has exited, and adds the stamps that show a later run to the response.
-    fn stamp(&mut self, config: &KafkaConfig, timeout: Duration) -> anyhow::Result<()> {
-        process::require_stopped(config, timeout)?;
+    /// Returns the stamps that show a later run. Fails if the node is running.
+    pub(super) fn stamps(&self, input: RevertInput) -> anyhow::Result<Stamps> {
+        let config = &self.load(input.stage)?;
+        process::require_stopped(config, Duration::ZERO)?;
         let paths = log_dir_paths(config);
         let log = config.metadata_log_dir.join(METADATA_PARTITION);
         let names = if_exists(list_names(&log)).map_err(FileError::at(&log, "list"))?;
-        self.response.metadata_stamp = stamp(names.iter().flatten().map(|name| log.join(name)).collect())?;
+        let metadata = stamp(names.iter().flatten().map(|name| log.join(name)).collect())?;
         let rewritten = paths
             .iter()
             .flat_map(|path| REWRITTEN_FILES.map(|name| path.join(name)));
-        self.response.broker_stamp = stamp(rewritten.collect())?;
-        Ok(())
+        let broker = Some(stamp(rewritten.collect())?);
+        Ok(Stamps { metadata, broker })
     }
 }
 

@@ -14,9 +14,10 @@ use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_network::clock::{Clock, pause};
-use kraft_bridge_node::kafka::command_line::parse;
 use kraft_bridge_terminal::error_message;
 use rustix::fs::{major, minor};
+
+use crate::kafka::command_line::parse;
 
 /// The process of a broker or controller.
 #[derive(Debug)]

@@ -1,0 +1,157 @@
+//! A platform that evicts pods, and a service manager that restarts crashed nodes, during a run.
+
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::actions::{Context, Violation};
+use super::cluster::Cluster;
+use super::driver::Driver;
+use super::runs::{METHODS, throughout_each_run};
+use crate::sequencer::step::Group;
+use crate::sequencer::{Check, Effect, Goal, Input, Launch, NodeState, NodeStates};
+use crate::{Method, Stage};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct RestartModel {
+    /// True for pods, which have states and a grace period. A process on a host just crashes.
+    has_pods: bool,
+    /// The node that restarts during the first sleep or check from this index in the effects on.
+    next: Option<(usize, NodeId)>,
+    current: Option<Restart>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Restart {
+    launch: Launch,
+    /// The times of the exit and of the new start, each until it has passed.
+    exits_at: Option<i64>,
+    starts_at: Option<i64>,
+}
+
+impl Cluster {
+    pub(super) fn continue_restart(&mut self) {
+        let Some(mut restart) = self.restarts.current else {
+            return;
+        };
+        if restart.exits_at.take_if(|at| *at <= self.now).is_some() {
+            self.kill(restart.launch.node);
+        }
+        if restart.starts_at.take_if(|at| *at <= self.now).is_some() {
+            self.boot(restart.launch);
+        }
+        self.restarts.current = Some(restart);
+    }
+
+    /// Cancels the restart of a node that the plan stops. No rolling restart may rely on a terminating broker.
+    pub(super) fn hold(&mut self, nodes: &[NodeId], context: &Context) {
+        self.restarts
+            .current
+            .take_if(|it| nodes.contains(&it.launch.node));
+        let is_rolling = self.manifest.method == Method::Online && !context.is_revert;
+        let is_terminating = |it: Restart| it.exits_at.is_some() && self.is_serving(it.launch.node);
+        let has_overlap = self.restarts.current.is_some_and(is_terminating) && self.is_serving(nodes[0]);
+        self.check(!(is_rolling && has_overlap), Violation::OverlappingRestart);
+    }
+
+    pub(super) fn states(&self) -> NodeStates {
+        let state = |id| match self.restarts.current.filter(|it| it.launch.node == id) {
+            Some(Restart {
+                exits_at: Some(_), ..
+            }) => NodeState::Replacing,
+            _ if self.processes.contains_key(&id) => NodeState::Running,
+            _ if self.broken.is_some_and(|it| it.0 == id) => {
+                NodeState::Exited("exited with status 1".to_owned())
+            }
+            Some(_) => NodeState::Exited("its earlier session has not expired".to_owned()),
+            None => NodeState::Held,
+        };
+        let nodes = Group::All.ids(&self.manifest).into_iter();
+        nodes
+            .filter(|_| self.restarts.has_pods)
+            .map(|id| (id, state(id)))
+            .collect()
+    }
+
+    fn is_up(&self, node: NodeId) -> bool {
+        self.is_listening(node) && (!self.is_broker(node) || self.is_serving(node))
+    }
+}
+
+impl Driver {
+    /// Begins the restart if it is due. Returns the failure of a check that runs while the node is down.
+    pub(super) fn disturb(&mut self, effect: &Effect) -> Option<Input> {
+        let is_check = match effect {
+            Effect::Execute(action) if action.is_check() => true,
+            Effect::Check(_) => true,
+            Effect::Sleep(_) => false,
+            _ => return None,
+        };
+        let index = self.effects.len();
+        if let Some((_, node)) = self.cluster.restarts.next.take_if(|it| it.0 < index)
+            && self.cluster.is_up(node)
+            && !self.position().down.contains(&node)
+        {
+            let cluster = &mut self.cluster;
+            let exits_at = cluster.now
+                + if cluster.restarts.has_pods && cluster.rng.bool() {
+                    4000
+                } else {
+                    0
+                };
+            cluster.restarts.current = Some(Restart {
+                launch: cluster.processes[&node].launch,
+                exits_at: Some(exits_at),
+                starts_at: Some(exits_at + 4000),
+            });
+            cluster.changes.touched.insert(node);
+            cluster.advance(0);
+        }
+        let node = self.cluster.restarts.current?.launch.node;
+        (is_check && !self.cluster.is_listening(node))
+            .then(|| Input::Executed(Err(format!("node {node} is down"))))
+    }
+}
+
+/// Restarts a node during a run, which must still reach its goal.
+fn restart_everywhere(has_pods: bool) {
+    throughout_each_run(|mut driver, goal, index| {
+        let nodes = Group::All.ids(&driver.cluster.manifest);
+        driver.cluster.restarts.has_pods = has_pods;
+        driver.cluster.restarts.next = Some((index, nodes[index % nodes.len()]));
+        driver.assert_reaches(goal);
+    });
+}
+
+#[test]
+fn run_completes_while_a_pod_is_evicted() {
+    restart_everywhere(true);
+}
+
+#[test]
+fn run_completes_while_a_crashed_node_is_restarted() {
+    restart_everywhere(false);
+}
+
+#[test]
+fn exit_at_the_start_fails_the_step_without_a_timeout() {
+    for method in METHODS {
+        let mut driver = Driver::standard(method);
+        driver.cluster.restarts.has_pods = true;
+        driver.cluster.broken = Some((NodeId(2), Stage::Final));
+        assert_eq!(driver.fail(Goal::Migrate).0, "exited with status 1");
+
+        driver.cluster.broken = None;
+        driver.assert_migrates();
+    }
+}
+
+#[test]
+fn check_that_fails_by_itself_is_repeated_at_most_once() {
+    for (has_pods, attempts) in [(false, 1), (true, 2)] {
+        let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
+        (driver.cluster.restarts.has_pods, driver.failing_check) = (has_pods, Some(Check::Edits));
+        driver.fail(Goal::Migrate);
+        let checks = driver.effects.iter().filter(|it| matches!(it, Effect::Check(_)));
+        assert_eq!(checks.count(), attempts);
+    }
+}

@@ -1,0 +1,225 @@
+//! The site of a plan for Docker Compose or a StatefulSet.
+
+use std::cell::{Cell, RefCell};
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use itertools::Itertools;
+use kraft_bridge_diagnostics::Finding;
+use kraft_bridge_migration::znode::rfc3339;
+use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_observe::cluster::once::is_zookeeper_open;
+use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
+use kraft_bridge_terminal::error_message;
+
+use super::check::check_workload;
+use super::{Cluster, Deliverables, Deployment, Location, Workload};
+use crate::hook::Hosts;
+use crate::process::{concurrently, require_all};
+use crate::{Exchange, PerNode, Service, Site, Verb, files};
+
+/// The number of containers in which a task is tried, because a pod can be deleted at any time.
+const ATTEMPTS_MAX: usize = 4;
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// The time for which states are reused. An outage is polled ten times per second.
+const STATES_AGE_MAX: Duration = Duration::from_secs(3);
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// The containers of a plan.
+pub(crate) struct Containers<'a> {
+    hosts: Hosts<'a>,
+    deployment: Deployment,
+    /// The workloads that have passed their check in this run, each with its output.
+    checked: RefCell<Vec<(Workload, String)>>,
+    /// The last states since a stop or start, with their age.
+    states: RefCell<Option<(Result<NodeStates, String>, Clock)>>,
+    is_backed_up: Cell<bool>,
+}
+
+impl<'a> Containers<'a> {
+    pub(crate) fn new(hosts: Hosts<'a>, deployment: Deployment) -> Self {
+        Containers {
+            hosts,
+            deployment,
+            checked: RefCell::default(),
+            states: RefCell::default(),
+            is_backed_up: Cell::new(false),
+        }
+    }
+
+    fn cluster(&self) -> Cluster<'_> {
+        Cluster {
+            timeout: self.hosts.supervisor.timeout,
+            ..self.deployment.cluster(self.hosts.plan)
+        }
+    }
+
+    fn workloads(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Workload>> {
+        let cluster = self.cluster();
+        services
+            .iter()
+            .map(|it| cluster.workload(it.node.id, it.program, it.stage))
+            .collect()
+    }
+}
+
+impl Cluster<'_> {
+    /// Returns the states of the nodes according to the platform.
+    pub fn states(&self) -> Result<NodeStates, String> {
+        self.platform()
+            .states(self)
+            .map_err(|error| error_message(&error))
+    }
+
+    /// Delivers a request, to another container if the first one vanishes.
+    fn run_task(&self, hosts: &Hosts<'_>, exchange: &Exchange<'_>) -> anyhow::Result<()> {
+        let (mut attempts, clock) = (0, Clock::start());
+        loop {
+            let error = match self
+                .platform()
+                .task_container(self, exchange.node.id, exchange.task)
+            {
+                Ok(container) => match hosts.run_task("", container.kraft_bridge([""; 0]), exchange) {
+                    Ok(()) => return Ok(()),
+                    Err(_) if exchange.read_response().is_ok() => return Ok(()),
+                    // The process in a container outlives the client that has started it, and may still be writing.
+                    Err(error) if !exchange.task.row().is_check && container.is_running() => {
+                        return Err(error);
+                    }
+                    Err(error) => error,
+                },
+                Err(error) => error.context("there is no container for the task"),
+            };
+            attempts += 1;
+            if attempts == ATTEMPTS_MAX || clock.elapsed() >= self.timeout {
+                return Err(error);
+            }
+            tracing::info!(
+                error = error_message(&error),
+                "Repeating a node task in a new container"
+            );
+            pause(RETRY_INTERVAL);
+        }
+    }
+}
+
+impl Site for Containers<'_> {
+    fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
+        let (cluster, nodes) = (self.cluster(), services.iter().map(|it| it.node.id).collect_vec());
+        for service in services {
+            let line = format!("--- {} {} {}\n", rfc3339(wall()), verb.name(), service.program);
+            files::append(&files::node_log(cluster.plan, service.node), &line)?;
+        }
+        if !self.is_backed_up.get() {
+            self.deployment.back_up()?;
+            self.is_backed_up.set(true);
+        }
+        self.states.take();
+        match verb {
+            Verb::Stop => cluster.platform().stop(&cluster, &nodes),
+            Verb::Start => cluster.platform().start(&cluster, &self.workloads(services)?),
+        }
+    }
+
+    fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
+        let (cluster, workloads) = (self.cluster(), self.workloads(services)?);
+        let (mut checked, mut new, mut results) = (self.checked.borrow_mut(), workloads.clone(), Vec::new());
+        new.retain(|workload| checked.iter().all(|(other, _)| other != workload));
+        new.sort_by_key(|workload| workload.program);
+        // One program at a time, so that a node has only one trial container.
+        for group in new.chunk_by(|one, other| one.program == other.program) {
+            let outputs = concurrently(group, |it| Ok((it.clone(), check_workload(&cluster, it)?)));
+            results.extend(outputs.into_iter().map_ok(|output| checked.push(output)));
+        }
+        require_all(results)?;
+        let output = |workload| Some(checked.iter().find(|it| it.0 == workload)?.1.clone());
+        Ok(workloads.into_iter().map(output).collect())
+    }
+
+    fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
+        let (cluster, hosts) = (self.cluster(), &self.hosts);
+        Ok(concurrently(exchanges, |it| cluster.run_task(hosts, it)))
+    }
+
+    fn states(&self, scope: Scope) -> Result<NodeStates, String> {
+        let mut last = self.states.borrow_mut();
+        last.take_if(|(_, age)| scope == Scope::Partitions || age.elapsed() >= STATES_AGE_MAX);
+        let (states, _) = last.get_or_insert_with(|| (self.cluster().states(), Clock::start()));
+        states.clone()
+    }
+
+    fn findings(&self, is_last_chance: bool) -> anyhow::Result<Vec<Finding>> {
+        if is_last_chance {
+            self.checked.take();
+        }
+        self.cluster().live_findings()
+    }
+
+    /// With the user's own definitions, the platform would restart the brokers in ZooKeeper mode.
+    fn restore(&self, is_dry_run: bool) -> anyhow::Result<Option<String>> {
+        let cluster = self.cluster();
+        let Some(problem) = cluster.overwritten()? else {
+            return Ok(None);
+        };
+        if is_dry_run {
+            return Ok(Some(format!("{problem}; a real run restores it")));
+        }
+        let restored = cluster.platform().restore_definitions(&cluster);
+        restored.context(problem.clone())?;
+        Ok(Some(format!(
+            "{problem}; restored it for the containers that were not replaced. Pause the tool that deploys it"
+        )))
+    }
+
+    /// A dry run only requires that ZooKeeper runs.
+    fn restore_zookeeper(&self, is_dry_run: bool) -> anyhow::Result<Option<String>> {
+        let (cluster, plan) = (self.cluster(), self.hosts.plan);
+        let was_open = is_zookeeper_open(plan)?;
+        let manual_start = format!(
+            "start its containers at the address in zookeeper.connect of {}, with their old volumes or empty ones",
+            plan.old_config().display()
+        );
+        if !is_dry_run {
+            cluster.platform().restore_zookeeper(&cluster)?;
+        } else if !was_open {
+            let fix = match cluster.deployment.location {
+                Location::Compose(_) => {
+                    "add --apply: it restores ZooKeeper's service, runs the same checks, and asks before the outage"
+                }
+                Location::StatefulSet(_) => &manual_start,
+            };
+            bail!("the revert was not checked, because ZooKeeper is not accepting connections\n{fix}");
+        }
+        let clock = Clock::start();
+        while !is_zookeeper_open(plan)? {
+            ensure!(
+                clock.elapsed() < ZOOKEEPER_TIMEOUT,
+                "a revert needs ZooKeeper, which is not accepting connections; {manual_start}"
+            );
+            pause(RETRY_INTERVAL);
+        }
+        Ok((!was_open)
+            .then(|| "ZooKeeper was down; it is defined and running again for the revert".to_owned()))
+    }
+
+    fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
+        let cluster = self.cluster();
+        cluster.platform().finish(&cluster, uses_zookeeper).map(Some).context(
+            "all steps have succeeded, but the definitions of the containers are not final; run the command again",
+        )
+    }
+
+    fn remedy(&self, remedy: Remedy) -> Option<Remedy> {
+        match remedy {
+            // The platform chooses the host of a container.
+            Remedy::MoveController(_) => None,
+            Remedy::StartControllers => Some(Remedy::StartContainers),
+            other => Some(other),
+        }
+    }
+
+    /// The file of a stopped container is gone, and its path may lead to the sample file of an image.
+    fn keeps_files(&self) -> bool {
+        false
+    }
+}

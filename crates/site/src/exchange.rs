@@ -1,0 +1,107 @@
+//! Carries requests to the nodes and their responses back, through the directory [`files::tasks`].
+
+use std::path::PathBuf;
+
+use anyhow::Context;
+use kraft_bridge_files::private::write_transient;
+use kraft_bridge_node::task::{NodeTask, Notes, Request, Response};
+use kraft_bridge_plan::sequencer::Task;
+use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_terminal::error_message;
+
+use crate::{Site, files};
+
+/// A value from each of several nodes.
+pub type Outputs<'a, T> = Vec<(&'a Node, T)>;
+
+/// The files through which one node receives a task and returns its result.
+#[derive(Debug)]
+pub struct Exchange<'a> {
+    pub(crate) node: &'a Node,
+    pub(crate) task: Task,
+    /// The id that the response must repeat.
+    id: String,
+    pub(crate) request: PathBuf,
+    pub(crate) response: PathBuf,
+}
+
+/// Runs a task on each node. If a host is not reached, only its own response has that error.
+///
+/// # Errors
+///
+/// Fails if the plan cannot be read or written.
+pub fn exchange<'a, T: NodeTask>(
+    site: &dyn Site,
+    plan: &Plan,
+    nodes: &[&'a Node],
+    request: impl Fn(&Node) -> anyhow::Result<Request<T>>,
+) -> anyhow::Result<Outputs<'a, Response<T::Output>>> {
+    let (directory, mut exchanges, mut responses) = (files::tasks(plan), Vec::new(), Vec::new());
+    std::fs::create_dir_all(files::logs(plan))?;
+    files::recreate(&directory)?;
+    for node in nodes {
+        let (request, path) = (
+            request(node)?,
+            directory.join(format!("request-{}.json", node.id)),
+        );
+        write_transient(&path, &serde_json::to_vec(&request)?)?;
+        exchanges.push(Exchange {
+            node,
+            task: T::KIND,
+            id: request.id,
+            request: path,
+            response: directory.join(format!("response-{}.json", node.id)),
+        });
+    }
+    for (delivery, exchange) in site.run(&exchanges)?.into_iter().zip(exchanges) {
+        let (result, notes) = match delivery.and_then(|()| exchange.read_response()) {
+            Ok(response) => (response.result, response.notes),
+            Err(error) => (Err(error_message(&error)), Notes::default()),
+        };
+        let Exchange { node, id, .. } = exchange;
+        files::append(&files::node_log(plan, node), &notes.log)?;
+        let invalid = |error| format!("the output of the task is invalid: {error}");
+        let result = result.and_then(|output| serde_json::from_str(output.get()).map_err(invalid));
+        responses.push((node, Response { id, result, notes }));
+    }
+    // The requests contain copies of the capture.
+    files::recreate(&directory)?;
+    Ok(responses)
+}
+
+impl Exchange<'_> {
+    /// Reads the response. It is the last line of the file, because a login script may print others.
+    pub(crate) fn read_response(&self) -> anyhow::Result<Response> {
+        let bytes = files::read(&self.response)?;
+        let line = bytes.trim_ascii_end().rsplit(|byte| *byte == b'\n').next();
+        let response = serde_json::from_slice::<Response>(line.unwrap_or_default());
+        response.ok().filter(|it| it.id == self.id).context(
+            "the output is not the response to this task; the executor must pass its stdin to `kraft-bridge run-task` \
+             and print that command's stdout",
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn response_must_repeat_the_id_of_the_request() {
+        let directory = tempfile::tempdir().unwrap();
+        let exchange = Exchange {
+            task: Task::Undo,
+            node: &serde_json::from_value(json!({"id": 1, "host": "host", "form": "properties"})).unwrap(),
+            id: "new".to_owned(),
+            request: directory.path().join("request"),
+            response: directory.path().join("response"),
+        };
+        for (id, is_accepted) in [("new", true), ("old", false)] {
+            let response = json!({"id": id, "result": {"Ok": null}, "notes": Notes::default()});
+            std::fs::write(&exchange.response, format!("Welcome\n{response}\n")).unwrap();
+            assert_eq!(exchange.read_response().is_ok(), is_accepted);
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! The nodes whose directories are on this host.
+
+use std::collections::BTreeSet;
+use std::net::UdpSocket;
+
+use itertools::Itertools;
+use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_plan::{Node, Plan, Stage};
+use kraft_bridge_protocol::NodeId;
+
+/// Returns the nodes whose directories are on this host.
+///
+/// A path alone proves nothing, because hosts use the same paths. A node is local if its address is, or if the
+/// cluster runs in containers or network namespaces that share this host's file system. That is the case if every
+/// broker has directories of its own here, although some broker has another address.
+pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
+    let mut directories = Vec::new();
+    for broker in plan.manifest.brokers() {
+        directories.extend(log_dirs(&Properties::load(&plan.config(broker, Stage::Final))?)?);
+    }
+    let hosts = local_hosts(plan);
+    let has_local_address = |node: &Node| hosts.contains(&node.host);
+    let shares_file_system = directories.iter().all_unique()
+        && directories.iter().all(|path| path.is_dir())
+        && !plan.manifest.brokers().all(has_local_address);
+    let nodes = plan.manifest.nodes.iter();
+    let local = nodes.filter(|node| shares_file_system || has_local_address(node));
+    Ok(local.map(|node| node.id).collect())
+}
+
+/// Returns the nodes' hosts that are addresses of this host.
+pub fn local_hosts(plan: &Plan) -> BTreeSet<String> {
+    // A container has its own files and processes, even if it advertises an address of this host.
+    if kraft_bridge_tunnel::is_routed() {
+        return BTreeSet::new();
+    }
+    let mut hosts: BTreeSet<String> = plan.manifest.nodes.iter().map(|node| node.host.clone()).collect();
+    hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
+    hosts
+}

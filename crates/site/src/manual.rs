@@ -1,0 +1,110 @@
+//! No executor: prints what the operator must do.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use kraft_bridge_network::clock::pause;
+use kraft_bridge_plan::{Plan, Program, quoted};
+use kraft_bridge_protocol::NodeId;
+use serde::Serialize;
+
+use crate::hook::Hosts;
+use crate::{Exchange, PerNode, Service, Site, Verb};
+
+/// Shows an instruction to the operator, or fails if there is none.
+pub type Instruct = Box<dyn Fn(Instruction) -> anyhow::Result<()> + Sync>;
+
+/// An action that the operator must perform.
+#[derive(Debug, Serialize)]
+pub struct Instruction {
+    action: &'static str,
+    node: NodeId,
+    program: Option<String>,
+    config: Option<PathBuf>,
+    /// The action as a sentence.
+    pub text: String,
+}
+
+/// Hosts whose nodes the operator stops and starts.
+pub(crate) struct Manual<'a> {
+    pub(crate) hosts: Hosts<'a>,
+    pub(crate) instruct: Instruct,
+}
+
+impl Site for Manual<'_> {
+    fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
+        for service in services {
+            let (id, host) = (service.node.id, &service.node.host);
+            let text = match verb {
+                Verb::Stop => format!("stop node {id} on {host} with SIGTERM"),
+                Verb::Start => format!(
+                    "start node {id} on {host} with {} and {}",
+                    software(self.hosts.plan, service.program),
+                    service.config.display()
+                ),
+            };
+            (self.instruct)(Instruction {
+                action: verb.name(),
+                node: id,
+                program: Some(service.program.to_string()),
+                config: Some(service.config.clone()),
+                text,
+            })?;
+        }
+        Ok(())
+    }
+
+    fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
+        Ok(vec![None; services.len()])
+    }
+
+    fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
+        self.hosts.run(exchanges, |exchange| {
+            (self.instruct)(task_instruction(exchange))?;
+            // A response that cannot be read yet is still being written.
+            while exchange.read_response().is_err() {
+                pause(Duration::from_millis(200));
+            }
+            Ok(())
+        })
+    }
+
+    fn is_manual(&self) -> bool {
+        true
+    }
+
+    fn has_manual_tasks(&self) -> bool {
+        self.hosts.node_hook.is_none()
+    }
+}
+
+fn software(plan: &Plan, program: Program) -> String {
+    match program {
+        Program::KafkaOld => "its old Kafka release".to_owned(),
+        Program::KafkaBridge => "Kafka 3.9".to_owned(),
+        Program::KafkaNew => format!("Kafka {}", plan.manifest.release),
+        Program::KafkaRevert(release) => format!("Kafka {release}"),
+        Program::KraftBridge if plan.zookeeper_jaas().exists() => {
+            format!(
+                "`kraft-bridge serve --zookeeper-jaas {}`",
+                quoted(&plan.zookeeper_jaas())
+            )
+        }
+        Program::KraftBridge => "`kraft-bridge serve`".to_owned(),
+    }
+}
+
+fn task_instruction(exchange: &Exchange<'_>) -> Instruction {
+    let (request, response) = (quoted(&exchange.request), quoted(&exchange.response));
+    let (id, host) = (exchange.node.id, &exchange.node.host);
+    Instruction {
+        action: "run-task",
+        node: id,
+        program: None,
+        config: None,
+        text: format!(
+            "run the task of node {id} on {host} as Kafka's user or root, for example: `ssh {host} sudo \
+                 kraft-bridge run-task < {request} > {response}`"
+        ),
+    }
+}

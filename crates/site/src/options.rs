@@ -1,0 +1,118 @@
+//! The options that select the site of a plan.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use kraft_bridge_files::atomic_file;
+use kraft_bridge_observe::journal::read_json;
+use kraft_bridge_plan::{Plan, quoted};
+use serde::{Deserialize, Serialize};
+
+use crate::ansible::Ansible;
+use crate::containers::{Containers, Deployment};
+use crate::hook::{Hook, Hosts};
+use crate::manual::Manual;
+use crate::process::Supervisor;
+use crate::{Instruct, Site};
+
+/// The executor options of the command line. With none of them, the operator performs the node actions.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ExecutorOptions {
+    /// Script that stops and starts nodes.
+    pub hook: Option<PathBuf>,
+    /// Script that runs a command on a node's host.
+    pub node_hook: Option<PathBuf>,
+    /// Ansible inventory.
+    pub ansible: Option<PathBuf>,
+}
+
+impl ExecutorOptions {
+    /// Returns the site of a plan, whose commands have `timeout` to exit.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the plan's description of its containers is invalid.
+    pub fn site<'a>(
+        &'a self,
+        plan: &'a Plan,
+        timeout: Duration,
+        instruct: Instruct,
+    ) -> anyhow::Result<Box<dyn Site + 'a>> {
+        let (supervisor, node_hook) = (Supervisor::new(&plan.state(), timeout), self.node_hook.as_deref());
+        let hosts = Hosts {
+            plan,
+            supervisor,
+            node_hook,
+        };
+        Ok(match (Deployment::load(plan)?, &self.ansible, &self.hook) {
+            (Some(deployment), ..) => Box::new(Containers::new(hosts, deployment)),
+            (_, Some(inventory), _) => Box::new(Ansible { hosts, inventory }),
+            (.., Some(script)) => Box::new(Hook { hosts, script }),
+            _ => Box::new(Manual { hosts, instruct }),
+        })
+    }
+
+    /// Checks the files, and makes their paths absolute.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file is missing, or a script is not executable.
+    pub fn resolve(self) -> anyhow::Result<ExecutorOptions> {
+        let resolve = |option: &str, path: Option<PathBuf>| {
+            let Some(path) = path else { return Ok(None) };
+            let name = format!("{option} {}", path.display());
+            let metadata = fs::metadata(&path).with_context(|| name.clone())?;
+            let is_executable = metadata.is_file() && metadata.permissions().mode() & 0o111 != 0;
+            ensure!(
+                is_executable || option == "--ansible",
+                "{name} is not an executable file; run `chmod +x` on it"
+            );
+            Ok(Some(std::path::absolute(path)?))
+        };
+        Ok(ExecutorOptions {
+            hook: resolve("--hook", self.hook)?,
+            node_hook: resolve("--node-hook", self.node_hook)?,
+            ansible: resolve("--ansible", self.ansible)?,
+        })
+    }
+
+    /// Returns the options of the plan's last `apply`, or none if it was never applied.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the saved options cannot be read.
+    pub fn last_used(plan: &Plan) -> anyhow::Result<ExecutorOptions> {
+        Ok(read_json(&saved_options(plan))?.unwrap_or_default())
+    }
+
+    /// Saves the options for [`ExecutorOptions::last_used`].
+    pub fn save(&self, plan: &Plan) -> anyhow::Result<()> {
+        Ok(atomic_file::replace(
+            &saved_options(plan),
+            &serde_json::to_vec_pretty(self)?,
+        )?)
+    }
+
+    /// Returns the options as they are written on a command line, each with a leading space.
+    pub fn arguments(&self) -> String {
+        let options = [
+            ("hook", &self.hook),
+            ("node-hook", &self.node_hook),
+            ("ansible", &self.ansible),
+        ];
+        let given = options
+            .iter()
+            .filter_map(|(name, path)| Some((name, path.as_deref()?)));
+        given
+            .map(|(name, path)| format!(" --{name} {}", quoted(path)))
+            .collect()
+    }
+}
+
+fn saved_options(plan: &Plan) -> PathBuf {
+    plan.state().join("executor.json")
+}
