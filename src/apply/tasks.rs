@@ -264,7 +264,7 @@ pub(super) mod tests {
         let endpoint = || "host:9092".parse().unwrap();
         Node {
             id: NodeId(id),
-            host: "host".to_owned(),
+            host: "host".parse().unwrap(),
             form: Form::Properties,
             broker: is_broker.then(endpoint),
             controller: (!is_broker).then(endpoint),

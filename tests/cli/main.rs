@@ -42,5 +42,6 @@ mod support;
 mod support_matrix;
 mod terminal_output;
 mod threads;
+mod trust;
 mod verify;
 mod verify_report;

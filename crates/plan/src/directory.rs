@@ -23,7 +23,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 
 use crate::sequencer::Goal;
-use crate::{Manifest, Node, Stage};
+use crate::{Host, Manifest, Node, Stage};
 
 /// A plan directory and its manifest.
 #[derive(Clone, Debug)]
@@ -49,7 +49,7 @@ pub enum PlanError {
     #[error("a refresh of the plan has not completed; run `kraft-bridge plan --refresh {}`", quoted(.0))]
     Interrupted(PathBuf),
     /// `plan.json` was edited, or another version of kraft-bridge wrote it.
-    #[error("{} is invalid: {problem}; use the kraft-bridge build that wrote it, or run `kraft-bridge plan` again", path.display())]
+    #[error("{} is invalid: {problem}; correct it, use the kraft-bridge build that wrote it, or run `kraft-bridge plan` again", path.display())]
     Invalid {
         /// The file.
         path: PathBuf,
@@ -104,15 +104,20 @@ impl Plan {
         if let Some(id) = manifest.nodes.iter().map(|node| node.id).duplicates().next() {
             return Err(invalid(format!("node {id} is listed twice")));
         }
-        if let Some(node) = manifest
-            .nodes
-            .iter()
-            .find(|node| node.broker.is_none() && node.controller.is_none())
+        for Node {
+            id,
+            broker,
+            controller,
+            ..
+        } in &manifest.nodes
         {
-            return Err(invalid(format!(
-                "node {} is neither a broker nor a controller",
-                node.id
-            )));
+            if broker.is_none() && controller.is_none() {
+                return Err(invalid(format!("node {id} is neither a broker nor a controller")));
+            }
+            for endpoint in broker.iter().chain(controller) {
+                let host = endpoint.host.parse::<Host>();
+                host.map_err(|error| invalid(format!("node {id}: {error}")))?;
+            }
         }
         Ok(Plan { path, manifest })
     }

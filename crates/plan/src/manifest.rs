@@ -12,6 +12,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value;
 
+use crate::Host;
 use crate::sequencer::step::included;
 
 /// The cluster and the method of a plan.
@@ -99,7 +100,7 @@ pub struct Node {
     /// `broker.id`, and later `node.id`.
     pub id: NodeId,
     /// The host that the node runs on.
-    pub host: String,
+    pub host: Host,
     /// The form of its configuration files.
     pub form: Form,
     /// The advertised inter-broker listener; `None` unless the node is a broker.

@@ -127,7 +127,7 @@ pub(super) fn load(plan: &Plan, cluster: &LegacyCluster) -> anyhow::Result<Vec<P
             .filter(|_| node.broker.is_some());
         let dynamic = scopes.filter_map(|scope| cluster.broker_configs.get(&scope));
         Ok(PlannedNode {
-            host: node.host.clone(),
+            host: node.host.to_string(),
             config: KafkaConfig::load(&plan.config(node, Stage::Final))?,
             dynamic: dynamic.flat_map(Clone::clone).collect(),
         })

@@ -144,6 +144,6 @@ fn service_job(plan: &Plan, script: &Path, verb: &str, service: &Service<'_>) ->
 
 fn command(script: &Path, node: &Node) -> Command {
     let mut command = Command::new(script);
-    command.env("KRAFT_BRIDGE_HOST", &node.host);
+    command.env("KRAFT_BRIDGE_HOST", &*node.host);
     command
 }

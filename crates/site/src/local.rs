@@ -19,7 +19,7 @@ pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
         directories.extend(log_dirs(&Properties::load(&plan.config(broker, Stage::Final))?)?);
     }
     let hosts = local_hosts(plan);
-    let has_local_address = |node: &Node| hosts.contains(&node.host);
+    let has_local_address = |node: &Node| hosts.contains(&*node.host);
     let shares_file_system = directories.iter().all_unique()
         && directories.iter().all(|path| path.is_dir())
         && !plan.manifest.brokers().all(has_local_address);
@@ -34,7 +34,12 @@ pub fn local_hosts(plan: &Plan) -> BTreeSet<String> {
     if kraft_bridge_tunnel::is_routed() {
         return BTreeSet::new();
     }
-    let mut hosts: BTreeSet<String> = plan.manifest.nodes.iter().map(|node| node.host.clone()).collect();
+    let mut hosts: BTreeSet<String> = plan
+        .manifest
+        .nodes
+        .iter()
+        .map(|node| node.host.to_string())
+        .collect();
     hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
     hosts
 }

@@ -90,7 +90,7 @@ impl Sources {
         let host = if is_ipv6 {
             &format!("[{}]", node.host)
         } else {
-            &node.host
+            &*node.host
         };
         Some(
             source

@@ -56,10 +56,10 @@ impl BrokersStatus {
             .collect();
         let brokers = ids.into_iter().map(|id| {
             let live = health.brokers.get(&id);
-            let planned = manifest.and_then(|manifest| Some(&manifest.node(id)?.host));
+            let planned = manifest.and_then(|manifest| Some(manifest.node(id)?.host.to_string()));
             BrokerStatus {
                 id,
-                host: planned.or(live.map(|broker| &broker.host)).cloned(),
+                host: planned.or(live.map(|broker| broker.host.clone())),
                 version: live.and_then(|broker| broker.version.clone()),
                 mode: live.map(|broker| broker.mode),
                 replicas: counts.get(&id).copied().unwrap_or_default(),

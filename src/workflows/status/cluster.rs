@@ -68,7 +68,7 @@ impl ClusterStatus {
             let node = manifest.and_then(|manifest| manifest.node(id));
             ControllerStatus {
                 id,
-                host: node.map(|node| node.host.clone()),
+                host: node.map(|node| node.host.to_string()),
                 is_listening: node
                     .filter(|_| !seen.unreachable.contains(&id))
                     .map(|_| seen.listening.contains(&id)),
@@ -187,7 +187,7 @@ pub(super) mod tests {
             let endpoint = format!("host-{id}:9092").parse().ok();
             Node {
                 id: NodeId(id),
-                host: format!("host-{id}"),
+                host: format!("host-{id}").parse().unwrap(),
                 form: Form::Properties,
                 broker: endpoint.clone().filter(|_| id < 3000),
                 controller: endpoint.filter(|_| id >= 3000),

@@ -79,7 +79,7 @@ fn scrape_job<'a>(
     nodes: impl Iterator<Item = &'a Node>,
 ) -> String {
     let target = |node: &Node| {
-        let (host, port) = (node.host.clone(), *ports.get(&node.id)?);
+        let (host, port) = (node.host.to_string(), *ports.get(&node.id)?);
         Some(format!("{:?}", Endpoint { host, port }.to_string()))
     };
     let targets = nodes.filter_map(target).join(", ");
@@ -101,7 +101,7 @@ mod tests {
             });
             Node {
                 id: NodeId(id),
-                host: host.to_owned(),
+                host: host.parse().unwrap(),
                 form: Form::Properties,
                 broker: endpoint.clone().filter(|_| id < 3000),
                 controller: endpoint.filter(|_| id >= 3000),

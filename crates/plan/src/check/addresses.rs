@@ -18,6 +18,7 @@ use kraft_bridge_protocol::properties::list_elements;
 use super::context::{Context, Scope};
 use super::file::{File, Mode};
 use super::registration;
+use crate::Host;
 
 const INTER_BROKER: [&str; 2] = ["inter.broker.listener.name", "security.inter.broker.protocol"];
 
@@ -212,10 +213,10 @@ pub(super) fn text(addresses: &Addresses) -> String {
 /// Reports a host that Kafka cannot parse, such as a placeholder that the old container image replaced.
 fn invalid_host(file: &File<'_>, key: &str) -> Option<Finding> {
     let value = file.properties.get(key).filter(|value| !value.contains("${"))?;
-    let is_valid = |char: char| char.is_ascii_alphanumeric() || "%-.:_".contains(char);
+    let is_valid = |host: &str| host.is_empty() || host.parse::<Host>().is_ok();
     let (name, address) = parse(value)
         .into_iter()
-        .find(|(_, address)| !host(address).chars().all(is_valid))?;
+        .find(|(_, address)| !is_valid(host(address)))?;
     let problem = format!("{key} has {name}://{address}; expected a host name or an IP address");
     Some(file.at(Code::InvalidValue, key, problem))
 }

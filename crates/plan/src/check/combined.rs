@@ -33,7 +33,7 @@ pub(super) fn finding(manifest: &Manifest, file: &File<'_>, cluster: &LegacyClus
         .into_iter()
         .flat_map(|broker| broker.endpoints.values());
     hosts.extend(registered.map(|endpoint| endpoint.host.clone()));
-    hosts.insert(node.host.clone());
+    hosts.insert(node.host.to_string());
     hosts.remove("");
     // Every host has the loopback addresses, but only its own nodes can reach them.
     let is_one_host = manifest.nodes.len() == 1 || is_loopback(&node.host);

@@ -93,7 +93,7 @@ pub fn plan(
             match File::load(plan, node, stage) {
                 Ok(mut file) => {
                     file.original = original.map(|(_, original)| original);
-                    file.is_local = local_hosts.contains(&node.host);
+                    file.is_local = local_hosts.contains(&*node.host);
                     files.push(file);
                 }
                 Err(finding) => findings.push(finding),

@@ -67,7 +67,7 @@ pub(super) fn findings(
                 .map(|(key, problem)| file.at(Code::TopologyMismatch, key, problem)),
         );
         let is_same_host = |other: &Node| {
-            other.host == node.host || local_hosts.contains(&other.host) && local_hosts.contains(&node.host)
+            other.host == node.host || local_hosts.contains(&*other.host) && local_hosts.contains(&*node.host)
         };
         // The brokers already run side by side, so a new conflict involves a metadata log or a controller listener.
         let neighbors = nodes.iter().filter(|(other, _)| is_same_host(other));

@@ -22,9 +22,9 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::{GenerateError, translate};
-use crate::RunningConfig;
 use crate::check::{Mode, is_critical, warning_if};
 use crate::document::Document;
+use crate::{Host, RunningConfig};
 
 /// The configuration file of a broker.
 #[derive(Clone, Debug)]
@@ -292,6 +292,17 @@ impl Broker {
             protocols,
             listener,
             endpoint,
+        })
+    }
+
+    /// Returns the host of the inter-broker listener.
+    pub(super) fn host(&self) -> Result<Host, GenerateError> {
+        self.endpoint.host.parse().map_err(|error| {
+            self.file.error(format!(
+                "broker {0}: {error}; start the broker with a valid advertised.listeners, and check the znode \
+                 /brokers/ids/{0}",
+                self.id
+            ))
         })
     }
 

@@ -94,11 +94,11 @@ fn required_files(node: &Node, broker: &Broker, configs: &Configs) -> Option<Fin
         .sorted()
         .dedup()
         .join(", ");
-    (!keys.is_empty() && node.host != broker.endpoint.host).then(|| {
+    (!keys.is_empty() && *node.host != broker.endpoint.host).then(|| {
         let problem = format!(
             "controller {} has the values of broker {} for {keys}",
             node.id, broker.id
         );
-        Code::ControllerFilesRequired.at(&node.host, problem)
+        Code::ControllerFilesRequired.at(&*node.host, problem)
     })
 }

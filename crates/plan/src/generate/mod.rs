@@ -314,6 +314,35 @@ impl<'a> Generator<'a> {
         Ok(())
     }
 
+    /// Returns the brokers and controllers, ordered by id.
+    fn nodes(&self, options: &Options) -> Result<Vec<Node>, GenerateError> {
+        let mut nodes = BTreeMap::new();
+        for (&id, endpoint) in &options.controllers {
+            let host = endpoint.host.parse();
+            let node = Node {
+                id,
+                host: host.map_err(|error| invalid(format!("{error}; pass --controller {id}@HOST:PORT")))?,
+                form: self.template(id, &endpoint.host).file.document.form(),
+                broker: None,
+                controller: Some(endpoint.clone()),
+                original: None,
+            };
+            nodes.insert(id, node);
+        }
+        for broker in &self.brokers {
+            let node = Node {
+                id: broker.id,
+                host: broker.host()?,
+                form: broker.file.document.form(),
+                broker: Some(broker.endpoint.clone()),
+                controller: options.controllers.get(&broker.id).cloned(),
+                original: Some(broker.file.path().to_owned()),
+            };
+            nodes.insert(broker.id, node);
+        }
+        Ok(nodes.into_values().collect())
+    }
+
     fn manifest(
         &self,
         options: &Options,
@@ -324,28 +353,6 @@ impl<'a> Generator<'a> {
         let cluster_id = ids::cluster_id(self.cluster).ok_or_else(|| {
             invalid("ZooKeeper has no readable /cluster/id; check the chroot in zookeeper.connect")
         })?;
-        let brokers = self.brokers.iter().map(|broker| Node {
-            id: broker.id,
-            host: broker.endpoint.host.clone(),
-            form: broker.file.document.form(),
-            broker: Some(broker.endpoint.clone()),
-            controller: options.controllers.get(&broker.id).cloned(),
-            original: Some(broker.file.path().to_owned()),
-        });
-        let controllers = options
-            .controllers
-            .iter()
-            .filter(|(id, _)| self.broker(**id).is_none());
-        let controllers = controllers.map(|(id, endpoint)| Node {
-            id: *id,
-            host: endpoint.host.clone(),
-            form: self.template(*id, &endpoint.host).file.document.form(),
-            broker: None,
-            controller: Some(endpoint.clone()),
-            original: None,
-        });
-        let mut nodes: Vec<Node> = brokers.chain(controllers).collect();
-        nodes.sort_by_key(|node| node.id);
         Ok(Manifest {
             format: Manifest::FORMAT,
             cluster_id,
@@ -360,7 +367,7 @@ impl<'a> Generator<'a> {
             has_dynamic_quorum: options.has_dynamic_quorum,
             node_principals: quorum.added_principals(&self.brokers),
             accepted: options.accepted.clone(),
-            nodes,
+            nodes: self.nodes(options)?,
             removed_brokers: Vec::new(),
         })
     }

@@ -23,7 +23,7 @@ pub(crate) fn manifest(method: Method, brokers: i32, controllers: &[i32]) -> Man
             broker: (id <= brokers).then(|| endpoint(9092)),
             controller: controllers.contains(&id).then(|| endpoint(9093)),
             original: None,
-            host,
+            host: host.parse().unwrap(),
         }
     };
     Manifest {

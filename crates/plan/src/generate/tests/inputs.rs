@@ -134,3 +134,16 @@ fn impossible_plans_are_rejected_with_a_fix() {
         assert!(setup.error().contains(expected), "{}", setup.error());
     }
 }
+
+#[test]
+fn registered_host_is_validated_by_plan_and_refresh() {
+    let mut setup = Setup::new(&[PLAIN]);
+    let draft = setup.refresh(&setup.generate(), &Changes::default());
+    register(&mut setup, 1, "{{ b1 }}");
+
+    let refreshed = draft.refresh(&setup.cluster, &Changes::default());
+
+    for error in [setup.error(), refreshed.unwrap_err().to_string()] {
+        assert!(error.contains(r#"broker 1: "{{ b1 }}" is not a host"#), "{error}");
+    }
+}

@@ -44,7 +44,7 @@ fn value(draft: &Draft, id: i32, stage: Stage, key: &str) -> String {
 
 impl Setup {
     /// Refreshes a plan, and checks that doing so again changes nothing.
-    fn refresh(&self, generated: &Generated, changes: &Changes) -> Draft {
+    pub(super) fn refresh(&self, generated: &Generated, changes: &Changes) -> Draft {
         let draft = Draft::new(generated, None)
             .refresh(&self.cluster, changes)
             .unwrap();
@@ -184,7 +184,7 @@ fn controllers_keep_the_store_of_a_removed_or_replaced_broker() {
         removed.refresh(&setup.cluster, &replacement).unwrap(),
         setup.refresh(&generated, &replacement),
     ] {
-        assert_eq!(draft.manifest.nodes[0].host, "b9");
+        assert_eq!(&*draft.manifest.nodes[0].host, "b9");
         assert!(draft.manifest.removed_brokers.is_empty());
         assert_eq!(
             value(&draft, 3000, Stage::Final, "ssl.keystore.location"),

@@ -38,7 +38,7 @@ pub(super) fn pin(
             .find(|(_, broker)| broker.name == service)
         {
             let config = cluster.original_workload(*id)?.config;
-            let is_advertised = |name: &str| cluster.plan.manifest.brokers().any(|node| node.host == name);
+            let is_advertised = |name: &str| cluster.plan.manifest.brokers().any(|node| *node.host == *name);
             hostname = (container.generated_hostname())
                 .filter(|name| is_advertised(name) || String::from_utf8_lossy(&config).contains(name));
         } else if mounts.is_empty() || project.engine.has_zookeeper_data_in_layer(&container)? {

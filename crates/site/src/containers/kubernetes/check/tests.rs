@@ -10,7 +10,7 @@ use super::*;
 fn nodes(host: &str) -> [Node; 2] {
     let node = |id, broker, controller| Node {
         id: NodeId(id),
-        host: String::new(),
+        host: "host".parse().unwrap(),
         form: Form::Properties,
         broker,
         controller,
