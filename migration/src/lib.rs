@@ -64,6 +64,7 @@ pub mod online;
 pub mod parity;
 pub mod preflight;
 pub mod revert;
+pub mod secrets;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod translate;

@@ -149,7 +149,7 @@ fn unusable_source_writes_no_plan_and_prints_no_password() {
     for (option, expected) in [
         (
             "--broker-metrics=http://a:hunter2@127.0.0.1:1/{id}",
-            "http://127.0.0.1:1/1",
+            "http://[redacted]@127.0.0.1:1/1",
         ),
         ("--broker-metrics=metrics.txt", "ID=SOURCE"),
         ("--broker-metrics=7=metrics.txt", "no broker 7"),

@@ -58,6 +58,7 @@ mod providers;
 mod quorum;
 mod sasl;
 mod ssl;
+mod url;
 pub mod view;
 mod zookeeper;
 
@@ -81,4 +82,5 @@ pub use protection::{ProtectedListener, Protection, legacy_listeners};
 pub(crate) use quorum::QuorumSettings;
 pub use sasl::SaslMechanism;
 pub use ssl::ClientTls;
+pub use url::redacted_url;
 pub use zookeeper::{ZookeeperCredentials, has_zookeeper_credentials, zookeeper_credentials};

@@ -283,7 +283,7 @@ impl Properties {
             path: self.path.clone(),
             prefix: self.effective_prefix(key).to_owned(),
             key,
-            value: self.get(key).unwrap_or("[not set]").to_owned(),
+            value: crate::redacted_url(self.get(key).unwrap_or("[not set]")),
             problem: problem.into(),
         }
     }

@@ -84,7 +84,7 @@ pub use brokers::fast_heartbeat_response;
 pub use configs::{
     BrokerConfig, ConfigDefinition, ConfigDescriber, broker_config_history, broker_synonyms,
     config_definitions, group_limit_keys, inherited_keys, inheriting_topic_config, is_accepted_by_brokers,
-    is_broker_config, is_sensitive_broker_config, is_topic_config,
+    is_broker_config, is_public_config, is_sensitive_broker_config, is_topic_config,
 };
 pub use controller::Controller;
 pub use decision::Decision;

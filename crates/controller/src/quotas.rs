@@ -44,6 +44,12 @@ const CLIENT_QUOTAS: &[(&str, ValueType)] = &[
 /// Quota keys for IP addresses.
 const IP_QUOTAS: &[(&str, ValueType)] = &[("connection_creation_rate", ValueType::Int)];
 
+/// Returns true if `key` names a quota of any entity type.
+pub(crate) fn is_known(key: &str) -> bool {
+    let mut all = CLIENT_QUOTAS.iter().chain(IP_QUOTAS.iter());
+    all.any(|(name, _)| *name == key)
+}
+
 /// New value for each key; `None` removes the key.
 type Changes = BTreeMap<String, Option<f64>>;
 

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::SASL_JAAS_CONFIG;
+use kraft_bridge_migration::secrets::{is_secret_config, is_shown};
 
 /// Runs its arguments, and kills their process group when stdin is closed. The kernel closes it however
 /// kraft-bridge exits, also after SIGKILL.
@@ -20,6 +21,8 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const EXCERPT_LINES: usize = 6;
 /// Length of a line in an excerpt, in characters.
 const LINE_LENGTH_MAX: usize = 400;
+/// The JAAS options that errors need to name.
+const PUBLIC_JAAS_OPTIONS: [&str; 4] = [" keyTab=", " principal=", " serviceName=", " username="];
 
 /// A running program. Dropping it kills the program and waits for its exit.
 pub(super) struct Process {
@@ -93,19 +96,16 @@ pub(super) fn excerpt<'a>(
     shown.iter().map(redact).collect()
 }
 
-/// Returns the passwords in a configuration, longest first. Kafka's JAAS parser quotes them in some errors.
+/// Returns the values that must not be shown, longest first. Kafka's JAAS parser quotes them in some errors.
 fn secrets<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<&'a str> {
-    let is_secret = |name: &str| {
-        ["password", "secret", "user_"]
-            .iter()
-            .any(|word| name.to_lowercase().contains(word))
-    };
     let mut secrets = Vec::new();
-    for (key, value) in settings {
+    for (key, value) in settings.into_iter().filter(|(key, value)| !is_shown(key, value)) {
         if key.ends_with(SASL_JAAS_CONFIG) {
-            let options = value.split('"').tuples().filter(|(name, _)| is_secret(name));
+            let is_public = |name: &str| PUBLIC_JAAS_OPTIONS.iter().any(|it| name.ends_with(it));
+            let options = value.split('"').tuples().filter(|(name, _)| !is_public(name));
             secrets.extend(options.map(|(_, value)| value));
-        } else if is_secret(key) {
+        } else if is_secret_config(key, value) || value.len() > "false".len() && !key.ends_with(".class") {
+            // Replacing a plugin's flags, small numbers and classes would make the errors unreadable.
             secrets.push(value.as_str());
         }
     }
@@ -134,13 +134,16 @@ mod tests {
     #[test]
     fn excerpt_has_distinct_errors_and_causes_without_secrets() {
         let output = "[1] INFO Starting\n\tnode.id = 1\n[2] WARN Slow\n[3] ERROR Exiting\n[4] ERROR Exiting\n\
-            java.lang.IllegalArgumentException: bad value hunter2 for admin\n\tat kafka.Kafka\nCaused by: x\n";
+            java.lang.IllegalArgumentException: bad value hunter2 for admin\n\tat kafka.Kafka\nCaused by: Bearer x\n";
         let jaas = r#"Module required username="admin" password="hunter2";"#;
-        let settings = Settings::from([("sasl.jaas.config".to_owned(), jaas.to_owned())]);
+        let settings = Settings::from([
+            ("sasl.jaas.config".to_owned(), jaas.to_owned()),
+            ("plugin.header".to_owned(), "Bearer x".to_owned()),
+        ]);
         let expected = [
             "ERROR Exiting",
             "java.lang.IllegalArgumentException: bad value [redacted] for admin",
-            "Caused by: x",
+            "Caused by: [redacted]",
         ];
         assert_eq!(excerpt(output, &settings), expected);
         assert_eq!(

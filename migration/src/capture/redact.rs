@@ -6,27 +6,11 @@
 
 use std::borrow::Cow;
 
-use kraft_bridge_controller::is_sensitive_broker_config;
 use serde_json::{Map, Value};
 
 use crate::legacy::is_foreign;
+use crate::secrets::{is_redacted_broker_config, is_shown};
 use crate::znode::redacted::REDACTED_SECRET;
-
-/// Suffixes of secret config names. Any prefix, such as a listener prefix, can precede them.
-///
-/// Covers the password-typed configs of Kafka 4.3 and common names used by plugins.
-const SECRET_SUFFIXES: [&str; 10] = [
-    "password",
-    "secret",
-    "secret.key",
-    "master.key",
-    "credentials",
-    "sasl.jaas.config",
-    "ssl.keystore.key",
-    "ssl.keystore.certificate.chain",
-    "ssl.truststore.certificates",
-    "private.key",
-];
 
 /// Returns the payload with each secret replaced by [`REDACTED_SECRET`]. `path` is relative to the chroot.
 ///
@@ -36,18 +20,22 @@ pub fn redact<'a>(path: &str, data: &'a [u8]) -> Cow<'a, [u8]> {
     if !data.is_empty() && is_foreign(path) {
         return Cow::Borrowed(REDACTED_SECRET.as_bytes());
     }
-    replace_secrets(path, data, REDACTED_SECRET)
-}
-
-/// Returns the payload of a Kafka znode with each secret replaced by `substitute`.
-pub fn replace_secrets<'a>(path: &str, data: &'a [u8], substitute: &str) -> Cow<'a, [u8]> {
     let is_secret: fn(&str, &str) -> bool = if path.starts_with("/config/users/") {
         |key, _| key.starts_with("SCRAM-")
     } else if path.starts_with("/config/brokers/") {
-        is_redacted_broker_config
+        |key, value| is_redacted_broker_config(key, value) || !is_shown(key, value)
     } else {
         return Cow::Borrowed(data);
     };
+    replace_secrets(data, is_secret, REDACTED_SECRET)
+}
+
+/// Returns the payload of a znode below `/config`, with `substitute` for each secret value.
+pub fn replace_secrets<'a>(
+    data: &'a [u8],
+    is_secret: fn(&str, &str) -> bool,
+    substitute: &str,
+) -> Cow<'a, [u8]> {
     if data.is_empty() {
         return Cow::Borrowed(data);
     }
@@ -81,16 +69,6 @@ fn replace_values(
         }
     }
     found
-}
-
-/// Returns whether a broker config is secret or is one whose value brokers do not disclose.
-pub fn is_redacted_broker_config(key: &str, value: &str) -> bool {
-    is_secret_config(key, value) || is_sensitive_broker_config(key)
-}
-
-/// Returns whether a config is secret, judging by its name or value.
-pub fn is_secret_config(key: &str, value: &str) -> bool {
-    value.contains("encryptedPassword:") || SECRET_SUFFIXES.iter().any(|suffix| key.ends_with(suffix))
 }
 
 #[cfg(test)]

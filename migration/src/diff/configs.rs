@@ -10,8 +10,8 @@ use sha2::{Digest, Sha256};
 use super::kind::Kind;
 use super::sink::{count, outer_join};
 use super::{Diff, DiffItem, DiffSink, DiffValue, Entity, Rule};
-use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::ConfigMap;
+use crate::secrets::is_shown;
 use crate::translate::target::REMOVED_TOPIC_CONFIGS;
 
 /// The ZooKeeper and KRaft values of one config.
@@ -121,22 +121,18 @@ impl Diff<'_> {
             outer_join(zookeeper.into_iter().flatten(), kraft.into_iter().flatten())
         {
             let values = (zookeeper, kraft);
-            let value = |value: &String| self.config(kind, key, value);
+            let value = |value: &String| self.config(key, value);
             if let Some(item) = DiffItem::from_values(|| entity(key), "value", values, value) {
                 sink.item(item.with_rule(rule(key, values)));
             }
         }
     }
 
-    fn config(&self, kind: Kind, key: &str, value: &str) -> DiffValue {
-        let is_secret = match kind {
-            Kind::BrokerConfigs => is_redacted_broker_config(key, value),
-            _ => is_secret_config(key, value),
-        };
-        if is_secret {
-            self.secret(&[value.as_bytes()])
-        } else {
+    fn config(&self, key: &str, value: &str) -> DiffValue {
+        if is_shown(key, value) {
             DiffValue::plain(value)
+        } else {
+            self.secret(&[value.as_bytes()])
         }
     }
 

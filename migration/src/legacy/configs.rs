@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 use super::finding_sink::FindingSink;
 use super::json;
+use crate::secrets::shown;
 
 /// Config overrides of one entity: name to value, both as stored.
 pub type ConfigMap = BTreeMap<String, String>;
@@ -68,7 +69,8 @@ fn string_value(key: &str, value: Value, sink: &mut FindingSink<'_>) -> Option<S
             return None;
         }
     };
-    let problem = format!("{key} is stored as the unquoted value {text}, which Kafka cannot read");
+    let value = shown(key, &text);
+    let problem = format!("{key} is stored as the unquoted value {value}, which Kafka cannot read");
     sink.add(Code::ConfigValueNotText, problem);
     Some(text)
 }

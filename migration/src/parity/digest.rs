@@ -14,10 +14,10 @@ use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 use sha2::{Digest, Sha256};
 
-use crate::capture::redact::{is_redacted_broker_config, is_secret_config};
 use crate::legacy::acls::Acls;
 use crate::legacy::paths::quota_path;
 use crate::legacy::{ConfigMap, DelegationToken, LegacyCluster, Partition, QuotaEntity};
+use crate::secrets::{is_redacted_broker_config, is_secret_config};
 use crate::translate::ids;
 use crate::translate::project::{self, Projection};
 

@@ -8,6 +8,7 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use super::findings::Findings;
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::{broker_config_path, topic_config_path};
+use crate::secrets::shown;
 use crate::translate::target::Target;
 
 /// Listener configs that can be set dynamically in ZooKeeper mode.
@@ -48,7 +49,7 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
         let rejected: Vec<String> = configs
             .iter()
             .filter(|(key, value)| !dropped.contains(key) && !is_accepted_by_brokers(key, value, level))
-            .map(|(key, value)| format!("{key}={value}"))
+            .map(|(key, value)| format!("{key}={}", shown(key, value)))
             .collect();
         if !rejected.is_empty() {
             let problem = format!("Kafka {} rejects {}", target.release, short_list(&rejected));
@@ -80,7 +81,9 @@ fn ignored_by_brokers(cluster: &LegacyCluster, target: &Target, findings: &mut F
         let ignored = configs
             .iter()
             .filter(|(name, value)| is_ignored_by_brokers(name, value, target));
-        let ignored: Vec<String> = ignored.map(|(name, value)| format!("{name}={value}")).collect();
+        let ignored: Vec<String> = ignored
+            .map(|(name, value)| format!("{name}={}", shown(name, value)))
+            .collect();
         if !ignored.is_empty() {
             let problem = format!("Kafka {} brokers ignore {}", target.release, short_list(&ignored));
             findings.add(Code::BrokerConfigIgnored, broker_config_path(*broker), problem);

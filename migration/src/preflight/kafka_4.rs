@@ -10,6 +10,7 @@ use kraft_bridge_protocol::text::{counted, short_list};
 use super::Preflight;
 use super::config_sets::{ConfigSet, Origin, config_sets};
 use super::findings::Findings;
+use crate::secrets::shown;
 
 pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
     let release = preflight.target.release;
@@ -35,7 +36,9 @@ fn rejected_values(set: &ConfigSet<'_>, release: Release, findings: &mut Finding
         accepts(Release::V3_9) && !accepts(Release::NEWEST)
     };
     let rejected = set.configs.iter().filter(|(key, value)| is_rejected(key, value));
-    let rejected: Vec<String> = rejected.map(|(key, value)| format!("{key}={value}")).collect();
+    let rejected: Vec<String> = rejected
+        .map(|(key, value)| format!("{key}={}", shown(key, value)))
+        .collect();
     if rejected.is_empty() {
         return;
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_migration::capture::redact::is_redacted_broker_config;
+use kraft_bridge_migration::secrets::shown;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
@@ -32,7 +32,7 @@ pub(super) fn changes(settings: &[NodeSettings]) -> Vec<SettingChange> {
         for key in BTreeSet::from_iter(files.into_iter().flatten().flat_map(|file| file.keys())) {
             let values = files.map(|file| file?.get(key));
             if values[0] != values[1] {
-                let values = values.map(|value| Some(shown(*node, key, value?)));
+                let values = values.map(|value| Some(describe(*node, key, value?)));
                 changes
                     .entry((before.is_none(), key.to_owned(), values))
                     .or_default()
@@ -51,13 +51,11 @@ pub(super) fn changes(settings: &[NodeSettings]) -> Vec<SettingChange> {
         .collect()
 }
 
-/// Returns a value only if Kafka would disclose it, because any key of a plugin may hold a secret.
-fn shown(node: NodeId, key: &str, value: &str) -> String {
-    let has_url_credentials = value.contains("://") && value.contains(['@', '?']);
+/// Returns a value for the report, in a form that is the same for several nodes.
+fn describe(node: NodeId, key: &str, value: &str) -> String {
     match key {
-        _ if has_url_credentials || is_redacted_broker_config(key, value) => "[redacted]",
         "broker.id" | "node.id" if value == node.to_string() => "[the node's id]",
-        _ => value,
+        _ => shown(key, value),
     }
     .to_owned()
 }

@@ -7,6 +7,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
+use kraft_bridge_config::redacted_url;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_network::http;
 use kraft_bridge_plan::clients::{MBEANS, Metrics};
@@ -44,7 +45,7 @@ impl Sources {
         for argument in arguments.iter().filter(|it| *it != "none") {
             sources
                 .add(argument, manifest)
-                .with_context(|| format!("cannot use --broker-metrics {}", redacted(argument)))?;
+                .with_context(|| format!("cannot use --broker-metrics {}", redacted_url(argument)))?;
         }
         Ok(sources)
     }
@@ -67,9 +68,12 @@ impl Sources {
             self.template.replace(source)
         } else {
             let is_single = manifest.brokers().count() == 1;
-            let owners = manifest
-                .brokers()
-                .filter(|node| is_single || redacted(&source).contains(&format!("//{}:", node.host)));
+            let owners = manifest.brokers().filter(|node| {
+                is_single
+                    || ["//", "@"]
+                        .iter()
+                        .any(|start| source.contains(&format!("{start}{}:", node.host)))
+            });
             let owner = owners
                 .exactly_one()
                 .ok()
@@ -121,7 +125,7 @@ impl Sources {
             format!(
                 "cannot read the metrics of broker {} from {}",
                 node.id,
-                redacted(&location)
+                redacted_url(&location)
             )
         })
     }
@@ -160,16 +164,4 @@ impl Sources {
 /// Returns false for a file.
 pub(super) fn is_live(source: &str) -> bool {
     source.contains("://")
-}
-
-/// Returns a source without the parts of a URL that can be secret.
-fn redacted(source: &str) -> String {
-    let Some((scheme, rest)) = source.split_once("://") else {
-        return source.to_owned();
-    };
-    let rest = rest.rsplit_once('@').map_or(rest, |(_, rest)| rest);
-    format!(
-        "{scheme}://{}",
-        rest.split_once('?').map_or(rest, |(rest, _)| rest)
-    )
 }

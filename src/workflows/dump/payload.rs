@@ -2,7 +2,9 @@
 
 use std::fmt;
 
+use itertools::Itertools;
 use kraft_bridge_migration::capture::redact;
+use kraft_bridge_migration::secrets::is_shown;
 use kraft_bridge_migration::znode::Stat;
 use serde::Serialize;
 
@@ -22,9 +24,17 @@ pub(super) enum Payload {
 impl Payload {
     /// Redacts the payload of the znode at `path`, which may include any chroot.
     pub(super) fn new(path: &str, data: &[u8]) -> Payload {
-        // The path below the chroot starts at the last /config/, because entity names contain no slash.
-        let below_chroot = path.rfind("/config/").map_or(path, |start| &path[start..]);
-        let redacted = redact::replace_secrets(below_chroot, data, REDACTED).into_owned();
+        let mut segments = path.split('/').tuple_windows();
+        let redacted = if segments.any(|it| {
+            matches!(
+                it,
+                ("config", "brokers" | "clients" | "ips" | "topics" | "users", _)
+            )
+        }) {
+            redact::replace_secrets(data, |key, value| !is_shown(key, value), REDACTED).into_owned()
+        } else {
+            data.to_vec()
+        };
         String::from_utf8(redacted).map_or_else(
             |binary| Payload::Hex(hex::encode(binary.as_bytes())),
             Payload::Text,

@@ -1,7 +1,7 @@
 //! Redacts the secrets in metadata records.
 
-use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource, MetadataRecord, ScramMechanism};
-use kraft_bridge_migration::capture::redact;
+use kraft_bridge_metadata::records::{ConfigRecord, MetadataRecord, ScramMechanism};
+use kraft_bridge_migration::secrets::shown;
 use serde::{Serialize, Serializer};
 
 use super::REDACTED;
@@ -40,13 +40,9 @@ struct RedactedCredential<'a> {
 }
 
 fn redact_config(config: &ConfigRecord) -> ConfigRecord {
-    let is_secret = |value: &String| match config.resource_type {
-        ConfigResource::Broker => redact::is_redacted_broker_config(&config.name, value),
-        _ => redact::is_secret_config(&config.name, value),
-    };
-    let mut redacted = config.clone();
-    if config.value.as_ref().is_some_and(is_secret) {
-        redacted.value = Some(REDACTED.to_owned());
+    let value = config.value.as_deref();
+    ConfigRecord {
+        value: value.map(|value| shown(&config.name, value).to_owned()),
+        ..config.clone()
     }
-    redacted
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::listener::{has_built_in_jwt_validator, missing_expectations};
 use super::{Handler, JWKS_URL, LOGIN, OLD_SUBPACKAGE, PACKAGE, TOKEN_URL, VALIDATOR};
 use crate::keys::{SASL_ENABLED_MECHANISMS, SASL_MECHANISM_CONTROLLER_PROTOCOL};
-use crate::{KafkaConfig, Properties, SaslMechanism, listener_prefix};
+use crate::{KafkaConfig, Properties, SaslMechanism, listener_prefix, redacted_url};
 
 /// The OAUTHBEARER settings that can keep Kafka 4 from starting. Keys include their prefixes.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -14,8 +14,8 @@ pub struct BrokerOAuth {
     pub removed_handlers: BTreeSet<(String, String)>,
     /// Keys for the expected issuer and audience that are missing. Kafka requires them since 4.4.
     pub missing_keys: BTreeSet<String>,
-    /// The URLs that the built-in handlers access. Since 4.0, a system property must list them. A user name
-    /// and password in a URL are redacted.
+    /// The URLs that the built-in handlers access. Since 4.0, a system property must list them. Their
+    /// credentials and queries are redacted.
     pub urls: BTreeSet<String>,
 }
 
@@ -58,7 +58,7 @@ impl BrokerOAuth {
             self.removed_handlers.insert((key, handler.class()));
         }
         let properties = file.for_listener(listener).for_mechanism(mechanism);
-        let url = |key| properties.non_empty(key).map(redact_user_info);
+        let url = |key| properties.non_empty(key).map(redacted_url);
         if handler.key == LOGIN.key {
             self.urls.extend(url(TOKEN_URL));
         }
@@ -70,12 +70,4 @@ impl BrokerOAuth {
                 .extend(missing.map(|(key, _)| format!("{}{key}", listener_prefix(listener))));
         }
     }
-}
-
-fn redact_user_info(url: &str) -> String {
-    let redacted = url.split_once("://").and_then(|(scheme, rest)| {
-        let at = rest.split('/').next()?.rfind('@')?;
-        Some(format!("{scheme}://[redacted]{}", &rest[at..]))
-    });
-    redacted.unwrap_or_else(|| url.to_owned())
 }

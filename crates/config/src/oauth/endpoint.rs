@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
-use crate::{ClientTls, ConfigError, Properties};
+use crate::{ClientTls, ConfigError, Properties, redacted_url};
 
 /// Default connect timeout and read timeout. Kafka's default is to wait indefinitely.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -109,6 +109,6 @@ fn https(options: &Properties) -> Result<ClientTls, ConfigError> {
 
 impl fmt::Display for OAuthEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.key, self.url)
+        write!(f, "{}={}", self.key, redacted_url(&self.url))
     }
 }

@@ -2,9 +2,13 @@
 
 use kraft_bridge_metadata::image::{METADATA_VERSION, MetadataImage};
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_protocol::rpc::ConfigType;
 
-use super::broker::{THROTTLES, broker_configs, strip_listener_prefix};
-use super::topic_configs;
+use super::broker::{
+    THROTTLES, broker_config_history, broker_configs, is_sensitive_broker_config, strip_listener_prefix,
+};
+use super::{client_metrics, group, topic_configs};
+use crate::quotas;
 
 /// Topic and broker configs in the 3.9 tables that older releases do not have, with their first release.
 const INTRODUCED: [(&str, Release); 5] = [
@@ -48,6 +52,19 @@ pub fn is_broker_config(key: &str, release: Release) -> bool {
     let configs = broker_configs(release);
     let key = strip_listener_prefix(configs, key).unwrap_or(key);
     !is_newer(key, release) && (configs.contains_key(key) || THROTTLES.contains(&key))
+}
+
+/// Returns true if some release defines this config or quota for any kind of resource, and not as a password.
+pub fn is_public_config(key: &str) -> bool {
+    let mut history = broker_config_history().iter();
+    Release::ALL
+        .into_iter()
+        .any(|release| is_topic_config(key, release))
+        || !is_sensitive_broker_config(key)
+        || history.any(|config| config.name == key && config.config_type != ConfigType::Password)
+        || group::is_known(key)
+        || client_metrics::is_known(key)
+        || quotas::is_known(key)
 }
 
 fn is_newer(key: &str, release: Release) -> bool {

@@ -25,7 +25,7 @@ pub(crate) use group::check_group;
 pub use group::group_limit_keys;
 pub(crate) use incremental::alter;
 pub(crate) use known::config_release;
-pub use known::{is_broker_config, is_topic_config};
+pub use known::{is_broker_config, is_public_config, is_topic_config};
 pub(crate) use legacy_alter::replace;
 pub use topic::is_accepted_by_brokers;
 pub(crate) use topic::{check_topic, topic_configs};

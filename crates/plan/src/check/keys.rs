@@ -7,12 +7,12 @@ use std::path::Path;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
     CONTROLLER_LISTENER_NAMES, KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
-    SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SECURITY_INTER_BROKER_PROTOCOL, SUPER_USERS,
+    SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SECURITY_INTER_BROKER_PROTOCOL,
 };
 use kraft_bridge_config::{Properties, SaslMechanism, login_module_class};
-use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_migration::secrets::shown;
 use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::text::short_list;
 
@@ -203,16 +203,7 @@ fn rejection(file: &File<'_>, key: &str, value: &str, expected: &str) -> String 
 
 /// Returns `key=value`, unless the value may be or contain a secret.
 pub(crate) fn entry(key: &str, value: &str) -> String {
-    let is_public = [ALLOW_EVERYONE, SUPER_USERS].contains(&key) || !is_sensitive_broker_config(key);
-    let has_user_info = value.contains("://") && value.contains('@');
-    format!(
-        "{key}={}",
-        if is_public && !has_user_info {
-            value
-        } else {
-            "[redacted]"
-        }
-    )
+    format!("{key}={}", shown(key, value))
 }
 
 /// Reports keys with conflicting lines, unless the old file has the same conflict.

@@ -96,10 +96,10 @@ mod tests {
 
     #[test]
     fn password_in_a_url_is_redacted() {
-        let url = "listener.name.b.sasl.oauthbearer.jwks.endpoint.url=https://a:hush@idp/keys@1\n";
+        let url = "listener.name.b.sasl.oauthbearer.jwks.endpoint.url=https://a:hush@idp/keys?hush\n";
         let findings = check(&(validator(PACKAGE) + EXPECTED + url), Release::V4_4);
         let text = findings[0].to_string();
-        assert!(text.contains("=https://[redacted]@idp/keys@1"), "{text}");
+        assert!(text.contains("=https://[redacted]@idp/keys?[redacted]"), "{text}");
     }
 
     #[test]

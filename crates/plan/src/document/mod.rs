@@ -11,14 +11,10 @@ use std::{fmt, fs};
 
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_files::PathError;
+use kraft_bridge_migration::secrets::shown;
 
 use self::syntax::Syntax;
 use crate::Form;
-
-/// Parts of the names of keys and variables whose values may be secret.
-const SECRET_NAMES: [&str; 5] = ["credential", "jaas", "param", "password", "secret"];
-/// Endings of such names. `plan` also prints the keys of plugins.
-const SECRET_ENDINGS: [&str; 4] = ["connection.string", "key", "token", "user.info"];
 
 /// A configuration file that is being edited.
 #[derive(Clone)]
@@ -273,19 +269,14 @@ impl Line {
 
     /// Returns the line for display: without continuations, and without its value if that may be secret.
     pub fn redacted(&self) -> String {
-        let Some(Setting { name, value, .. }) = &self.setting else {
-            return String::from_utf8_lossy(&self.bytes).trim().to_owned();
-        };
-        let dotted = name.to_lowercase().replace('_', ".");
-        let has_secret_name = SECRET_NAMES.iter().any(|part| dotted.contains(part))
-            || SECRET_ENDINGS.iter().any(|end| dotted.ends_with(end));
-        // A URL and the JVM's options can contain a password.
-        let has_password =
-            value.contains("://") && value.contains('@') || value.to_lowercase().contains("password=");
-        if has_password || has_secret_name && !dotted.ends_with(".class") {
-            format!("{name}=[redacted]")
-        } else {
-            format!("{name}={value}")
+        let text = String::from_utf8_lossy(&self.bytes);
+        match (&self.setting, text.split_once('=')) {
+            (Some(Setting { name, value, .. }), _) => {
+                format!("{name}={}", shown(self.key().unwrap_or(name), value))
+            }
+            // A setting that is commented out.
+            (None, Some((name, _))) => format!("{}=[redacted]", name.trim()),
+            (None, None) => text.trim().to_owned(),
         }
     }
 }

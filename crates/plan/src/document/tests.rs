@@ -68,12 +68,12 @@ fn key_without_a_variable_is_reported() {
 #[test]
 fn secrets_are_redacted() {
     let document = parse(
-        "KAFKA_SSL_KEY_PASSWORD=hush\nKAFKA_A_SASL_JAAS_CONFIG=hush\nKAFKA_SSL_KEYSTORE_KEY=hush\nKAFKA_A=1",
+        "KAFKA_SSL_KEY_PASSWORD=hush\nKAFKA_A_SASL_JAAS_CONFIG=hush\nKAFKA_SSL_KEYSTORE_KEY=hush\nKAFKA_NODE_ID=1",
     );
 
     let shown: Vec<String> = document.lines().iter().map(Line::redacted).collect();
     assert!(
-        !shown.concat().contains("hush") && shown[3] == "KAFKA_A=1",
+        !shown.concat().contains("hush") && shown[3] == "KAFKA_NODE_ID=1",
         "{shown:?}"
     );
 }
@@ -82,7 +82,8 @@ fn secrets_are_redacted() {
 fn secrets_of_plugins_and_of_the_jvm_are_redacted() {
     for text in [
         "plugin.api.key=hush",
-        "plugin.token=hush",
+        "plugin.passphrase=hush",
+        "#ssl.key.password=hush",
         "plugin.url=https://a:hush@b",
         "KAFKA_OPTS=-Djavax.net.ssl.keyStorePassword=hush",
     ] {
