@@ -16,7 +16,7 @@ use kraft_bridge_migration::znode::ZkTransaction;
 use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_observe::source::{Source, SourceLocation};
 use kraft_bridge_protocol::BrokerEpoch;
-use kraft_bridge_protocol::text::counted;
+use kraft_bridge_protocol::text::{counted, shell_quoted};
 use kraft_bridge_terminal::progress::Progress;
 use kraft_bridge_terminal::{Terminal, or_dash};
 use serde::Serialize;
@@ -174,7 +174,7 @@ fn shares_topics(image: &MetadataImage, cluster: &LegacyCluster) -> bool {
 }
 
 fn next_steps(cluster: &LegacyCluster, has_unmigrated: bool) -> Vec<String> {
-    let cluster_id = ids::cluster_id(cluster).unwrap_or_default();
+    let cluster_id = shell_quoted(&ids::cluster_id(cluster).unwrap_or_default());
     let mut next_steps = vec![
         "optionally, save a copy for reference with `kraft-bridge step capture`".to_owned(),
         format!("delete the znodes with `--apply --confirm {cluster_id}`"),

@@ -11,6 +11,7 @@ use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{MigrationAction, OnlineMigrationRequest, OnlineMigrationResponse};
+use kraft_bridge_protocol::text::shell_quoted;
 
 /// Each controller's own status, or the reason why it is unknown.
 pub(crate) type ControllerReports = BTreeMap<NodeId, Result<OnlineMigrationResponse, String>>;
@@ -85,9 +86,15 @@ impl Quorum {
 
     /// Returns the options with which Kafka's tools connect to the same quorum.
     pub(crate) fn kafka_tool_options(&self) -> String {
-        let servers = format!("--bootstrap-controller {}", self.uri.servers.iter().join(","));
+        let servers = format!(
+            "--bootstrap-controller {}",
+            shell_quoted(&self.uri.servers.iter().join(","))
+        );
         match &self.command_config {
-            Some(file) => format!("{servers} --command-config {}", file.display()),
+            Some(file) => format!(
+                "{servers} --command-config {}",
+                shell_quoted(&file.to_string_lossy())
+            ),
             None => servers,
         }
     }

@@ -8,6 +8,7 @@ use kraft_bridge_network::tls::TlsError;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::ErrorCode;
+use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 
 /// A failure to read or change a live quorum.
@@ -95,7 +96,7 @@ impl AclPrincipal {
     /// Returns the value for `--allow-principal`. The placeholder has no type, so `kafka-acls` rejects it.
     fn argument(&self) -> String {
         match self {
-            Self::Known(name) | Self::ByDefaultRule(name) => format!("'{name}'"),
+            Self::Known(name) | Self::ByDefaultRule(name) => shell_quoted(name),
             Self::Unknown(_) => "PRINCIPAL".to_owned(),
         }
     }
@@ -142,7 +143,7 @@ mod tests {
         for principal in ["alice", "alice@EX.COM", "alice/host@EX.COM"] {
             let text = message(AclPrincipal::from_kerberos(principal));
             assert!(
-                text.contains("--allow-principal 'User:alice' --") && text.contains("may differ"),
+                text.contains("--allow-principal User:alice --") && text.contains("may differ"),
                 "{text}"
             );
         }
@@ -154,6 +155,14 @@ mod tests {
         assert!(
             text.contains("--allow-principal PRINCIPAL --") && text.ends_with("is the subject of the token"),
             "{text}"
+        );
+    }
+
+    #[test]
+    fn principal_is_one_shell_word() {
+        assert_eq!(
+            AclPrincipal::Known("User:o'b".to_owned()).argument(),
+            r"'User:o'\''b'"
         );
     }
 }

@@ -84,7 +84,7 @@ fn read_ticket_cache(path: &Path, expected: Option<&str>) -> Result<(Principal, 
     match (Principal::from_ticket_cache(&bytes), expected) {
         (None, _) => Err(format!("{file} is not a valid ticket cache; {fix}")),
         (Some(owner), Some(expected)) if owner.to_string() != expected => Err(format!(
-            "ticket cache {file} belongs to {owner}, but principal is {expected}; run `kinit {expected}`"
+            "ticket cache {file} belongs to {owner}, but principal is {expected}; run `kinit` for that principal"
         )),
         (Some(owner), _) => Ok((owner, bytes)),
     }

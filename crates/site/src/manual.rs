@@ -6,6 +6,7 @@ use std::time::Duration;
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::{Plan, Program, quoted};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::shell_quoted;
 use serde::Serialize;
 
 use crate::hook::Hosts;
@@ -96,7 +97,7 @@ fn software(plan: &Plan, program: Program) -> String {
 
 fn task_instruction(exchange: &Exchange<'_>) -> Instruction {
     let (request, response) = (quoted(&exchange.request), quoted(&exchange.response));
-    let (id, host) = (exchange.node.id, &exchange.node.host);
+    let (id, host) = (exchange.node.id, shell_quoted(&exchange.node.host));
     Instruction {
         action: "run-task",
         node: id,

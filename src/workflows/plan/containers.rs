@@ -13,6 +13,7 @@ use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::generate::{BrokerFile, Options};
 use kraft_bridge_plan::{Method, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_site::containers::deployment::{config_of, copy_of};
 use kraft_bridge_site::containers::images::{ImageChoice, Images};
 use kraft_bridge_site::containers::inspect::Inspected;
@@ -174,7 +175,7 @@ fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
                 "{0} runs broker {1} instead of broker {id}, so its definition or its volume was replaced\n\
                  during a migration, stop it, as with `docker compose stop {0}`, and repeat `apply` or `rollback`, \
                  which write its definition again; otherwise create a new plan",
-                broker.name,
+                shell_quoted(&broker.name),
                 found.id
             );
         }

@@ -12,6 +12,7 @@ use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::{MigrationPhase, OnlineMigrationRequest};
+use kraft_bridge_protocol::text::shell_quoted;
 use serde::Serialize;
 
 use super::standbys::wrong_chroots;
@@ -46,7 +47,8 @@ impl ShadowStatus {
         let response = send_to_leader(&status, quorum, config, &OnlineMigrationRequest::default())?;
         if let Some(reason) = wrong_phase(response.phase) {
             bail!(
-                "preflight --target does not apply to {quorum}: {reason}; run `kraft-bridge status {quorum}`"
+                "preflight --target does not apply to {quorum}: {reason}; run `kraft-bridge status {}`",
+                shell_quoted(&quorum.to_string())
             );
         }
         let level = log.wanted().replay.image().features.metadata_version();

@@ -92,7 +92,7 @@ pub(crate) fn assert_errors_suggest_a_fix(node: &Node) {
             "PASSWORDS",
             "127.0.0.1",
             plain("alice", "alice-password"),
-            "--add --allow-principal 'User:alice' --operation ClusterAction --cluster`",
+            "--add --allow-principal User:alice --operation ClusterAction --cluster`",
         ),
         (
             "PASSWORDS",
@@ -195,7 +195,7 @@ pub(crate) fn assert_status_authenticates(node: &Node) {
     }
     let error = run_status("PASSWORDS", plain("alice", "alice-password")).unwrap_err();
     assert!(
-        error.contains("--allow-principal 'User:alice' --operation Describe --cluster`"),
+        error.contains("--allow-principal User:alice --operation Describe --cluster`"),
         "{error}"
     );
     let error = run_status("CLIENTS", config("PLAINTEXT")).unwrap_err();

@@ -4,6 +4,7 @@
 
 use std::net::IpAddr;
 
+use kraft_bridge_protocol::text::shell_quoted;
 use pkcs8::ObjectIdentifier;
 use x509_cert::der::Decode;
 use x509_cert::der::asn1::UintRef;
@@ -88,7 +89,10 @@ impl CertificateProblem {
     /// Returns the commands that sign an existing key again, as X.509 version 3 with `host` as its subject
     /// alternative name. The arguments are those of [`CertificateProblem::fix`].
     pub fn reissue(store: Option<&str>, host: Option<&str>) -> String {
-        let entry = format!("-keystore {} -alias ALIAS", store.unwrap_or("STORE"));
+        let entry = format!(
+            "-keystore {} -alias ALIAS",
+            shell_quoted(store.unwrap_or("STORE"))
+        );
         format!(
             "reissue the certificate with `keytool -certreq {entry} -file cert.csr`, `echo \
              subjectAltName={} > cert.ext`, `openssl x509 -req -sha256 -days 365 -CA ca-cert -CAkey ca-key \
@@ -102,7 +106,7 @@ impl CertificateProblem {
 fn alternative_name(host: Option<&str>) -> String {
     match host.unwrap_or("HOST") {
         address if address.parse::<IpAddr>().is_ok() => format!("IP:{address}"),
-        name => format!("DNS:{name}"),
+        name => shell_quoted(&format!("DNS:{name}")),
     }
 }
 

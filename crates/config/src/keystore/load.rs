@@ -13,6 +13,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use kraft_bridge_files::PathError;
+use kraft_bridge_protocol::text::shell_quoted;
 use p12_keystore::{Certificate, KeyStore, KeyStoreEntry};
 use pkcs8::der::pem::{self, LineEnding};
 use pkcs8::{EncryptedPrivateKeyInfo, SecretDocument};
@@ -257,7 +258,7 @@ fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
     let path = &material.path;
     let bytes = std::fs::read(crate::view::path(path)).map_err(PathError::at(path))?;
     if bytes.starts_with(&JCEKS_MAGIC) {
-        let file = path.display();
+        let file = shell_quoted(&path.to_string_lossy());
         return Err(material.unusable(format!(
             "JCEKS stores are not supported; convert it with `keytool -importkeystore -srckeystore {file} \
              -srcstoretype JCEKS -destkeystore {file}.jks -deststoretype JKS`, and configure the new file"
@@ -311,7 +312,7 @@ impl KeyMaterial {
             problem += &format!(
                 ", which must also be the key's password: change that with `keytool -keypasswd -keystore {} \
                  -alias ALIAS`",
-                self.path.display()
+                shell_quoted(&self.path.to_string_lossy())
             );
         }
         if !text.is_ascii() {

@@ -244,3 +244,12 @@ fn newest_valid_certificate_is_selected() {
     fs::write(&file, store.writer("store-password").write().unwrap()).unwrap();
     assert_eq!(load_keys(file.path(), PASSWORDS).unwrap().0, newest);
 }
+
+#[test]
+fn commands_quote_the_store_and_the_host() {
+    let text = super::CertificateProblem::reissue(Some("/a b"), Some("c d"));
+    assert!(
+        text.contains("-keystore '/a b' ") && text.contains("='DNS:c d' "),
+        "{text}"
+    );
+}

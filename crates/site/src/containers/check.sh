@@ -18,7 +18,7 @@ check_user() {
 check_runtime() {
   command -v "${JAVA_HOME:+$JAVA_HOME/bin/}java" >/dev/null ||
     echo "java was not found; set JAVA_HOME or PATH in the image"
-  { mkdir -p "$LOG_DIR" && [ -w "$LOG_DIR" ]; } ||
+  { mkdir -p -- "$LOG_DIR" && [ -w "$LOG_DIR" ]; } ||
     echo "uid $uid cannot write Kafka's logs to $LOG_DIR; mount a writable volume there"
 }
 
@@ -40,7 +40,7 @@ check_file() {
 }
 
 check_private() {
-  case $(ls -lL "$1") in
+  case $(ls -lL -- "$1") in
     -???------*) ;;
     *) echo "Java rejects $1 if other users have access to it; mount it with mode 400 and the owner $uid" ;;
   esac
@@ -51,7 +51,7 @@ check_class() {
   IFS=: class_path="$4:$CLASSPATH:${core%/*}/*.jar:$home/share/java/confluent-*/*.jar"
   for entry in $class_path "$home"/share/java/confluent-*/*/*.jar; do
     # BusyBox's `grep` ignores the rest of a line after a NUL.
-    if [ -f "$entry/$3" ] || { [ -f "$entry" ] && tr '\000' '\n' <"$entry" | grep -qF "$3"; }; then return; fi
+    if [ -f "$entry/$3" ] || { [ -f "$entry" ] && tr '\000' '\n' <"$entry" | grep -qFe "$3"; }; then return; fi
   done
   echo "$2 is not on the class path; add its jar to ${core%/*} in the image, or remove it from $1 in the plan"
 }

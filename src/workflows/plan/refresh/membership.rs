@@ -11,6 +11,7 @@ use kraft_bridge_plan::sequencer::{Goal, Position};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::text::shell_quoted;
 
 use super::RefreshRequest;
 use super::read::Seen;
@@ -195,7 +196,7 @@ pub(super) fn voter_commands(plan: &Plan, seen: &Seen) -> Vec<String> {
         .iter()
         .filter(|quorum| quorum.is_dynamic)
         .flat_map(|quorum| &quorum.status.voters);
-    let servers = plan.manifest.voters().values().join(",");
+    let servers = shell_quoted(&plan.manifest.voters().values().join(","));
     let tool = format!("kafka-metadata-quorum.sh --bootstrap-controller {servers} --command-config");
     let client = quoted(&plan.controller_client());
     let commands = voters.filter_map(|voter| {

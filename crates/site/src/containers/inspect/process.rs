@@ -5,6 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_node::kafka::command_line::{is_main_class, parse};
+use kraft_bridge_plan::quoted;
 
 use crate::containers::transfer::{self, Files};
 use crate::containers::variables::Variables;
@@ -87,7 +88,7 @@ impl KafkaProcess {
     fn with_details(self, exec: &Exec, entry: &Path) -> anyhow::Result<KafkaProcess> {
         let patterns = format!(
             "{0}/status {0}/environ /proc/self/environ /proc/sys/kernel/hostname /etc/hosts",
-            entry.display()
+            quoted(entry)
         );
         let files = transfer::download_matching(exec, &patterns)?;
         let mut environ = text(&files, entry.join("environ"));
@@ -95,7 +96,7 @@ impl KafkaProcess {
             environ = text(&files, "/proc/self/environ");
         }
         let variables = environ.split('\0').filter_map(|entry| entry.split_once('='));
-        let directory = exec.script(&format!("cd -P {}/cwd; pwd", entry.display()))?;
+        let directory = exec.script(&format!("cd -P {}/cwd; pwd", quoted(entry)))?;
         let host_name = text(&files, "/proc/sys/kernel/hostname").trim().to_owned();
         Ok(KafkaProcess {
             user: user(&text(&files, entry.join("status")))

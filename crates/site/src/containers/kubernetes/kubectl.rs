@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_protocol::text::shell_quoted;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -37,7 +38,11 @@ impl Kubectl {
 
     /// Returns a command line for the operator.
     pub(super) fn advice(&self, arguments: &str) -> String {
-        format!("`{} {arguments}`", self.prefix().join(" "))
+        let prefix = self.prefix();
+        let mut words = prefix
+            .iter()
+            .map(|word| word.split('=').map(shell_quoted).join("="));
+        format!("`{} {arguments}`", words.join(" "))
     }
 
     pub(super) fn command(&self, arguments: &[&str]) -> Command {

@@ -1,5 +1,6 @@
 //! Deletes a pod so that its program shuts down cleanly, and has exited before the next pod exists.
 
+use kraft_bridge_protocol::text::shell_quoted;
 use serde_json::Value;
 
 use super::StatefulSet;
@@ -32,7 +33,8 @@ impl StatefulSet {
         let events = self.kubectl.list(&["events", &selector])?;
         // The name may already belong to the next pod. The sources of the kubelet's mounts contain the uid.
         let script = format!(
-            "grep -q {uid} /proc/self/mountinfo || exit; {}",
+            "grep -qFe {} /proc/self/mountinfo || exit; {}",
+            shell_quoted(uid),
             signal_script(pod, container)?
         );
         let exec = self.kubectl.exec(name(pod), container, &[]);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_protocol::text::shell_quoted;
 use serde_json::{Value, json};
 
 use super::StatefulSet;
@@ -169,7 +170,7 @@ impl Base {
         for path in files(state, image) {
             retain(mounts, |mount| Path::new(text(&mount["mountPath"])) != path);
             let path = path.to_string_lossy();
-            let source = format!("$({POD_VARIABLE}){path}");
+            let source = format!("$({POD_VARIABLE}){}", escape(&path));
             push(
                 mounts,
                 json!({"name": FILES_VOLUME, "mountPath": path, "subPathExpr": source, "readOnly": true}),
@@ -207,14 +208,20 @@ pub(super) fn release_requests(container: &mut Value) {
     container["resources"]["requests"] = names.map(|(name, _)| (name.clone(), "0")).collect();
 }
 
-/// Returns the command that runs `script`. The kubelet would otherwise expand `$$` and `$(NAME)` in it.
+/// Returns the command that runs `script`.
 pub(super) fn shell(script: &str) -> Value {
-    json!(["sh", "-c", script.replace("$$", "$$$$").replace("$(", "$$(")])
+    json!(["sh", "-c", escape(script)])
+}
+
+/// Protects a text from the kubelet, which expands `$$` and `$(NAME)`.
+fn escape(text: &str) -> String {
+    let parts = text.split("$$").map(|part| part.replace("$(", "$$("));
+    itertools::join(parts, "$$$$")
 }
 
 /// Returns the script of the container with `image`, which runs the pod's program or idles.
 fn selector(state: &State, image: &str) -> String {
-    let mut programs = BTreeMap::<String, Vec<&str>>::new();
+    let mut programs = BTreeMap::<String, Vec<String>>::new();
     for (pod, assignment) in state
         .pods
         .iter()
@@ -224,7 +231,7 @@ fn selector(state: &State, image: &str) -> String {
         programs
             .entry(format!(". {ENVIRONMENT}\nexec {command}"))
             .or_default()
-            .push(pod);
+            .push(shell_quoted(pod));
     }
     let mut script = format!(
         "[ -f {CONFIG} ] || {{ echo \"add a Secret for ${POD_VARIABLE} to the volume {FILES_VOLUME}\"; exit 1; }}\n"

@@ -283,3 +283,19 @@ fn variable_with_the_hosts_address_stays_in_the_template() {
         [("status.hostIP", "10.0.0.2".to_owned())]
     );
 }
+
+#[test]
+fn kubelet_expands_nothing_in_paths_and_commands() {
+    let mut state = state(false, &[("new", false)]);
+    let pod = state.pods.get_mut("kafka-0").unwrap();
+    pod.files.insert("/$(A)".into(), "a".into());
+    pod.command = vec!["$(A) $$(A)".into()];
+
+    let set = platform()
+        .definition(Role::Broker, &state, None)
+        .unwrap()
+        .to_string();
+
+    assert!(set.contains("$(KRAFT_BRIDGE_POD)/$$(A)"), "{set}");
+    assert!(set.contains("exec '$$(A) $$$$(A)'"), "{set}");
+}
