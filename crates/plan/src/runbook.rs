@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use kraft_bridge_health::BrokerMode;
+use kraft_bridge_protocol::text::Escaped;
 
 use crate::alerts::CHANGED_METRICS;
 use crate::sequencer::step::{
@@ -49,6 +50,7 @@ fn introduction(manifest: &Manifest, path: &str, has_containers: bool) -> String
         source_release,
         ..
     } = manifest;
+    let cluster_id = Escaped(cluster_id);
     let executor = if has_containers {
         "It replaces the containers itself, and deletes no volume."
     } else {

@@ -12,6 +12,7 @@ use std::{fmt, fs};
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_files::PathError;
 use kraft_bridge_migration::secrets::shown;
+use kraft_bridge_protocol::text::Escaped;
 
 use self::syntax::Syntax;
 use crate::Form;
@@ -239,7 +240,8 @@ impl Document {
             {
                 self.lines.push(self.syntax.text(""));
             }
-            self.lines.push(self.syntax.text(&format!("# {heading}")));
+            self.lines
+                .push(self.syntax.text(&format!("# {}", Escaped(&heading))));
         }
         self.lines.push(line);
     }

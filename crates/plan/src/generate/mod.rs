@@ -353,6 +353,15 @@ impl<'a> Generator<'a> {
         let cluster_id = ids::cluster_id(self.cluster).ok_or_else(|| {
             invalid("ZooKeeper has no readable /cluster/id; check the chroot in zookeeper.connect")
         })?;
+        // Docker, Compose and shells have no quoting in common, and the images pass the id through a shell.
+        let is_plain = cluster_id
+            .chars()
+            .all(|it| it.is_alphanumeric() || "%+,-./:=@_".contains(it));
+        if !is_plain && self.brokers.iter().any(|it| it.file.document.is_environment()) {
+            return Err(invalid(format!(
+                "an environment file cannot set the cluster id {cluster_id:?}; {USE_CONTAINER}"
+            )));
+        }
         Ok(Manifest {
             format: Manifest::FORMAT,
             cluster_id,

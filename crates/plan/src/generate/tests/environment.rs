@@ -62,3 +62,13 @@ fn dynamic_quorum_is_rejected_if_an_image_would_start_the_controllers() {
     kept.options.keeps_controllers = true;
     assert!(kept.generate().manifest.has_dynamic_quorum);
 }
+
+#[test]
+fn cluster_id_adds_no_line_to_a_file() {
+    let mut setup = Setup::new(&[PLAIN]);
+    setup.cluster.cluster_id = Some("id\nadded=1".to_owned());
+    assert!(!setup.generate().text(3000, Final).contains("\nadded"));
+
+    setup.files = vec![FILE.to_owned()];
+    assert!(setup.error().contains("cannot set the cluster id"));
+}
