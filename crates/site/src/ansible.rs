@@ -80,6 +80,16 @@ fn variables(service: &Service<'_>) -> Value {
     })
 }
 
+/// Marks every string as Ansible's `!unsafe` does in YAML, so that it is never evaluated as a template.
+fn literal(value: Value) -> Value {
+    match value {
+        Value::String(text) => json!({"__ansible_unsafe": text}),
+        Value::Array(items) => items.into_iter().map(literal).collect(),
+        Value::Object(fields) => fields.into_iter().map(|(key, it)| (key, literal(it))).collect(),
+        other => other,
+    }
+}
+
 fn play(site: &Ansible<'_>, action: &str, nodes: Vec<Value>, concurrency: usize) -> anyhow::Result<()> {
     if nodes.is_empty() {
         return Ok(());
@@ -101,7 +111,7 @@ fn play(site: &Ansible<'_>, action: &str, nodes: Vec<Value>, concurrency: usize)
         "kraft_bridge_zookeeper_jaas": plan.existing_zookeeper_jaas(),
         "kraft_bridge_nodes": nodes,
     });
-    let (directory, variables) = (plan.state().join("ansible"), variables.to_string());
+    let (directory, variables) = (plan.state().join("ansible"), literal(variables).to_string());
     for (name, content) in FILES.iter().copied().chain([("vars.json", variables.as_str())]) {
         let path = directory.join(name);
         let written =
