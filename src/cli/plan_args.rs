@@ -8,7 +8,7 @@ use kraft_bridge_diagnostics::{Acceptance, Code};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
 
-use crate::workflows::plan::save_accepted;
+use crate::workflows::plan::{hide_from_git, save_accepted};
 
 /// A plan, and blockers to add to those that it accepts.
 #[derive(Debug, Args)]
@@ -31,6 +31,7 @@ pub(super) struct AcceptArgs {
 /// Loads a plan, and connects this process to its containers if it has any. Every command opens its plan this way.
 pub(super) fn open_plan(directory: &Path) -> anyhow::Result<Plan> {
     let plan = Plan::load(directory)?;
+    hide_from_git(&plan.path);
     kraft_bridge_site::containers::attach(&plan)?;
     Ok(plan)
 }

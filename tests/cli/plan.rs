@@ -67,7 +67,7 @@ fn offline_plan_is_private_and_migrate_accepts_its_files() {
     stdout(&mut plan(dir.path(), "offline", &[1, 2, 3]), 0);
 
     assert_private(&plan_dir);
-    let expected = "alerts.yml broker-client.properties controller-client.properties nodes plan.json runbook.md warnings.json";
+    let expected = ".gitignore alerts.yml broker-client.properties controller-client.properties nodes plan.json runbook.md warnings.json";
     assert_eq!(names(&plan_dir).join(" "), expected);
     assert_eq!(
         names(&plan_dir.join("nodes/1")),

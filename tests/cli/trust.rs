@@ -1,10 +1,12 @@
 //! The trust boundaries in SECURITY.md.
 
 use std::fs;
+use std::path::Path;
+use std::process::Command;
 
 use crate::apply::{offline_plan, run};
-use crate::plan::plan;
-use crate::support::capture;
+use crate::plan::{CAPTURE, plan};
+use crate::support::{capture, kraft_bridge};
 
 #[test]
 fn plan_with_an_invalid_host_is_not_loaded() {
@@ -55,4 +57,46 @@ fn dump_shows_no_value_of_a_plugin() {
         text.matches("lz4").count() == 3 && !text.contains("canary"),
         "{text}"
     );
+}
+
+/// Returns the output of `git add --all --dry-run` for the plan in `dir`.
+fn staged(dir: &Path) -> String {
+    let git = |arguments: &[&str]| {
+        let mut command = Command::new("git");
+        command
+            .env_clear()
+            .envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
+        let output = command.current_dir(dir).args(arguments).output();
+        let output = output.expect("cannot start git; run `apt-get install git`");
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    git(&["init"]);
+    git(&["add", "--all", "--dry-run", "plan"])
+}
+
+#[test]
+fn git_stages_only_the_public_manifests_of_a_plan() {
+    let dir = tempfile::tempdir().unwrap();
+    let manifests = offline_plan(dir.path()).join("manifests");
+    fs::create_dir(&manifests).unwrap();
+    for name in ["kafka.yaml", "secrets.yaml"] {
+        fs::write(manifests.join(name), "").unwrap();
+    }
+
+    assert_eq!(staged(dir.path()), "add 'plan/manifests/kafka.yaml'\n");
+}
+
+#[test]
+fn older_plan_is_hidden_from_git_by_its_next_command() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    for arguments in [&["rollback"][..], &["plan", "--from", CAPTURE, "--refresh"]] {
+        fs::remove_file(plan.join(".gitignore")).unwrap();
+        assert!(staged(dir.path()).contains("broker-client.properties"));
+
+        kraft_bridge().args(arguments).arg(&plan).output().unwrap();
+
+        assert_eq!(staged(dir.path()), "", "{arguments:?}");
+    }
 }

@@ -1,6 +1,7 @@
 //! The layout of a plan directory. Only its owner can read it, because the files contain secrets.
 //!
 //! ```text
+//! .gitignore                     hides everything but the public manifests of a StatefulSet
 //! plan.json                      the Manifest
 //! nodes/ID/server.properties     the final configuration, and one file for each other Stage
 //! broker-client.properties       how kraft-bridge connects to the brokers

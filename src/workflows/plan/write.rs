@@ -6,8 +6,10 @@ use std::path::{self, Path, PathBuf};
 use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Acceptance, Severity};
-use kraft_bridge_files::atomic_file::{FileError, if_exists, rename, replace, sync_directory, write_new};
-use kraft_bridge_files::private::create_directory;
+use kraft_bridge_files::atomic_file::{
+    FileError, if_exists, rename, replace, replace_with_mode, sync_directory, write_new,
+};
+use kraft_bridge_files::private::{FILE_MODE, create_directory};
 use kraft_bridge_observe::cluster::once::require_reliable_probes;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
@@ -16,6 +18,17 @@ use crate::workflows::clients::{ClientOptions, Clients};
 
 pub(super) const ALERTS: &str = "alerts.yml";
 pub(super) const RUNBOOK: &str = "runbook.md";
+const GITIGNORE: &str = "# A plan contains credentials.\n*\n!/manifests/\n!/manifests/kafka.yaml\n";
+
+/// Hides a plan directory from Git, unless it has a `.gitignore`. Plans of 0.2.0 have none, and may be read-only.
+pub(crate) fn hide_from_git(directory: &Path) {
+    let path = directory.join(".gitignore");
+    if !path.exists()
+        && let Err(error) = replace_with_mode(&path, GITIGNORE.as_bytes(), FILE_MODE)
+    {
+        tracing::warn!(%error, "Cannot hide the plan's credentials from Git");
+    }
+}
 
 /// Fails if `directory` exists and is not an empty directory.
 pub(super) fn check_unused(directory: &Path) -> anyhow::Result<()> {
@@ -42,6 +55,7 @@ pub(super) fn staging(directory: &Path) -> anyhow::Result<tempfile::TempDir> {
                 .prefix(".kraft-bridge-plan-")
                 .tempdir_in(parent)
         })
+        .inspect(|temporary| hide_from_git(temporary.path()))
         .with_context(|| format!("cannot create a directory in {}", parent.display()))
 }
 
@@ -65,6 +79,7 @@ pub(super) fn write(
         manifest: draft.manifest.clone(),
     };
     write_tree(&plan.path, &draft.files(None)?)?;
+    write_new(&plan.path.join(".gitignore"), GITIGNORE.as_bytes())?;
     let read = |file: &Path| fs::read(file).with_context(|| format!("cannot read {}", file.display()));
     if let Some(file) = &new.zookeeper_jaas {
         write_new(&plan.zookeeper_jaas(), &read(file)?)?;
