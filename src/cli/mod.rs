@@ -47,7 +47,10 @@ use std::process::ExitCode;
 use clap::{FromArgMatches, Parser, Subcommand};
 use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_migration::znode::SpawnError;
+use kraft_bridge_protocol::text::Escaped;
 use kraft_bridge_terminal::{Output, Terminal};
+use tracing_subscriber::field::MakeExt;
+use tracing_subscriber::fmt::format::debug_fn;
 
 const AFTER_HELP: &str = "\
 Start with `kraft-bridge plan`, which changes nothing. Run `kraft-bridge help COMMAND` for a command's \
@@ -236,6 +239,13 @@ fn init_logging(json: bool) {
     if json {
         log.json().flatten_event(true).init()
     } else {
-        log.init()
+        // Fields contain text from clients and nodes.
+        let fields = debug_fn(
+            |writer, field, value| match (field.name(), Escaped(&format!("{value:?}"))) {
+                ("message", text) => write!(writer, "{text}"),
+                (name, text) => write!(writer, "{name}={text}"),
+            },
+        );
+        log.fmt_fields(fields.delimited(" ")).init()
     }
 }

@@ -1,7 +1,7 @@
 //! `kraft-bridge status`
 
 use std::fmt;
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -84,6 +84,9 @@ impl Status {
         if self.watch {
             subject.watch(last_executor, |status| {
                 let time = format!("{:.0}", jiff::Timestamp::now());
+                if !out.is_json() && io::stdout().is_terminal() {
+                    write!(io::stdout(), "{CLEAR_SCREEN}")?;
+                }
                 Ok(out.print_line(&Frame { time, status })?)
             })?;
             return Ok(Outcome::Done);
@@ -112,11 +115,6 @@ struct Frame {
 
 impl fmt::Display for Frame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let clear = if io::stdout().is_terminal() {
-            CLEAR_SCREEN
-        } else {
-            ""
-        };
-        write!(f, "{clear}{}\n{}", self.time, self.status)
+        write!(f, "{}\n{}", self.time, self.status)
     }
 }

@@ -100,3 +100,18 @@ fn older_plan_is_hidden_from_git_by_its_next_command() {
         assert_eq!(staged(dir.path()), "", "{arguments:?}");
     }
 }
+
+#[test]
+fn control_characters_reach_neither_output_nor_logs() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_, text) = run("dump", &capture(dir.path(), &[("/a\x1b[1m\x07", "")]), &[]);
+    assert!(text.contains(r"/a\u001b[1m\u0007"), "{text:?}");
+
+    // The warning about a file that cannot be written contains the plan's path.
+    let plan = dir.path().join("a\x07");
+    fs::rename(offline_plan(dir.path()), &plan).unwrap();
+    fs::remove_file(plan.join(".gitignore")).unwrap();
+    fs::create_dir(plan.join(".gitignore.kraft-bridge-tmp")).unwrap();
+    let (_, text) = run("rollback", &plan, &[]);
+    assert!(text.contains("from Git") && !text.contains('\x07'), "{text:?}");
+}

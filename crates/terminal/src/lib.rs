@@ -77,7 +77,7 @@ impl Output {
             serde_json::to_writer_pretty(&mut stdout, value)?;
             writeln!(stdout)?;
         } else {
-            write!(stdout, "{value}")?;
+            write!(stdout, "{}", Terminal::stdout().printable(&value.to_string()))?;
         }
         stdout.flush()
     }
@@ -162,7 +162,7 @@ impl LineWriter {
             serde_json::to_writer(&mut self.stdout, line)?;
             writeln!(self.stdout)
         } else {
-            writeln!(self.stdout, "{line}")
+            writeln!(self.stdout, "{}", Terminal::stdout().printable(&line.to_string()))
         }
     }
 

@@ -94,6 +94,28 @@ impl Terminal {
         wrapped
     }
 
+    /// Escapes the control characters in finished output, except for line breaks, tabs and this stream's colors.
+    /// The notation is JSON's, because the text can be the JSON output of a container.
+    pub(crate) fn printable(self, text: &str) -> String {
+        let is_style = |rest: &str| {
+            let is_parameter = |it: char| it.is_ascii_digit() || it == ';';
+            rest.strip_prefix("\x1b[")
+                .is_some_and(|rest| rest.trim_start_matches(is_parameter).starts_with('m'))
+        };
+        let mut printable = String::with_capacity(text.len());
+        for (at, character) in text.char_indices() {
+            if !character.is_control()
+                || matches!(character, '\n' | '\t')
+                || self.color && is_style(&text[at..])
+            {
+                printable.push(character);
+            } else {
+                printable += &format!("\\u{:04x}", u32::from(character));
+            }
+        }
+        printable
+    }
+
     /// Returns `text` as an escaped and wrapped paragraph, with a trailing newline.
     pub fn paragraph(self, text: &str) -> String {
         self.wrap(text, 0, 2) + "\n"
