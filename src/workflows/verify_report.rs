@@ -36,7 +36,7 @@ enum PageStatus {
     Matches,
     /// Rendering the data gives a different page.
     Differs,
-    /// Another version rendered the page, so it cannot be compared.
+    /// The page differs, either because it was modified or because another version rendered it.
     OtherVersion,
 }
 
@@ -79,7 +79,9 @@ pub(crate) fn verify_report<'a>(
         write_page(path, &parsed.document())?;
     }
     Ok(VerifyReportOutput {
-        is_verified: is_valid && signature != SignatureStatus::NotSigned,
+        is_verified: is_valid
+            && signature != SignatureStatus::NotSigned
+            && page != Some(PageStatus::OtherVersion),
         file,
         signature,
         page,
@@ -150,12 +152,9 @@ impl SignatureStatus {
 
 impl PageStatus {
     fn check(text: &str, parsed: &ParsedReport) -> anyhow::Result<PageStatus> {
-        if parsed.report.view().tool_version() != env!("CARGO_PKG_VERSION") {
-            return Ok(PageStatus::OtherVersion);
-        }
         Ok(if page(&parsed.document())? == text {
             PageStatus::Matches
-        } else if parsed.earlier.is_some() {
+        } else if parsed.report.view().tool_version() != env!("CARGO_PKG_VERSION") {
             PageStatus::OtherVersion
         } else {
             PageStatus::Differs
@@ -174,13 +173,11 @@ impl VerifyReportOutput<'_> {
             SignatureStatus::NotSigned => Diagnostic::error(format!(
                 "{file} is not signed, so its integrity cannot be verified"
             )),
+            _ if self.page == Some(PageStatus::OtherVersion) => Diagnostic::error(format!(
+                "the data in {file} is signed, but the page may display something else"
+            )),
             SignatureStatus::UnknownKey { .. } => {
                 Diagnostic::warning(format!("{file} is validly signed, but the signer is unverified"))
-            }
-            SignatureStatus::Trusted { .. } if self.page == Some(PageStatus::OtherVersion) => {
-                Diagnostic::warning(format!(
-                    "the data in {file} is signed with the given key, but the page may display something else"
-                ))
             }
             SignatureStatus::Trusted { .. } => {
                 Diagnostic::ok(format!("{file} is valid, signed with the given key"))
@@ -201,7 +198,7 @@ impl VerifyReportOutput<'_> {
             PageStatus::Matches => "matches its embedded data".to_owned(),
             PageStatus::Differs => "does not match its embedded data".to_owned(),
             PageStatus::OtherVersion => format!(
-                "created by kraft-bridge {}; its embedded data was checked, but not the displayed content",
+                "created by kraft-bridge {}; check it with that version, or pass --html FILE and read that page",
                 self.report.view().tool_version()
             ),
         });
@@ -212,5 +209,29 @@ impl VerifyReportOutput<'_> {
 impl fmt::Display for VerifyReportOutput<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.report, self.conclusion())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn edited_page_of_another_version_is_not_verified() {
+        let dir = tempfile::tempdir().unwrap();
+        let [edited, rendered] = ["edited.html", "rendered.html"].map(|name| dir.path().join(name));
+        let json = fs::read_to_string("fixtures/reports/small.json").unwrap();
+        let parsed = parse(&json.replace(env!("CARGO_PKG_VERSION"), "0.0.1")).unwrap();
+        let key = PrivateKey::read(Path::new("fixtures/reports/signer.pem")).unwrap();
+        let text = page(&ReportDocument::new(parsed.report.view(), Some(&key)).unwrap()).unwrap();
+        fs::write(&edited, text.replace("KRaft differ", "KRaft are equal")).unwrap();
+
+        let output = verify_report(&edited, Some(key.public_key()), Some(&rendered)).unwrap();
+
+        assert_eq!(
+            (output.page, output.is_verified),
+            (Some(PageStatus::OtherVersion), false)
+        );
+        assert!(verify_report(&rendered, None, None).unwrap().is_verified);
     }
 }
