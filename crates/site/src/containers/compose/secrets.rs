@@ -130,4 +130,25 @@ mod tests {
         assert_eq!(fs::read(first.join("f")).unwrap(), b"a");
         assert_eq!(store(b"a"), first);
     }
+
+    #[test]
+    fn git_stages_nothing_in_the_private_directory() {
+        let dir = tempfile::tempdir().unwrap();
+        let project = serde_json::json!({
+            "engine": {"host": ""}, "name": "a", "directory": dir.path(), "files": [], "envFiles": [],
+            "originals": "", "network": {"networks": {}, "options": []}, "zookeepers": {}, "alreadyManaged": [],
+        });
+        let project: Project = serde_json::from_value(project).unwrap();
+        fs::write(project.private_directory().unwrap().join(PROPERTIES), "").unwrap();
+
+        let mut git = std::process::Command::new("sh");
+        git.args([
+            "-c",
+            "unset GIT_DIR GIT_INDEX_FILE; git init --quiet && git add --all --dry-run",
+        ]);
+        let output = git.current_dir(dir.path()).output().unwrap();
+
+        assert!(output.status.success(), "{output:?}; run `apt-get install git`");
+        assert_eq!(output.stdout, b"");
+    }
 }

@@ -4,6 +4,7 @@
 mod cluster;
 mod hosts;
 mod role;
+mod variables;
 
 use std::path::{Path, PathBuf};
 
