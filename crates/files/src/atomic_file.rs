@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt, chown};
+use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
+
+use super::handle::{self, OFlags};
+use super::private::set_mode;
 
 /// A failed file operation and the path it failed on.
 #[derive(Debug, thiserror::Error)]
@@ -88,21 +91,21 @@ pub fn replace(path: &Path, content: &[u8]) -> Result<(), FileError> {
 pub fn replace_with_mode(path: &Path, content: &[u8], mode: u32) -> Result<(), FileError> {
     let temporary = write_temporary(path, content, mode)?;
     let install = || {
-        let file = File::open(&temporary).map_err(FileError::at(&temporary, "open"))?;
+        let file = handle::open(&temporary).map_err(FileError::at(&temporary, "open"))?;
         file.sync_all().map_err(FileError::at(&temporary, "sync"))?;
         rename(&temporary, path)
     };
     install().inspect_err(|_| discard(&temporary))
 }
 
-/// Replaces each file atomically like [`replace`], but batches the syncs where the OS supports it. Two syncs
+/// Replaces each file atomically like [`replace`], but batches the syncs. Two syncs
 /// per file would take minutes for 10,000 files.
 ///
 /// # Errors
 ///
 /// [`FileError`]. Each file then has either its old or its new content.
 pub fn replace_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
-    if files.len() < 2 || !CAN_SYNC_FILE_SYSTEMS {
+    if files.len() < 2 {
         return files
             .iter()
             .try_for_each(|(path, content)| replace(path, content));
@@ -114,26 +117,23 @@ pub fn replace_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), FileError> {
         }
         sync_file_systems(files.iter().map(|(path, _)| path))?;
         for ((path, _), temporary) in files.iter().zip(&temporaries) {
-            fs::rename(temporary, path).map_err(FileError::at(path, "rename into place"))?;
+            handle::rename(temporary, path).map_err(FileError::at(path, "rename into place"))?;
         }
         sync_file_systems(files.iter().map(|(path, _)| path))
     };
     install().inspect_err(|_| temporaries.iter().for_each(|temporary| discard(temporary)))
 }
 
-/// Removes files durably, with a single sync where the OS supports it.
+/// Removes files durably, with a single sync for each file system.
 ///
 /// # Errors
 ///
 /// [`FileError`]. Some of the files may already have been removed.
 pub fn remove_all(paths: &[PathBuf]) -> Result<(), FileError> {
     for path in paths {
-        fs::remove_file(path).map_err(FileError::at(path, "remove"))?;
+        handle::remove_file(path).map_err(FileError::at(path, "remove"))?;
     }
-    if CAN_SYNC_FILE_SYSTEMS {
-        return sync_file_systems(paths.iter());
-    }
-    paths.iter().try_for_each(|path| sync_parent(path))
+    sync_file_systems(paths.iter())
 }
 
 /// Renames a file and syncs the destination directory.
@@ -142,7 +142,7 @@ pub fn remove_all(paths: &[PathBuf]) -> Result<(), FileError> {
 ///
 /// [`FileError`].
 pub fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
-    fs::rename(from, to).map_err(FileError::at(to, "rename into place"))?;
+    handle::rename(from, to).map_err(FileError::at(to, "rename into place"))?;
     sync_parent(to)
 }
 
@@ -176,43 +176,41 @@ pub fn sibling(path: &Path, suffix: &str) -> PathBuf {
 /// Writes the temporary file that will replace `path` and sets its owner and mode. Does not sync it.
 fn write_temporary(path: &Path, content: &[u8], new_mode: u32) -> Result<PathBuf, FileError> {
     let temporary = sibling(path, TEMPORARY_SUFFIX);
-    if_exists(fs::remove_file(&temporary)).map_err(FileError::at(&temporary, "remove"))?;
+    if_exists(handle::remove_file(&temporary)).map_err(FileError::at(&temporary, "remove"))?;
     let old = if_exists(fs::metadata(path)).map_err(FileError::at(path, "stat"))?;
     let old_mode = old.map(|old| old.mode() & 0o777);
-    let mut file = File::options()
-        .write(true)
-        .create_new(true)
-        .mode(old_mode.unwrap_or(new_mode))
-        .open(&temporary)
+    let flags = OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL;
+    let mut file = handle::open_with(&temporary, flags, old_mode.unwrap_or(new_mode))
         .map_err(FileError::at(&temporary, "create"))?;
     file.write_all(content)
+        .and_then(|()| old_mode.map_or(Ok(()), |mode| set_mode(&file, mode)))
         .map_err(FileError::at(&temporary, "write"))
-        .and_then(|()| old_mode.map_or(Ok(()), |mode| super::private::set_mode(&temporary, mode)))
-        .and_then(|()| copy_owner(&temporary, path))
+        .and_then(|()| copy_owner(&file, path))
         .inspect_err(|_| discard(&temporary))?;
     Ok(temporary)
 }
 
-/// Changes the owner of `file` to that of `path`, or of its parent if `path` does not exist. Without the
+/// Changes the owner of a new file to that of `path`, or of its parent if `path` does not exist. Without the
 /// permission for that, it changes only the group, or nothing.
 ///
 /// # Errors
 ///
 /// [`FileError`] if `stat` fails, or if `chown` fails for another reason.
-pub fn copy_owner(file: &Path, path: &Path) -> Result<(), FileError> {
-    let owner_of = |path: &Path| fs::metadata(path).map(|metadata| (metadata.uid(), metadata.gid()));
-    let current_owner = owner_of(file).map_err(FileError::at(file, "stat"))?;
-    let target_owner = owner_of(path)
-        .or_else(|_| owner_of(parent(path)))
-        .map_err(FileError::at(path, "stat"))?;
-    if target_owner == current_owner {
+pub fn copy_owner(file: &File, path: &Path) -> Result<(), FileError> {
+    let current = file.metadata().map_err(FileError::at(path, "stat"))?;
+    let target = fs::metadata(path).or_else(|_| fs::metadata(parent(path)));
+    let target = target.map_err(FileError::at(path, "stat"))?;
+    // A file with a second name is not a new one.
+    if (current.uid(), current.gid()) == (target.uid(), target.gid())
+        || current.is_file() && current.nlink() > 1
+    {
         return Ok(());
     }
     // Only the superuser can change the owner of a file, but a member of the group can keep the group's access.
-    for user in [Some(target_owner.0), None] {
-        match chown(file, user, Some(target_owner.1)) {
+    for user in [Some(target.uid()), None] {
+        match fchown(file, user, Some(target.gid())) {
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {}
-            result => return result.map_err(FileError::at(file, "change owner")),
+            result => return result.map_err(FileError::at(path, "copy the owner")),
         }
     }
     Ok(())
@@ -223,18 +221,15 @@ pub fn copy_owner(file: &Path, path: &Path) -> Result<(), FileError> {
 /// # Errors
 ///
 /// [`FileError`] as for [`copy_owner`], or if a directory cannot be listed.
-pub fn copy_owner_recursive(directory: &Path, path: &Path) -> Result<(), FileError> {
-    let list = || fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>();
-    for entry in list().map_err(FileError::at(directory, "list"))? {
-        match entry.path() {
-            subdirectory if subdirectory.is_dir() => copy_owner_recursive(&subdirectory, path)?,
-            file => copy_owner(&file, path)?,
+pub fn copy_owner_recursive(tree: &Path, path: &Path) -> Result<(), FileError> {
+    let file = handle::open(tree).map_err(FileError::at(tree, "open"))?;
+    if tree.is_dir() {
+        for name in list_names(tree).map_err(FileError::at(tree, "list"))? {
+            copy_owner_recursive(&tree.join(name), path)?;
         }
     }
-    copy_owner(directory, path)
+    copy_owner(&file, path)
 }
-
-const CAN_SYNC_FILE_SYSTEMS: bool = cfg!(target_os = "linux");
 
 /// Syncs each file system that contains one of `paths`.
 fn sync_file_systems<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Result<(), FileError> {
@@ -246,21 +241,11 @@ fn sync_file_systems<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Result<(),
             .dev();
         if synced.insert(device) {
             File::open(directory)
-                .and_then(|file| sync_file_system(&file))
+                .and_then(|file| Ok(rustix::fs::syncfs(file)?))
                 .map_err(FileError::at(directory, "sync the file system"))?;
         }
     }
     Ok(())
-}
-
-#[cfg(target_os = "linux")]
-fn sync_file_system(file: &File) -> io::Result<()> {
-    Ok(rustix::fs::syncfs(file)?)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn sync_file_system(_: &File) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
 }
 
 /// Returns the parent directory of `path`, or `.` if it has none.
@@ -272,7 +257,7 @@ pub fn parent(path: &Path) -> &Path {
 }
 
 fn discard(path: &Path) {
-    if let Err(error) = if_exists(fs::remove_file(path)) {
+    if let Err(error) = if_exists(handle::remove_file(path)) {
         tracing::warn!(path = %path.display(), %error, "Failed to remove temporary file");
     }
 }
@@ -289,7 +274,7 @@ mod tests {
         replace_with_mode(&path, b"secret", 0o600).unwrap();
         assert_eq!(mode(), 0o600);
         for old in [0o400, 0o666] {
-            super::super::private::set_mode(&path, old).unwrap();
+            set_mode(&File::open(&path).unwrap(), old).unwrap();
             replace(&path, b"new").unwrap();
             assert_eq!(mode(), old);
         }

@@ -6,7 +6,7 @@
 //! Record locks belong to the process, and closing *any* handle of the file releases them. Only this module
 //! may open the file.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -14,6 +14,7 @@ use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 
 use super::atomic_file::{FileError, copy_owner};
+use super::handle::{self, OFlags};
 
 /// File name that Kafka uses.
 const FILE_NAME: &str = ".lock";
@@ -35,15 +36,16 @@ impl DirLock {
     /// [`FileError`] if the lock file cannot be created.
     pub fn try_acquire(log_dir: &Path) -> Result<Option<DirLock>, FileError> {
         let path = log_dir.join(FILE_NAME);
-        let mut options = File::options();
-        options.read(true).write(true);
-        let (file, created) = match options.clone().create_new(true).open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => (options.open(&path), None),
+        let open = |flags| handle::open_with(&path, OFlags::RDWR | flags, 0o666);
+        let (file, created) = match open(OFlags::CREATE | OFlags::EXCL) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => (open(OFlags::empty()), None),
             file => (file, Some(path.clone())),
         };
         let file = file.map_err(FileError::at(&path, "open"))?;
-        // The file remains if this process is killed, and Kafka must still be able to open it.
-        copy_owner(&path, log_dir)?;
+        if created.is_some() {
+            // The file remains if this process is killed, and Kafka must still be able to open it.
+            copy_owner(&file, log_dir)?;
+        }
         let acquired = try_lock(&file, FlockOperation::NonBlockingLockExclusive)
             .map_err(FileError::at(&path, "lock"))?;
         Ok(acquired.then_some(DirLock { created, _file: file }))
@@ -56,7 +58,7 @@ impl DirLock {
     /// [`FileError`] if the lock file exists but cannot be read.
     pub fn is_held(log_dir: &Path) -> Result<bool, FileError> {
         let path = log_dir.join(FILE_NAME);
-        let file = match File::open(&path) {
+        let file = match handle::open(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
             file => file.map_err(FileError::at(&path, "open"))?,
         };
@@ -70,7 +72,7 @@ impl Drop for DirLock {
     fn drop(&mut self) {
         if let Some(path) = &self.created {
             // Kafka removes the file too. A leftover file is harmless.
-            drop(fs::remove_file(path));
+            drop(handle::remove_file(path));
         }
     }
 }

@@ -2,14 +2,13 @@
 //!
 //! A metadata log contains SCRAM credentials, delegation tokens and the passwords of dynamic configs.
 
-use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::fs::{File, Permissions};
 use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use rustix::fs::OFlags;
-
-use super::atomic_file::{FileError, copy_owner};
+use super::atomic_file::{self, FileError, copy_owner};
+use super::handle::{self, OFlags};
 
 /// Mode of a file that only its owner can access.
 pub const FILE_MODE: u32 = 0o600;
@@ -21,7 +20,7 @@ const DIRECTORY_MODE: u32 = 0o700;
 ///
 /// [`FileError`].
 pub fn create_file(path: &Path) -> Result<File, FileError> {
-    open_file(path, OpenOptions::new().write(true).create_new(true))
+    open_file(path, OFlags::WRONLY | OFlags::EXCL)
 }
 
 /// Creates and writes a file with mode 0600, without a sync. It is for files that are not read after a crash.
@@ -35,18 +34,15 @@ pub fn write_transient(path: &Path, content: &[u8]) -> Result<(), FileError> {
         .map_err(FileError::at(path, "write"))
 }
 
-/// Opens a file with `options` that may create it, and sets its mode to 0600. Does not follow a symbolic
-/// link.
+/// Opens or creates a file, and sets its mode to 0600. Does not follow a symbolic link.
 ///
 /// # Errors
 ///
 /// [`FileError`].
-pub fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, FileError> {
-    let options = options
-        .mode(FILE_MODE)
-        .custom_flags(OFlags::NOFOLLOW.bits().cast_signed());
-    let file = options.open(path).map_err(FileError::at(path, "create"))?;
-    set_mode(path, FILE_MODE)?;
+pub fn open_file(path: &Path, flags: OFlags) -> Result<File, FileError> {
+    let file =
+        handle::open_with(path, flags | OFlags::CREATE, FILE_MODE).map_err(FileError::at(path, "create"))?;
+    set_mode(&file, FILE_MODE).map_err(FileError::at(path, "set permissions"))?;
     Ok(file)
 }
 
@@ -60,9 +56,8 @@ pub fn open_file(path: &Path, options: &mut OpenOptions) -> Result<File, FileErr
 /// [`FileError`].
 pub fn create_directory(path: &Path) -> Result<(), FileError> {
     create_parents(path)?;
-    let created = DirBuilder::new().mode(DIRECTORY_MODE).create(path);
-    created.map_err(FileError::at(path, "create"))?;
-    set_mode(path, DIRECTORY_MODE)
+    let directory = handle::create_dir(path, DIRECTORY_MODE).map_err(FileError::at(path, "create"))?;
+    set_mode(&directory, DIRECTORY_MODE).map_err(FileError::at(path, "set permissions"))
 }
 
 fn create_parents(path: &Path) -> Result<(), FileError> {
@@ -71,11 +66,11 @@ fn create_parents(path: &Path) -> Result<(), FileError> {
         return Ok(());
     };
     create_parents(parent)?;
-    match fs::create_dir(parent) {
+    match handle::create_dir(parent, 0o777) {
         // Another process may be formatting a directory with the same parent.
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
         Err(error) => Err(FileError::at(parent, "create")(error)),
-        Ok(()) => give_to_parent_owner(parent),
+        Ok(directory) => copy_owner(&directory, atomic_file::parent(parent)),
     }
 }
 
@@ -85,14 +80,14 @@ fn create_parents(path: &Path) -> Result<(), FileError> {
 ///
 /// [`FileError`].
 pub fn give_to_parent_owner(path: &Path) -> Result<(), FileError> {
-    copy_owner(path, super::atomic_file::parent(path))
+    let file = handle::open(path).map_err(FileError::at(path, "open"))?;
+    copy_owner(&file, atomic_file::parent(path))
 }
 
 /// Sets the mode, which differs if the umask removed bits or the file existed before.
-pub(super) fn set_mode(path: &Path, mode: u32) -> Result<(), FileError> {
-    let metadata = fs::metadata(path).map_err(FileError::at(path, "stat"))?;
-    if metadata.permissions().mode() & 0o777 == mode {
+pub(super) fn set_mode(file: &File, mode: u32) -> io::Result<()> {
+    if file.metadata()?.permissions().mode() & 0o777 == mode {
         return Ok(());
     }
-    fs::set_permissions(path, Permissions::from_mode(mode)).map_err(FileError::at(path, "set permissions"))
+    file.set_permissions(Permissions::from_mode(mode))
 }

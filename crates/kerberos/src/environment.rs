@@ -97,7 +97,7 @@ pub(crate) fn private_directory() -> Result<PathBuf, String> {
 /// Returns the ticket cache that a JVM would use by default.
 pub(crate) fn user_ticket_cache() -> PathBuf {
     match env::var(USER_CACHE).unwrap_or_default().as_str() {
-        "" => format!("/tmp/krb5cc_{}", rustix::process::getuid().as_raw()).into(),
+        "" => format!("/tmp/krb5cc_{}", rustix::process::geteuid().as_raw()).into(),
         name => name.strip_prefix("FILE:").unwrap_or(name).into(),
     }
 }

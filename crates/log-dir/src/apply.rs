@@ -8,8 +8,8 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
+use kraft_bridge_files::handle::{self, OFlags};
 use kraft_bridge_files::{atomic_file, private};
-use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 
 use super::BrokerDirError;
@@ -93,7 +93,7 @@ impl FileOps for Disk {
     /// journal.
     fn rename_all(&mut self, renames: &[(PathBuf, PathBuf)]) -> Result<(), FileError> {
         for (from, to) in renames {
-            fs::rename(from, to).map_err(FileError::at(from, "rename"))?;
+            handle::rename(from, to).map_err(FileError::at(from, "rename"))?;
         }
         let paths = renames.iter().flat_map(|(from, to)| [from, to]);
         let parents: BTreeSet<&Path> = paths.filter_map(|path| path.parent()).collect();
@@ -111,27 +111,32 @@ impl FileOps for Disk {
     }
 
     fn remove_directory(&mut self, path: &Path) -> Result<(), FileError> {
-        fs::remove_dir(path).map_err(FileError::at(path, "remove"))?;
+        handle::remove_dir(path).map_err(FileError::at(path, "remove"))?;
         atomic_file::sync_parent(path)
     }
 
     fn set_access(&mut self, path: &Path, access: Access) -> Result<(), FileError> {
-        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW;
-        let directory = rustix::fs::open(path, flags, Mode::empty()).map_err(io::Error::from);
-        let applied = directory.and_then(|directory| access.apply(&directory.into()));
+        let applied = handle::open_with(path, OFlags::DIRECTORY, 0).and_then(|it| access.apply(&it));
         applied.map_err(FileError::at(path, "set the owner and the mode"))
     }
 
     fn write_like(&mut self, path: &Path, original: &Path, fill: Fill<'_>) -> Result<(), BrokerDirError> {
-        let original = fs::metadata(original).map_err(FileError::at(original, "stat"))?;
-        if_exists(fs::remove_file(path)).map_err(FileError::at(path, "remove"))?;
+        let metadata = handle::open(original).and_then(|file| file.metadata());
+        let original = metadata.map_err(FileError::at(original, "stat"))?;
+        if_exists(handle::remove_file(path)).map_err(FileError::at(path, "remove"))?;
         let file = private::create_file(path)?;
         let mut out = BufWriter::new(&file);
         fill(&mut out)?;
         let mut finish = || {
             out.flush()?;
             file.set_modified(original.modified()?)?;
-            Access::from(&original).apply(&file)
+            // The new content must not inherit a set-user-id bit.
+            let mode = original.mode() & 0o777;
+            Access {
+                mode,
+                ..Access::from(&original)
+            }
+            .apply(&file)
         };
         finish().map_err(FileError::at(path, "write"))?;
         Ok(atomic_file::sync_parent(path)?)

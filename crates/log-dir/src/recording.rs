@@ -5,6 +5,8 @@ use std::path::Path;
 use kraft_bridge_config::keys::{BROKER_ID, NODE_ID};
 use kraft_bridge_config::{Properties, log_dirs};
 use kraft_bridge_files::DirLock;
+use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_files::user::act_as_owner;
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
@@ -27,6 +29,7 @@ impl BrokerOffsets {
     ) -> Result<BrokerOffsets, BrokerDirError> {
         let properties = Properties::load(config)?;
         let paths = log_dirs(&properties)?;
+        let _owner = act_as_owner(&paths).map_err(FileError::at(config, "access its log directories"))?;
         let directories = paths.iter().map(|path| scan(path, check));
         let directories = directories
             .collect::<Result<Vec<_>, _>>()

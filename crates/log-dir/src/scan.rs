@@ -6,8 +6,8 @@ use std::{fs, io};
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::{LOG_DIRS, METADATA_LOG_DIR};
-use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, TEMPORARY_SUFFIX, if_exists, list_names};
+use kraft_bridge_files::{DirLock, handle};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use kraft_bridge_raft::storage::file_names::{
     LEADER_EPOCHS, META_PROPERTIES, METADATA_PARTITION, PARTITION_METADATA, parse_snapshot,
@@ -350,7 +350,7 @@ impl MetadataPartition {
 
 /// Reads a file. Returns `None` if the file or its parent directory does not exist.
 pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
-    if_exists(fs::read(path)).map_err(FileError::at(path, "read"))
+    if_exists(handle::read(path)).map_err(FileError::at(path, "read"))
 }
 
 /// Returns each epoch in a `leader-epoch-checkpoint` with its first offset. They follow a version and a

@@ -2,6 +2,7 @@
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
+use kraft_bridge_files::user::{UserGuard, act_as_owner};
 use kraft_bridge_log_dir::{BrokerNode, LogDir, lock, probe_locks, scan_all};
 
 /// Returns the id and the roles of a broker.
@@ -13,12 +14,16 @@ pub fn broker_node(config: &KafkaConfig) -> BrokerNode {
 }
 
 /// Reads the directories, and marks those of a running broker as in use. With `will_write`, it first locks the
-/// others: the caller must keep the locks until it has written.
+/// others: the caller must keep the result until it has written. Until then, root acts as the directories' owner.
 ///
 /// # Errors
 ///
 /// Fails if a directory or its lock file cannot be accessed.
-pub(crate) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Result<Vec<DirLock>> {
+pub(crate) fn scan(
+    directories: &mut [LogDir],
+    will_write: bool,
+) -> anyhow::Result<(Vec<DirLock>, UserGuard)> {
+    let owner = act_as_owner(&Vec::from_iter(directories.iter().map(|it| it.path.clone())))?;
     let locks = if will_write {
         lock(directories)?
     } else {
@@ -26,5 +31,5 @@ pub(crate) fn scan(directories: &mut [LogDir], will_write: bool) -> anyhow::Resu
         Vec::new()
     };
     scan_all(directories)?;
-    Ok(locks)
+    Ok((locks, owner))
 }

@@ -7,6 +7,7 @@ use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom, Take, Write};
 use std::path::Path;
 
 use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_files::handle;
 use kraft_bridge_protocol::batch::{Format, Header, validate_checksum};
 
 use crate::BrokerDirError;
@@ -26,7 +27,7 @@ pub(super) struct SegmentReader<'a> {
 
 impl<'a> SegmentReader<'a> {
     pub(super) fn open(path: &'a Path, may_be_torn: bool) -> Result<SegmentReader<'a>, FileError> {
-        let file = File::open(path).map_err(FileError::at(path, "open"))?;
+        let file = handle::open(path).map_err(FileError::at(path, "open"))?;
         let length = file.metadata().map_err(FileError::at(path, "read"))?.len();
         Ok(SegmentReader {
             path,

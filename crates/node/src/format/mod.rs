@@ -8,6 +8,7 @@ use std::str::FromStr;
 
 use anyhow::{Context, bail};
 use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
+use kraft_bridge_files::user::act_as_owner;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
@@ -122,6 +123,7 @@ pub fn format_node(options: &FormatOptions) -> anyhow::Result<FormatOutput> {
         timestamp: kraft_bridge_observe::clock::now()?,
         bootstrap: bootstrap_records(metadata_version, release.default_features()),
     };
+    let _owner = act_as_owner(&log_dir_paths(&config))?;
     format_empty(&node)?;
     let directories = node.log_dirs.into_iter();
     Ok(FormatOutput {

@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
+use kraft_bridge_files::atomic_file::parent;
+use kraft_bridge_files::user::act_as_owner;
+use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::CaptureSummary;
 use kraft_bridge_migration::config::{OnlineMigrationConfig, ZkBrokerConfig};
@@ -218,6 +221,10 @@ fn write_controllers(
     let cluster = observed.cluster;
     let cluster_id = ids::cluster_id(cluster).context("/cluster/id is missing")?;
     let translation = Translation::new(cluster, &cluster_id, target).without_expired(observed.last_modified);
+    let _owner = act_as_owner(&match destination {
+        Destination::Controllers(_) => configs.iter().flat_map(log_dir_paths).collect(),
+        Destination::Directory(directory) => vec![parent(directory).to_owned(), directory.clone()],
+    })?;
     let generated = match destination {
         Destination::Directory(directory) if !dry_run => Some(OutputDir::create(directory, cluster, broker)?),
         _ => None,

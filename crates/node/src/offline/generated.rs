@@ -16,7 +16,7 @@ use kraft_bridge_config::{ConfigError, KafkaConfig, Properties};
 use kraft_bridge_files::atomic_file::{
     FileError, copy_owner_recursive, if_exists, rename, sibling, write_new,
 };
-use kraft_bridge_files::private;
+use kraft_bridge_files::{handle, private};
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::check::{access_control_evidence, known_brokers};
@@ -51,7 +51,7 @@ impl OutputDir {
         let target = std::path::absolute(target).map_err(FileError::at(target, "resolve"))?;
         let staging = sibling(&target, STAGING_SUFFIX);
         check_target(&target)?;
-        if_exists(fs::remove_dir_all(&staging)).map_err(FileError::at(&staging, "remove"))?;
+        if_exists(handle::remove_tree(&staging)).map_err(FileError::at(&staging, "remove"))?;
         private::create_directory(&staging)?;
         let text = properties(cluster, broker, &target.join("data"));
         Ok(OutputDir {
@@ -104,7 +104,7 @@ impl OutputDir {
 impl Drop for OutputDir {
     fn drop(&mut self) {
         if !self.finished
-            && let Err(error) = fs::remove_dir_all(&self.staging)
+            && let Err(error) = handle::remove_tree(&self.staging)
         {
             tracing::warn!(path = %self.staging.display(), %error, "Failed to remove the staging directory; the next attempt will remove it");
         }

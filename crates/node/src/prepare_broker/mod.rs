@@ -10,10 +10,11 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, Severity, accept};
+use kraft_bridge_files::user::act_as_owner;
 use kraft_bridge_log_dir::old_formats::{self, LOG_CLEANUP_POLICY};
 use kraft_bridge_log_dir::{
-    BrokerOffsets, Disk, ExpectedState, LogDir, PreparePlan, SegmentSamples, UndoPlan, lock, ownership,
-    probe_locks, require_zookeeper_mode,
+    BrokerOffsets, Disk, ExpectedState, LogDir, PreparePlan, SegmentSamples, UndoPlan, lock, log_dir_paths,
+    ownership, probe_locks, require_zookeeper_mode,
 };
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
@@ -93,7 +94,7 @@ impl PrepareOutput {
             .flat_map(|directory| &directory.steps);
         if steps.any(|step| step.file != META_PROPERTIES) {
             (_, directories) = load(config)?;
-            scan(&mut directories, false)?;
+            drop(scan(&mut directories, false)?);
         }
         directories.iter().try_for_each(require_zookeeper_mode)?;
         let offsets = BrokerOffsets::read(
@@ -140,7 +141,12 @@ pub fn prepare_broker(
         "the source has no /cluster/id, and no id can be derived; `kraft-bridge preflight` reports the cause",
     )?;
     let expected = ExpectedState::for_broker(node.id, &cluster_id, &captured.cluster);
-    let _locks = scan(&mut directories, is_apply)?;
+    let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
+    // An online migration restarts the brokers on the release that they run, which supports ZooKeeper.
+    let default_release = if is_online { Release::V3_9 } else { Release::NEWEST };
+    let release = release.unwrap_or(default_release);
+    let config_findings = check::broker(&config, old, cluster, release);
+    let _guards = scan(&mut directories, is_apply)?;
     let accepts = |code| accepted.iter().any(|acceptance| acceptance.covers_code(code));
     let phase = Phase::new(
         node.id,
@@ -149,7 +155,6 @@ pub fn prepare_broker(
         accepts(Code::MigrationInProgress),
     );
     let mut findings = Vec::from_iter(voter::read(&config, &mut directories)?);
-    let (cluster, old) = (&captured.cluster, captured.legacy_broker.as_ref());
     let policy = config.properties.get(LOG_CLEANUP_POLICY);
     match formats {
         FormatCheck::Skipped => {}
@@ -169,10 +174,7 @@ pub fn prepare_broker(
     }
     let old_id = old.and_then(|old| old.broker_id);
     findings.extend(ownership::findings(&expected, node.id, old_id, &directories));
-    // An online migration restarts the brokers on the release that they run, which supports ZooKeeper.
-    let default_release = if is_online { Release::V3_9 } else { Release::NEWEST };
-    let release = release.unwrap_or(default_release);
-    findings.extend(check::broker(&config, old, cluster, release));
+    findings.extend(config_findings);
     findings.extend(source_findings(captured));
     accept(&mut findings, accepted);
     let plan = PreparePlan::new(&expected, node, &directories)
@@ -210,6 +212,7 @@ pub fn prepare_broker(
 pub fn undo_prepare(config: &Path) -> anyhow::Result<UndoOutput> {
     let (config, mut directories) = load(config)?;
     let node = broker_node(&config);
+    let _owner = act_as_owner(&log_dir_paths(&config))?;
     let _locks = lock(&mut directories)?;
     require_stopped(&directories)?;
     directories.iter_mut().try_for_each(LogDir::scan)?;

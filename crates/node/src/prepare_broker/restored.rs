@@ -41,12 +41,12 @@ pub fn check_offsets(
 ) -> anyhow::Result<CheckOffsetsOutput> {
     let (config, mut directories) = super::load(config)?;
     let (node_id, cluster) = (config.node_id, source.read()?.cluster);
-    scan(&mut directories, false)?;
+    let baseline = Baseline::read(&cluster, offsets)?;
+    let _guards = scan(&mut directories, false)?;
     ensure!(
         directories.iter().all(|directory| !directory.in_use),
         "broker {node_id} is running; stop it, or check the live cluster with `kraft-bridge verify --offsets`"
     );
-    let baseline = Baseline::read(&cluster, offsets)?;
     let mut output = CheckOffsetsOutput {
         node_id,
         replicas: 0,

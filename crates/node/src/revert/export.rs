@@ -11,8 +11,9 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use kraft_bridge_config::KafkaConfig;
-use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{self, FileError, TEMPORARY_SUFFIX, if_exists};
+use kraft_bridge_files::user::act_as_owner;
+use kraft_bridge_files::{DirLock, handle};
 use kraft_bridge_log_dir::ListedVoters;
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
@@ -102,6 +103,7 @@ impl MetadataExport {
             config.properties.path().display()
         );
         let path = &config.metadata_log_dir;
+        let _owner = act_as_owner(std::slice::from_ref(path))?;
         let was_running = DirLock::is_held(path)?;
         let directory = LogDir::open(path).context(
             "cannot read the metadata log; run this command on the controller's host, and after `revert-broker \
@@ -157,7 +159,7 @@ impl MetadataExport {
         fs::create_dir_all(directory).map_err(FileError::at(directory, "create"))?;
         let path = export_file(directory, self.controller);
         let temporary = atomic_file::sibling(&path, TEMPORARY_SUFFIX);
-        if_exists(fs::remove_file(&temporary)).map_err(FileError::at(&temporary, "remove"))?;
+        if_exists(handle::remove_file(&temporary)).map_err(FileError::at(&temporary, "remove"))?;
         // Unlike `replace`, this creates a file that only its owner can read.
         atomic_file::write_new(&temporary, &serde_json::to_vec_pretty(self)?)?;
         atomic_file::rename(&temporary, &path)?;

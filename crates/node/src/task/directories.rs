@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::atomic_file::{self, FileError, if_exists, list_names, sync_directory};
-use kraft_bridge_files::{DirLock, private};
+use kraft_bridge_files::user::{is_writable, nearest_existing};
+use kraft_bridge_files::{DirLock, handle, private};
 use kraft_bridge_log_dir::{LogDir, ReplicaKind, ReplicaName, aside_name, log_dir_paths, log_dirs};
 use kraft_bridge_raft::format::is_ignored_entry;
 use kraft_bridge_raft::storage::file_names::{
     ASIDE_PREFIX, BOOTSTRAP_CHECKPOINT, META_PROPERTIES, METADATA_PARTITION,
 };
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
-use rustix::fs::Access;
 use rustix::process::Uid;
 
 /// Returns the scanned log directories.
@@ -60,10 +60,10 @@ pub(super) fn check_access(config: &KafkaConfig, user: Uid) -> anyhow::Result<Ve
     let mut owned_by_root = Vec::new();
     for path in log_dir_paths(config) {
         let path = std::path::absolute(path)?;
-        let existing = path.ancestors().find(|path| path.exists()).unwrap_or(&path);
+        let existing = nearest_existing(&path);
         let metadata = fs::metadata(existing).map_err(FileError::at(existing, "stat"))?;
         ensure!(
-            metadata.is_dir() && rustix::fs::access(existing, Access::WRITE_OK).is_ok(),
+            is_writable(existing),
             "{} cannot be written, because {} is not a writable directory; create it for Kafka's user, and \
              run the tasks as that user or as root",
             path.display(),
@@ -115,7 +115,7 @@ pub(super) fn remove_unused_metadata_log(config: &KafkaConfig, cluster_id: &str)
         path.join(METADATA_PARTITION).display()
     );
     let log = path.join(METADATA_PARTITION);
-    if_exists(fs::remove_dir_all(&log)).map_err(FileError::at(&log, "remove"))?;
+    if_exists(handle::remove_tree(&log)).map_err(FileError::at(&log, "remove"))?;
     sync_directory(path)?;
     let bootstraps = log_dir_paths(config)
         .into_iter()
@@ -164,7 +164,7 @@ fn set_aside(log_dir: &Path, subdirectory: &str) -> Result<(), FileError> {
         let aside = aside_name(&file, |name| log_dir.join(name).exists());
         atomic_file::rename(&path.join(name), &log_dir.join(aside))?;
     }
-    if_exists(fs::remove_dir(&path)).map_err(FileError::at(&path, "remove"))?;
+    if_exists(handle::remove_dir(&path)).map_err(FileError::at(&path, "remove"))?;
     sync_directory(log_dir)
 }
 

@@ -11,6 +11,7 @@ mod broker;
 mod directories;
 mod format;
 mod inputs;
+mod owner;
 mod process;
 pub mod revert;
 mod runner;
@@ -147,6 +148,7 @@ impl Request {
         );
         let node = self.manifest.node(self.node).cloned();
         let node = node.with_context(|| format!("the request's plan has no node {}", self.node))?;
+        self.become_owner(&node)?;
         kraft_bridge_admin::runtime()?.block_on(async {
             let interrupted = interruption()?;
             let workspace = Workspace::create()

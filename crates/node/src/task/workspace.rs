@@ -8,6 +8,8 @@ use std::path::Path;
 use std::{env, io};
 
 use kraft_bridge_files::atomic_file::{if_exists, list_names};
+use kraft_bridge_files::user::is_writable;
+use rustix::process::{geteuid, getuid};
 use tempfile::TempDir;
 
 const PREFIX: &str = "kraft-bridge-task-";
@@ -21,13 +23,16 @@ pub(super) struct Workspace {
 impl Workspace {
     /// Creates the directory, and removes those that killed tasks of this user have left.
     pub(super) fn create() -> io::Result<Workspace> {
+        // The owner of the node's directories may have no access to root's TMPDIR.
+        let parent = Some(env::temp_dir()).filter(|path| geteuid() == getuid() || is_writable(path));
+        let parent = parent.unwrap_or_else(|| "/tmp".into());
         let mode = Permissions::from_mode(0o700);
         let directory = tempfile::Builder::new()
             .prefix(PREFIX)
             .permissions(mode)
-            .tempdir()?;
+            .tempdir_in(&parent)?;
         let lock = File::open(&directory)?;
-        if let Err(error) = lock.lock().and_then(|()| remove_abandoned(&env::temp_dir())) {
+        if let Err(error) = lock.lock().and_then(|()| remove_abandoned(&parent)) {
             tracing::warn!(%error, "Failed to remove the temporary files of earlier tasks");
         }
         Ok(Workspace {
@@ -51,7 +56,7 @@ fn remove_abandoned(parent: &Path) -> io::Result<()> {
 
 fn remove_if_abandoned(path: &Path) -> io::Result<()> {
     let entry = fs::symlink_metadata(path)?;
-    let is_own = entry.is_dir() && entry.uid() == rustix::process::geteuid().as_raw();
+    let is_own = entry.is_dir() && entry.uid() == geteuid().as_raw();
     // An empty directory may not be locked yet.
     if !is_own || list_names(path)?.is_empty() {
         return Ok(());

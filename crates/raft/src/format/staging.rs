@@ -3,7 +3,7 @@
 //! | target | method |
 //! |---|---|
 //! | absent or empty | the files are staged in the sibling `<target>.kraft-bridge-partial`, which is then renamed |
-//! | a mount point, or contains topic partitions | the files are staged in `.kraft-bridge-partial` inside it and moved one by one, `meta.properties` last, because Kafka rejects a directory without it |
+//! | a mount point, a link, in a read-only parent, or contains topic partitions | the files are staged in `.kraft-bridge-partial` inside it and moved one by one, `meta.properties` last, because Kafka rejects a directory without it |
 //!
 //! An interrupted attempt leaves either a staging directory, which the next attempt removes, or a complete
 //! directory, which the next attempt skips if it has the expected content.
@@ -16,7 +16,7 @@ use kraft_bridge_files::atomic_file::{
     FileError, copy_owner_recursive, if_exists, list_names, parent, rename, sibling, sync_directory,
     write_new,
 };
-use kraft_bridge_files::private;
+use kraft_bridge_files::{handle, private, user};
 use kraft_bridge_protocol::Uuid;
 
 use super::{FormatError, NodeFormat};
@@ -72,7 +72,7 @@ impl StagedDirectory {
             }
         }
         check_unoccupied(node, target, &entries, is_metadata)?;
-        let rename_directory = entries.is_empty() && !is_mount_point(target)?;
+        let rename_directory = entries.is_empty() && is_replaceable(target)?;
         Ok(Some(StagedDirectory {
             target: target.to_owned(),
             identity,
@@ -124,10 +124,10 @@ impl StagedDirectory {
                 rename(&staging.join(name), &self.target.join(name))?;
             }
         }
-        fs::remove_dir(staging).map_err(FileError::at(staging, "remove"))?;
+        handle::remove_dir(staging).map_err(FileError::at(staging, "remove"))?;
         let identity = self.target.join(META_PROPERTIES);
         if identity.exists() {
-            fs::remove_file(&staged_identity).map_err(FileError::at(&staged_identity, "remove"))?;
+            handle::remove_file(&staged_identity).map_err(FileError::at(&staged_identity, "remove"))?;
             return Ok(sync_directory(&self.target)?);
         }
         Ok(rename(&staged_identity, &identity)?)
@@ -181,24 +181,21 @@ fn entries(directory: &Path) -> Result<Vec<String>, FormatError> {
     Ok(names.unwrap_or_default())
 }
 
-fn is_mount_point(directory: &Path) -> Result<bool, FormatError> {
+/// Returns true if a directory is absent, or if a sibling can be renamed over it.
+fn is_replaceable(directory: &Path) -> Result<bool, FormatError> {
     let device = |path: &Path| {
         let device = fs::metadata(path).map(|metadata| metadata.dev());
         if_exists(device).map_err(FileError::at(path, "stat"))
     };
     let Some(directory_device) = device(directory)? else {
-        return Ok(false);
+        return Ok(true);
     };
-    Ok(device(parent(directory))? != Some(directory_device))
+    let parent = parent(directory);
+    Ok(device(parent)? == Some(directory_device) && !directory.is_symlink() && user::is_writable(parent))
 }
 
 fn remove_all(path: &Path) -> Result<(), FormatError> {
-    let removed = match fs::symlink_metadata(path) {
-        Ok(metadata) if metadata.is_dir() => fs::remove_dir_all(path),
-        Ok(_) => fs::remove_file(path),
-        Err(error) => Err(error),
-    };
-    if_exists(removed).map_err(FileError::at(path, "remove"))?;
+    if_exists(handle::remove_tree(path)).map_err(FileError::at(path, "remove"))?;
     Ok(())
 }
 

@@ -4,13 +4,14 @@
 //! after the file is synced. A create, rename or remove is durable only after the directory is synced.
 
 use std::fmt::Debug;
-use std::fs::{self, File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use kraft_bridge_files::atomic_file::{FileError, list_names, sync_directory};
+use kraft_bridge_files::atomic_file::{FileError, copy_owner, list_names, sync_directory};
+use kraft_bridge_files::handle::{self, OFlags};
 use kraft_bridge_files::private;
 use rustix::buffer::spare_capacity;
 use rustix::io::Errno;
@@ -160,9 +161,9 @@ impl Directory {
         })
     }
 
-    fn open_with(&self, name: &str, options: &OpenOptions) -> Result<Arc<dyn DiskFile>, FileError> {
+    fn open_with(&self, name: &str, flags: OFlags) -> Result<Arc<dyn DiskFile>, FileError> {
         let path = self.path.join(name);
-        let file = options.open(&path).map_err(FileError::at(&path, "open"))?;
+        let file = handle::open_with(&path, flags, 0).map_err(FileError::at(&path, "open"))?;
         Ok(Arc::new(RealFile { path, file }))
     }
 }
@@ -178,17 +179,16 @@ impl Disk for Directory {
 
     fn create(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
         let path = self.path.join(name);
-        let mut options = OpenOptions::new();
-        let file = private::open_file(&path, options.read(true).write(true).create(true).truncate(true))?;
-        private::give_to_parent_owner(&path)?;
+        let file = private::open_file(&path, OFlags::RDWR | OFlags::TRUNC)?;
+        copy_owner(&file, &self.path)?;
         Ok(Arc::new(RealFile { path, file }))
     }
 
     fn open(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
         // Apache Kafka makes its snapshots read-only.
-        match self.open_with(name, OpenOptions::new().read(true).write(true)) {
+        match self.open_with(name, OFlags::RDWR) {
             Err(error) if error.source.kind() == io::ErrorKind::PermissionDenied => {
-                self.open_with(name, OpenOptions::new().read(true))
+                self.open_with(name, OFlags::RDONLY)
             }
             opened => opened,
         }
@@ -196,12 +196,12 @@ impl Disk for Directory {
 
     fn rename(&self, from: &str, to: &str) -> Result<(), FileError> {
         let to = self.path.join(to);
-        fs::rename(self.path.join(from), &to).map_err(FileError::at(&to, "rename into place"))
+        handle::rename(&self.path.join(from), &to).map_err(FileError::at(&to, "rename into place"))
     }
 
     fn remove(&self, name: &str) -> Result<(), FileError> {
         let path = self.path.join(name);
-        fs::remove_file(&path).map_err(FileError::at(&path, "remove"))
+        handle::remove_file(&path).map_err(FileError::at(&path, "remove"))
     }
 
     fn sync(&self) -> Result<(), FileError> {

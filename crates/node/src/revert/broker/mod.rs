@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, ensure};
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Acceptance, Finding};
-use kraft_bridge_files::DirLock;
 use kraft_bridge_log_dir::coordinator::Conversion;
 use kraft_bridge_log_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
 use kraft_bridge_log_dir::{Disk, LogDir};
@@ -73,7 +72,7 @@ pub struct UndoOutput {
 ///
 /// Fails if an input cannot be read, or a change cannot be made. Blockers are part of the result.
 pub fn revert_broker(options: &RevertOptions) -> anyhow::Result<RevertOutput> {
-    let (config, directories, _locks) = open(&options.config, options.apply)?;
+    let (config, mut directories) = load(&options.config)?;
     let release = options.to;
     let old = ZkBrokerConfig::load(&options.old_config)?;
     let metadata = CommittedMetadata::load(&options.from)?;
@@ -89,10 +88,13 @@ pub fn revert_broker(options: &RevertOptions) -> anyhow::Result<RevertOutput> {
         accepted: &options.accept,
         is_dry_run: !options.apply,
     };
-    let plan = RevertPlan::new(&revert, &directories, compare(&config, &old, &revert))?;
+    // The owner of the directories may be unable to read the operator's files.
+    let (differences, receipt) = (compare(&config, &old, &revert), metadata.require_receipt(release));
+    let _guards = scan(&mut directories, options.apply)?;
+    let plan = RevertPlan::new(&revert, &directories, differences)?;
     let applied = options.apply && !plan.is_blocked();
     if applied {
-        metadata.require_receipt(release)?;
+        receipt?;
         plan.apply(&mut Disk).context(
             "the revert of the broker is incomplete; run the command again to finish, or use --undo",
         )?;
@@ -133,7 +135,8 @@ fn compare(config: &KafkaConfig, old: &ZkBrokerConfig, revert: &BrokerRevert<'_>
 ///
 /// Fails if the directories cannot be read or restored.
 pub fn undo_revert(config: &Path) -> anyhow::Result<UndoOutput> {
-    let (config, directories, _locks) = open(config, true)?;
+    let (config, mut directories) = load(config)?;
+    let _guards = scan(&mut directories, true)?;
     let undo = RevertUndo::new(&directories)?;
     let is_clear = undo.blockers.is_empty();
     let restored = is_clear.then(|| undo.apply(&mut Disk)).transpose();
@@ -145,8 +148,8 @@ pub fn undo_revert(config: &Path) -> anyhow::Result<UndoOutput> {
     })
 }
 
-/// Returns a broker's configuration, its scanned directories and their locks.
-fn open(file: &Path, will_write: bool) -> anyhow::Result<(KafkaConfig, Vec<LogDir>, Vec<DirLock>)> {
+/// Returns a broker's configuration, and its directories unscanned.
+fn load(file: &Path) -> anyhow::Result<(KafkaConfig, Vec<LogDir>)> {
     let config = KafkaConfig::load(file)?;
     ensure!(
         config.roles.broker,
@@ -154,7 +157,6 @@ fn open(file: &Path, will_write: bool) -> anyhow::Result<(KafkaConfig, Vec<LogDi
         file.display()
     );
     config.require_log_dirs()?;
-    let mut directories = kraft_bridge_log_dir::log_dirs(&config)?;
-    let locks = scan(&mut directories, will_write)?;
-    Ok((config, directories, locks))
+    let directories = kraft_bridge_log_dir::log_dirs(&config)?;
+    Ok((config, directories))
 }
