@@ -1,8 +1,11 @@
 //! Finds the process of a node on this host, through `/proc`.
 //!
 //! Several clusters may share a host, so a process is identified by the node's log directories: it holds the lock
-//! of one, or, early in its startup, its configuration names one.
+//! of one, or, early in its startup, its configuration names one and its user can write that one.
 
+use std::fs::File;
+use std::io::Read;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -12,10 +15,15 @@ use anyhow::{Context, ensure};
 use kraft_bridge_config::{KafkaConfig, Properties, log_dirs};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
+use kraft_bridge_files::handle::{OFlags, open_handle};
+use kraft_bridge_files::user::{User, act_as_root};
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_terminal::error_message;
-use rustix::fs::{major, minor};
+use rustix::fs::{CWD, major, minor};
+
+/// The size limit of a configuration file that a process names.
+const CONFIG_BYTES_MAX: u64 = 4 << 20;
 
 use crate::kafka::command_line::parse;
 
@@ -72,6 +80,8 @@ pub(super) fn require_stopped(config: &KafkaConfig, timeout: Duration) -> anyhow
 ///
 /// Fails if the process may run, but cannot be identified.
 pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProcess>> {
+    // `hidepid` and a process's capabilities can hide it from its own user.
+    let root = act_as_root()?;
     if let Some(pid) = lock_holder(directories)? {
         let process = NodeProcess::read(pid).with_context(|| format!("cannot read process {pid}"))?;
         return Ok(Some(process));
@@ -80,7 +90,9 @@ pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProce
     let names = list_names(Path::new("/proc")).context("cannot list /proc")?;
     let pids = names.iter().filter_map(|name| name.parse().ok());
     let mut unreadable = None;
+    let can_write = |user: User| directories.iter().any(|path| user.can_write(path));
     // A process may have exited since it was listed.
+    let pids = pids.filter(|pid| user_of(*pid).is_ok_and(can_write));
     for process in pids.filter_map(|pid| NodeProcess::read(pid).ok()) {
         match process.directory_ids() {
             Ok(used) if used.iter().any(|id| ids.contains(id)) => return Ok(Some(process)),
@@ -90,6 +102,7 @@ pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProce
             }
         }
     }
+    drop(root);
     for path in directories {
         ensure!(
             !DirLock::is_held(path)?,
@@ -118,12 +131,59 @@ impl NodeProcess {
         let Some(name) = &self.config_path else {
             return Ok(Vec::new());
         };
-        let content = fs::read(resolve(self.pid, name)).map_err(FileError::at(name, "read"))?;
         let overrides = self.overrides.iter();
         let overrides = overrides.map(|(key, value)| (key.as_str(), value.as_str()));
-        let directories = log_dirs(&Properties::decode(name, &content)?.with_overrides(overrides))?;
+        let directories = log_dirs(&read_config(Some(self.pid), name)?.with_overrides(overrides))?;
         Ok(file_ids(directories.iter().map(|path| resolve(self.pid, path)))?)
     }
+}
+
+/// Reads the configuration file of the process `pid` with the permissions of that process. Without one, it reads a
+/// file of this host. Config providers are not resolved.
+pub(super) fn read_config(pid: Option<u32>, path: &Path) -> anyhow::Result<Properties> {
+    let read = || {
+        let Some(pid) = pid else {
+            return read_regular(&open_handle(CWD, path, OFlags::empty())?);
+        };
+        let _root = act_as_root()?;
+        let (base, relative) = path
+            .strip_prefix("/")
+            .map_or(("cwd", path), |path| ("root", path));
+        let base = open_handle(CWD, format!("/proc/{pid}/{base}"), OFlags::DIRECTORY)?;
+        let _user = user_of(pid)?.act()?;
+        read_regular(&open_handle(base, relative, OFlags::empty())?)
+    };
+    Ok(Properties::decode(
+        path,
+        &read().map_err(FileError::at(path, "read"))?,
+    )?)
+}
+
+fn read_regular(handle: &File) -> io::Result<Vec<u8>> {
+    let (file, mut content) = (handle.metadata()?, Vec::new());
+    if !file.is_file() || file.len() > CONFIG_BYTES_MAX {
+        return Err(io::Error::other(format!(
+            "it is not a regular file of at most {CONFIG_BYTES_MAX} bytes"
+        )));
+    }
+    let opened = File::open(format!("/proc/self/fd/{}", handle.as_raw_fd()))?;
+    opened.take(file.len()).read_to_end(&mut content).map(|_| content)
+}
+
+/// Returns the real user of a process, which a set-user-id program does not change.
+fn user_of(pid: u32) -> io::Result<User> {
+    let status = fs::read(format!("/proc/{pid}/status"))?;
+    let status = String::from_utf8_lossy(&status);
+    let ids = |key: &str| {
+        let line = status.lines().find_map(|line| line.strip_prefix(key));
+        line.unwrap_or_default().split_whitespace().flat_map(str::parse)
+    };
+    let (uid, gid) = ids("Uid:")
+        .zip(ids("Gid:"))
+        .next()
+        .ok_or(io::ErrorKind::InvalidData)?;
+    let groups = ids("Groups:").collect();
+    Ok(User { uid, gid, groups })
 }
 
 /// Returns the path under which this process finds a path of the process `pid`, even in a container.
@@ -135,7 +195,12 @@ pub(super) fn resolve(pid: u32, path: &Path) -> PathBuf {
 }
 
 fn lock_holder(directories: &[PathBuf]) -> anyhow::Result<Option<u32>> {
-    let ids = file_ids(directories.iter().map(|path| path.join(".lock")))?;
+    let ids = file_ids(
+        directories
+            .iter()
+            .map(|path| path.join(".lock"))
+            .filter(|lock| !lock.is_symlink()),
+    )?;
     // Some sandboxes lack the file.
     let locks = if_exists(fs::read_to_string("/proc/locks")).context("cannot read /proc/locks")?;
     let holder = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
@@ -164,7 +229,6 @@ fn file_ids(paths: impl Iterator<Item = PathBuf>) -> Result<Vec<String>, FileErr
 
 #[cfg(test)]
 mod tests {
-    use std::io::Read;
     use std::process::{Command, Stdio};
 
     use super::*;
@@ -175,6 +239,18 @@ mod tests {
         let _lock = DirLock::try_acquire(directory.path()).unwrap();
         let process = search(&[directory.path().to_owned()]).unwrap().unwrap();
         assert_eq!((process.pid, process.config_path), (std::process::id(), None));
+    }
+
+    #[test]
+    fn only_a_small_regular_file_is_read_as_configuration() {
+        let large = tempfile::NamedTempFile::new().unwrap();
+        large.as_file().set_len(CONFIG_BYTES_MAX + 1).unwrap();
+        for path in [Path::new("/dev/null"), large.path()] {
+            for pid in [None, Some(std::process::id())] {
+                let error = read_config(pid, path).unwrap_err().to_string();
+                assert!(error.contains("not a regular file of at most"), "{error}");
+            }
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use std::{fs, io};
 use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_files::atomic_file::FileError;
+use kraft_bridge_files::user::act_as_root;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_plan::{RunningConfig, Stage};
 use rustix::fs::{FsWord, StatVfsMountFlags, statfs, statvfs};
@@ -54,27 +55,31 @@ impl Runner<'_> {
     /// Reads the configuration of the node's process, or else the file in its `last` command line.
     pub(super) fn read_settings(&self, last: Option<CommandLine>) -> anyhow::Result<ProcessConfig> {
         let found = process::search(&log_dir_paths(&self.load(Stage::Final)?));
-        let (command_line, readable, start) = match (found, last) {
+        let (command_line, file, is_modified) = match (found, last) {
             (Ok(Some(process)), _) => {
                 let (pid, overrides) = (process.pid, process.overrides);
                 let path = process
                     .config_path
                     .with_context(|| format!("the command line of process {pid} has an unknown form"))?;
+                let _root = act_as_root()?;
                 let directory = fs::read_link(format!("/proc/{pid}/cwd"))
                     .with_context(|| format!("cannot read process {pid}"))?;
-                let (readable, path) = (process::resolve(pid, &path), directory.join(path));
-                (CommandLine { path, overrides }, readable, start_time(pid))
+                let file = process::read_config(Some(pid), &path)?;
+                let modified =
+                    changed_at(&process::resolve(pid, &path)).map_err(FileError::at(&path, "stat"))?;
+                let is_modified = start_time(pid).is_none_or(|start| modified > start + ROUNDING_SECONDS);
+                let path = directory.join(path);
+                (CommandLine { path, overrides }, file, is_modified)
             }
-            (_, Some(last)) => (last.clone(), last.path, None),
+            (_, Some(last)) => (last.clone(), process::read_config(None, &last.path)?, true),
             (Ok(None), None) => bail!("no process uses its log directories"),
             (Err(error), None) => return Err(error),
         };
-        let modified = changed_at(&readable).map_err(FileError::at(&command_line.path, "stat"))?;
         let overrides = command_line
             .overrides
             .iter()
             .map(|(key, value)| (key.as_str(), value.as_str()));
-        let file = unresolved(&readable)?.with_overrides(overrides);
+        let file = file.with_overrides(overrides);
         let mut settings = RunningConfig::from_file(&file);
         settings.add_references(&file);
         for stage in self.plan.manifest.stages(self.node) {
@@ -83,7 +88,7 @@ impl Runner<'_> {
         Ok(ProcessConfig {
             command_line,
             settings,
-            is_modified: start.is_none_or(|start| modified > start + ROUNDING_SECONDS),
+            is_modified,
         })
     }
 }
