@@ -25,6 +25,7 @@ const PLAYBOOK: &str = "apply.yml";
 const FILES: &[(&str, &str)] = &embed![
     "apply.yml",
     "roles/kraft_bridge/defaults/main.yml",
+    "roles/kraft_bridge/library/kraft_bridge_file.py",
     "roles/kraft_bridge/meta/main.yml",
     "roles/kraft_bridge/tasks/check.yml",
     "roles/kraft_bridge/tasks/main.yml",

@@ -2,7 +2,7 @@
 # Override these variables in the inventory. If nodes share a host, use `kraft_bridge_node.id` in the units, the
 # paths and the commands.
 
-# The user that runs Kafka. It owns the files that the role copies.
+# The user that runs Kafka. It owns the files that the role creates.
 kraft_bridge_user: kafka
 
 # The systemd unit of each program. Only the programs that the plan uses are required.
@@ -37,7 +37,7 @@ kraft_bridge_stop_command: ""
 # A shell command that succeeds only if $KRAFT_BRIDGE_PROGRAM can start. It must change nothing.
 kraft_bridge_check_command: ""
 
-# Where kraft-bridge is installed, and whether the role copies the control host's binary there.
+# Where kraft-bridge is installed, and whether the role copies the control host's binary there. Only root may write it.
 kraft_bridge_binary: /usr/local/bin/kraft-bridge
 kraft_bridge_install_binary: true
 

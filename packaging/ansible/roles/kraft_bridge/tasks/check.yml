@@ -84,6 +84,18 @@
     msg: "{{ kraft_bridge_check.results | rejectattr('rc', 'eq', 0) | map(attribute='stderr') | unique | join(' ') }}"
   when: kraft_bridge_check.results | rejectattr('rc', 'eq', 0) | list is truthy
 
+- name: Check the links to the files
+  kraft_bridge_file:
+    path: "{{ kraft_bridge_zookeeper_jaas_path if kraft_bridge_copy.1 == 'JAAS' else kraft_bridge_config_path }}"
+    user: "{{ kraft_bridge_user }}"
+  vars:
+    kraft_bridge_node: "{{ kraft_bridge_copy.0 }}"
+  when: kraft_bridge_copy.1 != 'JAAS' or kraft_bridge_needs_jaas
+  loop: "{{ kraft_bridge_host_nodes | product(['configuration', 'JAAS']) | list }}"
+  loop_control:
+    loop_var: kraft_bridge_copy
+    label: "{{ kraft_bridge_label }} {{ kraft_bridge_copy.1 }}"
+
 # Nothing shows whether a start command works, unless it has a check command.
 - name: Report the programs that were checked
   ansible.builtin.copy:

@@ -15,3 +15,5 @@
       KRAFT_BRIDGE_HOST: "{{ kraft_bridge_node.host }}"
     kraft_bridge_jaas_environment: >-
       {{ {'KRAFT_BRIDGE_ZOOKEEPER_JAAS': kraft_bridge_zookeeper_jaas_path} if kraft_bridge_needs_jaas else {} }}
+    # The `file` lookup requires UTF-8, but Kafka reads ISO 8859-1. The path is encoded, because a lookup evaluates templates.
+    kraft_bridge_read_command: base64 -w0 <"$(echo %s | base64 -d)"

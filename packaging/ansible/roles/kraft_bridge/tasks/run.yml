@@ -1,4 +1,12 @@
 ---
+- name: Check that only root can replace kraft-bridge
+  kraft_bridge_file:
+    path: "{{ kraft_bridge_binary }}"
+    user: "{{ kraft_bridge_user }}"
+    executable: true
+  vars:
+    kraft_bridge_node: "{{ kraft_bridge_host_nodes | first }}"
+
 - name: Install kraft-bridge
   ansible.builtin.copy:
     src: "{{ kraft_bridge_local_binary }}"

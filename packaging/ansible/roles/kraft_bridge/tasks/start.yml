@@ -1,27 +1,19 @@
 ---
 - name: Copy the configuration file
-  ansible.builtin.copy:
-    src: "{{ kraft_bridge_node.config }}"
-    dest: "{{ kraft_bridge_config_path }}"
-    owner: "{{ kraft_bridge_user }}"
-    mode: "0600"
-    backup: true
-    follow: true
-  diff: false
+  kraft_bridge_file:
+    path: "{{ kraft_bridge_config_path }}"
+    user: "{{ kraft_bridge_user }}"
+    content: "{{ lookup('ansible.builtin.pipe', kraft_bridge_read_command | format(kraft_bridge_node.config | b64encode)) }}"
   loop: "{{ kraft_bridge_host_nodes }}"
   loop_control: &each_node
     loop_var: kraft_bridge_node
     label: "{{ kraft_bridge_label }}"
 
 - name: Copy the JAAS file
-  ansible.builtin.copy:
-    src: "{{ kraft_bridge_zookeeper_jaas }}"
-    dest: "{{ kraft_bridge_zookeeper_jaas_path }}"
-    owner: "{{ kraft_bridge_user }}"
-    mode: "0600"
-    backup: true
-    follow: true
-  diff: false
+  kraft_bridge_file:
+    path: "{{ kraft_bridge_zookeeper_jaas_path }}"
+    user: "{{ kraft_bridge_user }}"
+    content: "{{ lookup('ansible.builtin.pipe', kraft_bridge_read_command | format(kraft_bridge_zookeeper_jaas | b64encode)) }}"
   when: kraft_bridge_needs_jaas
   loop: "{{ kraft_bridge_host_nodes }}"
   loop_control: *each_node

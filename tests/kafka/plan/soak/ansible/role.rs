@@ -72,7 +72,10 @@ impl Fixture {
 
     /// Replaces Kafka by kraft-bridge on host `a`, through `control(action, program)`.
     fn assert_switches_units(&self, control: impl Fn(&str, &str)) {
-        self.hosts.run("a", "echo original >/etc/kafka/server.properties");
+        self.hosts.run(
+            "a",
+            "echo original | install -o kafka -m 600 /dev/stdin /etc/kafka/server.properties",
+        );
         control("check", "kafka-old");
         control("stop", "kafka-old");
         control("start", "kafka-old");
@@ -118,6 +121,55 @@ fn start_disables_the_replaced_units_that_exist() {
         fixture.play("start", &[broker], "").unwrap();
         fixture.hosts.assert_runs("a", Some(unit));
     }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn start_keeps_the_owner_and_mode_behind_a_trusted_link() {
+    let fixture = Fixture::new("ansible-trusted-links");
+    fs::write(fixture.dir.join("secret"), b"latin=\xe9\n\n").unwrap();
+    for (setup, expected) in [
+        ("chgrp kafka real && chmod 440 real", "root kafka 440\n"),
+        ("chgrp root real && chmod 644 real", "root kafka 640\n"),
+        ("chown -R kafka:root . && chmod 660 real", "kafka root 660\n"),
+    ] {
+        let run = |script| fixture.hosts.run("a", &format!("cd /etc/kafka && {script}"));
+        run("echo old >real && ln -sf ../kafka/real server.properties");
+        run(setup);
+        fixture
+            .play("start", &[fixture.node(1, "a", "kafka-old")], "")
+            .unwrap();
+        assert_eq!(run("stat -c '%U %G %a' real"), expected);
+        assert_eq!(
+            fs::read(fixture.hosts.file("a", "etc/kafka/real")).unwrap(),
+            b"latin=\xe9\n\n"
+        );
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn role_rejects_paths_that_kafkas_user_can_redirect() {
+    let fixture = Fixture::new("ansible-untrusted-links");
+    let assert_fails = |action, inventory, expected| {
+        let output = fixture
+            .play(action, &[fixture.node(1, "a", "kraft-bridge")], inventory)
+            .unwrap_err();
+        assert!(output.contains(expected), "{output}");
+    };
+    let run = |script: &str| fixture.hosts.run("a", script);
+    run("echo other >/etc/other && chown kafka /etc/kafka");
+    for file in ["zookeeper-jaas.conf", "controller.properties"] {
+        run(&format!("ln -sf /etc/other /etc/kafka/{file}"));
+        assert_fails("check", "", "Root does not control the symbolic link");
+        assert_fails("start", "", "Root does not control the symbolic link");
+    }
+    assert_eq!(run("stat -c %U /etc/other && cat /etc/other"), "root\nother\n");
+    assert_fails(
+        "run",
+        "a kraft_bridge_binary=/etc/kafka/kraft-bridge",
+        "another user can write /etc/kafka.",
+    );
 }
 
 #[test]
