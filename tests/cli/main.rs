@@ -26,6 +26,7 @@ mod mistakes;
 mod newest_release;
 mod oauth;
 mod old_cluster;
+mod owner;
 mod plan;
 mod plan_containers;
 mod preflight;

@@ -40,12 +40,12 @@ const RUNNING_BROKER: (&str, &str) = (
 );
 
 /// A broker host: two log directories, the KRaft configuration file, and a capture of the cluster.
-struct BrokerHost {
+pub(crate) struct BrokerHost {
     root: TempDir,
 }
 
 impl BrokerHost {
-    fn new() -> BrokerHost {
+    pub(crate) fn new() -> BrokerHost {
         let host = BrokerHost {
             root: tempfile::tempdir().unwrap(),
         };
@@ -94,24 +94,24 @@ impl BrokerHost {
         writer.finish(&summary).unwrap();
     }
 
-    fn path(&self, file: &str) -> PathBuf {
+    pub(crate) fn path(&self, file: &str) -> PathBuf {
         self.root.path().join(file)
     }
 
-    fn write(&self, file: &str, content: &str) {
+    pub(crate) fn write(&self, file: &str, content: &str) {
         let path = self.path(file);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
     }
 
-    fn command(&self, arguments: &[&str]) -> Command {
+    pub(crate) fn command(&self, arguments: &[&str]) -> Command {
         let mut command = kraft_bridge();
         command.args(["prepare-broker", "--config"]);
         command.arg(self.path("server.properties")).args(arguments);
         command
     }
 
-    fn prepare(&self, arguments: &[&str]) -> Command {
+    pub(crate) fn prepare(&self, arguments: &[&str]) -> Command {
         let mut command = self.command(arguments);
         command.arg("--from").arg(self.path("cluster.capture"));
         command
@@ -123,7 +123,7 @@ impl BrokerHost {
 }
 
 /// Asserts the exit code of a command. Returns stdout and stderr.
-fn printed(mut command: Command, code: i32) -> (String, String) {
+pub(crate) fn printed(mut command: Command, code: i32) -> (String, String) {
     let assert = command.assert().code(code);
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
     (

@@ -14,6 +14,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::full_disk::{NAMESPACES, can_mount};
+use crate::owner::{assert_owned_by_kafka, give_to_kafka};
 use crate::support::{PROGRAM, capture, tree};
 
 const REVERT: &str =
@@ -313,4 +314,16 @@ fn full_disk_is_predicted_and_can_be_undone_or_resumed() {
         errors.contains("__consumer_offsets-0") && errors.contains("--undo"),
         "{errors}"
     );
+}
+
+#[test]
+fn revert_and_undo_leave_every_file_to_kafka() {
+    let host = Host::new();
+    let data = host.0.path().join("data");
+    give_to_kafka(&data);
+    host.run("export-metadata --config kraft.properties --output exports", 0);
+    for command in [&format!("{REVERT} --apply"), UNDO] {
+        host.run(command, 0);
+        assert_owned_by_kafka(&data);
+    }
 }

@@ -30,6 +30,7 @@ mod offline;
 mod online;
 mod pages;
 mod plan;
+mod privileges;
 mod rehearse;
 mod revert;
 mod setup;
