@@ -16,11 +16,11 @@ env:
 
 jobs:
   fast:
-    name: just ${{ matrix.recipe }}
+    name: ${{ matrix.command }}
     strategy:
       fail-fast: false
       matrix:
-        recipe: [check, test]
+        command: [./test check, ./test]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -28,14 +28,13 @@ jobs:
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
         with:
-          key: ${{ matrix.recipe }}
-      - uses: taiki-e/install-action@just
-      # `just check` also lints the Kerberos build.
+          key: ${{ strategy.job-index }}
+      # `./test check` also lints the Kerberos build.
       - run: sudo apt-get update -q && sudo apt-get install -yq libkrb5-dev libclang-dev pkg-config
-      - run: just ${{ matrix.recipe }}
+      - run: ${{ matrix.command }}
 
   kafka:
-    name: just test-kafka
+    name: ./test kafka
     if: github.event_name == 'merge_group' || github.ref == 'refs/heads/main' || github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -51,6 +50,5 @@ jobs:
         with:
           path: ~/.cache/kraft-bridge
           key: kafka-${{ hashFiles('test', 'tests/harness/install', 'tests/harness/src/versions.rs') }}
-      - uses: taiki-e/install-action@just
-      - run: just setup
-      - run: just test-kafka
+      - run: ./test setup
+      - run: ./test kafka

@@ -26,8 +26,7 @@ jobs:
           java-version: "17"
       # tests/harness/install uses micromamba to install Java 8 for old Kafka releases.
       - uses: mamba-org/setup-micromamba@v2
-      - uses: taiki-e/install-action@just
-      - run: just setup
+      - run: ./test setup
       - run: tests/harness/packages soak --sudo
       # The runner has cgroup v2, so the container tests use its engine and a kind cluster.
       - run: kind create cluster --kubeconfig "$RUNNER_TEMP/kubeconfig"

@@ -104,7 +104,7 @@ fn kafka_rows(version: &str) -> Rows {
 
 /// Runs a tool of the JDK and returns its standard output.
 fn run(command: &mut Command) -> String {
-    let output = command.output().expect("a JDK is installed; run `just setup`");
+    let output = command.output().expect("a JDK is installed; run `./test setup`");
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{command:?} failed:\n{errors}");
     String::from_utf8(output.stdout).unwrap()
