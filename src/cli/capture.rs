@@ -27,7 +27,7 @@ pub(crate) struct Capture {
     #[arg(long, conflicts_with = "encrypt_with")]
     without_secrets: bool,
     /// Encrypt the capture with the passphrase on the first line of this file.
-    #[arg(long, alias = "seal-with", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     encrypt_with: Option<PathBuf>,
     #[command(flatten)]
     source: SourceArgs,

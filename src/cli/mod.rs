@@ -3,8 +3,6 @@
 //! Results go to stdout (as JSON with `--json`); logs, progress and errors go to stderr. Exit status: 0 on
 //! success, 1 if blockers or differences were found, 2 if the command failed.
 
-#[cfg(test)]
-mod alias_tests;
 mod apply;
 mod capture;
 mod cleanup;

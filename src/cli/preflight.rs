@@ -39,12 +39,7 @@ pub(crate) struct Preflight {
     #[arg(long, value_name = "RELEASE", default_value_t = Release::NEWEST)]
     release_version: Release,
     /// Controllers of an online migration: kafka://host:9093,host2:9093.
-    #[arg(
-        long,
-        alias = "with",
-        value_name = "QUORUM",
-        conflicts_with = "release_version"
-    )]
+    #[arg(long, value_name = "QUORUM", conflicts_with = "release_version")]
     target: Option<QuorumUri>,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE", requires = "target")]

@@ -25,7 +25,7 @@ pub(crate) struct Serve {
     config: PathBuf,
     /// Resign whenever elected leader. The quorum then needs an Apache Kafka controller, or a node without
     /// this option.
-    #[arg(long, alias = "hand-over")]
+    #[arg(long)]
     resign_when_elected: bool,
     /// Serve a migration status page at / and Prometheus metrics at /metrics on this address. Overrides
     /// kraft.bridge.metrics.address in the configuration file.
@@ -41,7 +41,7 @@ pub(crate) struct Serve {
     decommissioned: Vec<i32>,
     /// Allow a newly active controller to delete more than 10% of the topics, ACLs or configs from ZooKeeper.
     /// Use it only if the metadata log is correct and the deletions are intended.
-    #[arg(long, alias = "allow-deleting")]
+    #[arg(long)]
     allow_mass_delete: bool,
 }
 

@@ -38,7 +38,7 @@ pub(crate) struct Verify {
     plan: Option<PathBuf>,
     /// The KRaft metadata: a live quorum (kafka://host:9093,host2:9093), a metadata log directory, a snapshot
     /// or segment file, a controller's configuration file, or a directory created by `migrate --output`.
-    #[arg(long, alias = "with", value_name = "TARGET", required_unless_present = "plan")]
+    #[arg(long, value_name = "TARGET", required_unless_present = "plan")]
     target: Option<String>,
     /// Kafka client properties file, for a quorum that requires TLS or SASL.
     #[arg(long, value_name = "FILE")]
@@ -56,7 +56,7 @@ pub(crate) struct Verify {
     #[arg(long)]
     watch: bool,
     /// Time between passes.
-    #[arg(long, alias = "every", value_name = "DURATION", value_parser = duration, default_value = "30s", requires = "watch")]
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "30s", requires = "watch")]
     interval: Duration,
     /// Stop after this number of passes.
     #[arg(long, value_name = "N", requires = "watch", value_parser = clap::value_parser!(u64).range(1..))]
