@@ -163,21 +163,6 @@ fn non_report_or_unknown_schema_is_an_error() {
 }
 
 #[test]
-fn modified_version_1_page_is_not_called_valid() {
-    let dir = tempfile::tempdir().unwrap();
-    let page = dir.path().join("page.html");
-    let arguments = ["--html", page.to_str().unwrap()];
-    assert_eq!(verify_report(&fixture("version-1.signed.json"), &arguments).0, 0);
-    let text = fs::read_to_string(&page).unwrap();
-    fs::write(&page, text.replace("KRaft differ", "KRaft are equal")).unwrap();
-
-    let (_, output) = verify_report(&page, &["--key", &public_key()]);
-
-    assert!(output.contains("the page may display something else"), "{output}");
-    assert!(!output.contains("is valid"), "{output}");
-}
-
-#[test]
 fn report_of_a_failed_apply_can_be_signed_afterwards() {
     let dir = tempfile::tempdir().unwrap();
     let plan = offline_plan(dir.path());

@@ -48,7 +48,7 @@ pub struct Difference {
     /// Path of the entity's znode, whether or not it exists.
     pub path: String,
     /// Type of the difference.
-    #[serde(rename = "type", alias = "what")]
+    #[serde(rename = "type")]
     pub change: DifferenceKind,
     /// The differing field; `None` if the entity exists on only one side.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -26,8 +26,7 @@ use crate::diff::{Difference, Kind, Relation};
 use crate::legacy::MigrationZnode;
 use crate::znode::Zxid;
 
-/// Version of the report's JSON schema. Incremented for incompatible changes. The `serde` aliases are the
-/// names in version 1.
+/// Version of the report's JSON schema. Incremented for incompatible changes.
 pub const SCHEMA_VERSION: u32 = 2;
 
 /// Result of a comparison, ordered from best to worst.
@@ -37,7 +36,6 @@ pub enum Verdict {
     /// ZooKeeper and KRaft are equal, apart from explained and ignored differences.
     Equal,
     /// Some data could not be compared; the rest is equal.
-    #[serde(alias = "not-established")]
     Inconclusive,
     /// At least one difference requires operator action.
     Different,
@@ -81,7 +79,6 @@ pub struct ZookeeperSide {
     /// Number of znodes read.
     pub znodes: u64,
     /// Time of the latest znode write, RFC 3339; `None` if there are no znodes.
-    #[serde(alias = "youngest")]
     pub last_modified: Option<String>,
     /// `/migration`, if an online migration was started by Apache Kafka or kraft-bridge.
     pub migration: Option<MigrationZnode>,
@@ -195,7 +192,6 @@ pub struct ParityReport {
     /// Counts for each compared kind.
     pub totals: BTreeMap<Kind, Totals>,
     /// Kinds that were excluded with `--only`.
-    #[serde(alias = "leftOut")]
     pub excluded: Vec<Kind>,
     /// Differences that require operator action, most severe first.
     pub differences: Vec<Difference>,

@@ -13,8 +13,8 @@ mod kinds;
 
 use std::fmt;
 
-use kraft_bridge_migration::parity::{ParityReport, SCHEMA_VERSION};
-use serde::{Deserialize, Serialize, Serializer};
+use kraft_bridge_migration::parity::SCHEMA_VERSION;
+use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 pub(crate) use self::kinds::{Report, ReportRef};
@@ -33,13 +33,6 @@ pub(crate) enum ReportDocument<'a> {
         report: ReportRef<'a>,
         signature: Signature,
     },
-    /// A document of an earlier schema version. It is written as it was read, so that its signature stays
-    /// valid.
-    Earlier(#[serde(serialize_with = "serialize_original")] &'a ParsedReport),
-}
-
-fn serialize_original<S: Serializer>(parsed: &ParsedReport, serializer: S) -> Result<S::Ok, S::Error> {
-    parsed.earlier.serialize(serializer)
 }
 
 impl<'a> ReportDocument<'a> {
@@ -66,7 +59,6 @@ impl<'a> ReportDocument<'a> {
     pub(super) fn report(&self) -> ReportRef<'a> {
         match self {
             ReportDocument::Plain(report) | ReportDocument::Signed { report, .. } => *report,
-            ReportDocument::Earlier(parsed) => parsed.report.view(),
         }
     }
 
@@ -75,7 +67,6 @@ impl<'a> ReportDocument<'a> {
         match self {
             ReportDocument::Plain(_) => None,
             ReportDocument::Signed { signature, .. } => Some(signature),
-            ReportDocument::Earlier(parsed) => parsed.signature.as_ref(),
         }
     }
 }
@@ -97,7 +88,7 @@ pub(crate) enum ParseReportError {
     Json(#[from] serde_json::Error),
     /// The report has an unsupported schema version.
     #[error(
-        "the report has schema version {version}, but this kraft-bridge reads versions 1 to \
+        "the report has schema version {version}, but this kraft-bridge reads only version \
          {SCHEMA_VERSION}; use kraft-bridge {tool_version}, which wrote it"
     )]
     Schema { version: u64, tool_version: String },
@@ -106,12 +97,10 @@ pub(crate) enum ParseReportError {
 /// A report parsed from JSON.
 #[derive(Debug)]
 pub(crate) struct ParsedReport {
-    /// The report, converted to the current schema version.
+    /// The report.
     pub(crate) report: Report,
     /// The signature; `None` if the report is unsigned.
     pub(crate) signature: Option<Signature>,
-    /// The original document if it has an earlier schema version; otherwise `None`.
-    pub(crate) earlier: Option<Box<RawValue>>,
     canonical: String,
 }
 
@@ -156,24 +145,18 @@ impl ParsedReport {
             (json, None)
         };
         let version: Version = serde_json::from_str(report)?;
-        let current = u64::from(SCHEMA_VERSION);
-        if !(1..=current).contains(&version.schema_version) {
+        if version.schema_version != u64::from(SCHEMA_VERSION) {
             return Err(ParseReportError::Schema {
                 version: version.schema_version,
                 tool_version: version.tool_version,
             });
         }
-        let earlier = (version.schema_version < current).then(|| serde_json::from_str(json));
         Ok(ParsedReport {
             report: match version.kind.as_deref() {
                 Some("migration") => Report::Migration(serde_json::from_str(report)?),
-                _ => Report::Parity(Box::new(ParityReport {
-                    schema_version: SCHEMA_VERSION,
-                    ..serde_json::from_str(report)?
-                })),
+                _ => Report::Parity(serde_json::from_str(report)?),
             },
             signature,
-            earlier: earlier.transpose()?,
             canonical: canonical(report)?,
         })
     }
@@ -190,10 +173,9 @@ impl ParsedReport {
 
     /// Returns the report as a document that can be written again.
     pub(crate) fn document(&self) -> ReportDocument<'_> {
-        match (&self.earlier, &self.signature) {
-            (Some(_), _) => ReportDocument::Earlier(self),
-            (None, None) => ReportDocument::Plain(self.report.view()),
-            (None, Some(signature)) => ReportDocument::Signed {
+        match &self.signature {
+            None => ReportDocument::Plain(self.report.view()),
+            Some(signature) => ReportDocument::Signed {
                 report: self.report.view(),
                 signature: signature.clone(),
             },

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_migration::parity::ParityReport;
 use serde_json::Value;
 
 use super::*;
@@ -27,51 +28,22 @@ fn report_round_trips_through_json() {
     }
 }
 
-/// A signed report of schema version 1. It is never regenerated.
-const VERSION_1: &str = include_str!("../../../fixtures/reports/version-1.signed.json");
-
-#[test]
-fn signed_version_1_report_is_read_and_verified() {
-    let key =
-        PublicKey::read(concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/reports/signer.pub.pem").as_ref());
-    let parsed = ParsedReport::from_json(VERSION_1).unwrap();
-    assert_eq!(parsed.signer(), Ok(Some(key.unwrap())));
-
-    let (report, expected) = (parity(&parsed), sample::small());
-    assert_eq!(report.zookeeper.last_modified, expected.zookeeper.last_modified);
-    assert_eq!(report.excluded, expected.excluded);
-    assert_eq!(report.differences[0].change, expected.differences[0].change);
-}
-
-#[test]
-fn modified_version_1_report_is_read_but_not_verified() {
-    let modified = VERSION_1.replace(r#""verdict": "different""#, r#""verdict": "not-established""#);
-    let parsed = ParsedReport::from_json(&modified).unwrap();
-    assert_eq!(
-        parity(&parsed).verdict,
-        kraft_bridge_migration::parity::Verdict::Inconclusive
-    );
-    assert_eq!(parsed.signer(), Err(SignatureError::Mismatch));
-}
-
-#[test]
-fn version_1_report_keeps_its_signature_in_a_page() {
-    let parsed = ParsedReport::from_json(VERSION_1).unwrap();
-    let page = crate::report::page(&parsed.document()).unwrap();
-    let embedded = ParsedReport::from_json(crate::report::embedded_json(&page).unwrap()).unwrap();
-    assert_eq!(embedded.signer(), parsed.signer());
-}
-
 #[test]
 fn unsupported_schema_version_names_the_tool_version() {
     let other = r#"{"schemaVersion": 3, "toolVersion": "9.1.0", "differences": "elsewhere"}"#;
-    for json in [
-        other.to_owned(),
-        format!(r#"{{"report": {other}, "signature": {{"algorithm": "", "publicKey": "", "value": ""}}}}"#),
+    for (version, json) in [
+        (1, other.replace('3', "1")),
+        (3, other.to_owned()),
+        (
+            3,
+            format!(
+                r#"{{"report": {other}, "signature": {{"algorithm": "", "publicKey": "", "value": ""}}}}"#
+            ),
+        ),
     ] {
         let error = ParsedReport::from_json(&json).unwrap_err().to_string();
         assert!(
-            error.contains("version 3") && error.contains("kraft-bridge 9.1.0"),
+            error.contains(&format!("version {version}")) && error.contains("kraft-bridge 9.1.0"),
             "{error}"
         );
     }
