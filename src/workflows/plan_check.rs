@@ -435,7 +435,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let manifest = serde_json::json!({
             "format": 1, "clusterId": "a", "method": "offline", "release": "4.4", "sourceRelease": "3.9",
-            "upgradesBrokers": false, "keepsControllers": false, "hasDynamicQuorum": false, "accepted": [],
+            "upgrade": "none", "keepsControllers": false, "hasDynamicQuorum": false, "accepted": [],
             "nodes": [{"id": 1, "host": "127.0.0.1", "form": "properties", "broker": "127.0.0.1:1"}],
         });
         let plan = Plan {

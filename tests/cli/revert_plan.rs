@@ -8,15 +8,18 @@ use serde_json::{Value, json};
 use crate::apply::{offline_plan, request, run, run_task};
 use crate::support::{names, tree};
 
-const OUTLINE: &str = "to Kafka 4.4, brokers 1 2 3, controllers 3000 3001 3002";
 const REVERT_TO_3_9: &str = "revert --to 3.9 --hook /bin/true --node-hook /bin/false --timeout 1s";
 
 /// Appends a run to the journal: its beginning, the steps that it finished, and one action.
 fn append(plan: &Path, goal: Value, finished: &[Value], action: Value) {
     let manifest: Value = serde_json::from_slice(&fs::read(plan.join("plan.json")).unwrap()).unwrap();
-    let cluster = manifest["clusterId"].as_str().unwrap();
-    let outline = format!("offline migration of cluster {cluster} {OUTLINE}");
-    let mut entries = vec![json!({"time": 0, "event": "began", "goal": goal, "plan": outline})];
+    let mut header = include_str!("../../fixtures/journals/0.2.0-offline/journal.jsonl")
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap())
+        .find(|entry| entry["goal"] == goal)
+        .unwrap();
+    header["plan"]["clusterId"] = manifest["clusterId"].clone();
+    let mut entries = vec![header];
     entries.extend(
         finished
             .iter()
@@ -35,6 +38,7 @@ fn pass_point_of_no_return(plan: &Path) {
     let checks = [
         json!({"cluster": "preflight"}),
         json!({"run": ["check", "all"]}),
+        json!({"cluster": "record-activity"}),
         json!({"cluster": {"check-transactions": "offline-stop"}}),
     ];
     let start = json!({"start": [{"node": 1, "program": "kafka-new", "stage": "final"}]});
@@ -50,6 +54,17 @@ fn assert_run(plan: &Path, line: &str, expected_code: i32, expected: &str) {
         code == expected_code && text.contains(expected),
         "{line}: {code} {text}"
     );
+}
+
+#[test]
+fn journal_without_a_format_names_the_fix() {
+    let dir = tempfile::tempdir().unwrap();
+    let plan = offline_plan(dir.path());
+    let header = json!({"time": 0, "event": "began", "goal": "migrate", "plan": "offline migration"});
+    fs::create_dir_all(plan.join("state")).unwrap();
+    fs::write(plan.join("state/journal.jsonl"), format!("{header}\n")).unwrap();
+
+    assert_run(&plan, "revert", 2, "use the kraft-bridge build that wrote it");
 }
 
 #[test]

@@ -9,8 +9,7 @@ use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use serde::{Deserialize, Deserializer, Serialize, de};
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
 
 use crate::Host;
 use crate::sequencer::step::included;
@@ -33,7 +32,6 @@ pub struct Manifest {
     #[serde(default)]
     pub is_source_release_exact: bool,
     /// The upgrade to Kafka 3.9 that migration mode requires.
-    #[serde(alias = "upgradesBrokers", deserialize_with = "upgrade_or_flag")]
     pub upgrade: Upgrade,
     /// True if migration mode has a higher `inter.broker.protocol.version` than a broker had before.
     #[serde(default)]
@@ -82,15 +80,6 @@ pub enum Upgrade {
     /// A restart of its own, because the old release lacks the protocol version of migration mode. Once a broker has
     /// run in migration mode, a rollback stays on Kafka 3.9.
     Separate,
-}
-
-/// Also reads the flag of the plans from before there were several kinds of upgrade.
-fn upgrade_or_flag<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Upgrade, D::Error> {
-    match Value::deserialize(deserializer)? {
-        Value::Bool(false) => Ok(Upgrade::None),
-        Value::Bool(true) => Ok(Upgrade::Separate),
-        name => Upgrade::deserialize(name).map_err(de::Error::custom),
-    }
 }
 
 /// A broker, a controller, or a process that is both.

@@ -27,7 +27,7 @@ pub(super) fn write_plan(cluster: &DualWrite) -> PathBuf {
     let id = cluster.legacy.znodes().cluster_id().unwrap();
     let manifest = json!({
         "format": 1, "clusterId": id, "method": "online", "release": "3.9", "sourceRelease": "3.9",
-        "upgradesBrokers": false, "keepsControllers": true, "hasDynamicQuorum": false, "accepted": [],
+        "upgrade": "none", "keepsControllers": true, "hasDynamicQuorum": false, "accepted": [],
         "nodes": nodes,
     });
     fs::write(plan.join("plan.json"), manifest.to_string()).unwrap();

@@ -1,12 +1,7 @@
 //! The first journal entry of each run.
 //!
-//! | format | content |
-//! |---|---|
-//! | 1 | the goal, and the plan as a sentence |
-//! | 2 | the format, the goal, the plan with its nodes, and the ids of the steps |
-//!
-//! `revert` needs the journal long after the migration, so every format must stay readable. `fixtures/journals`
-//! has examples.
+//! `revert` needs the journal long after the migration, so the format of every release must stay readable.
+//! `fixtures/journals` has examples.
 
 use std::fmt;
 
@@ -24,19 +19,11 @@ const FORMAT: u32 = 2;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Header {
-    /// `None` in format 1.
-    format: Option<u32>,
+    format: u32,
     pub(super) goal: Goal,
-    plan: RecordedPlan,
-    /// All steps of the goal; `None` in format 1.
-    pub(super) steps: Option<Vec<Step>>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(untagged)]
-enum RecordedPlan {
-    Outline(Outline),
-    Sentence(String),
+    plan: Outline,
+    /// All steps of the goal.
+    pub(super) steps: Vec<Step>,
 }
 
 /// The parts of a manifest that determine the meaning of a journal.
@@ -55,38 +42,30 @@ struct Outline {
 impl Header {
     pub(super) fn new(manifest: &Manifest, procedure: &Procedure) -> Header {
         Header {
-            format: Some(FORMAT),
+            format: FORMAT,
             goal: procedure.goal,
-            plan: RecordedPlan::Outline(Outline::new(manifest)),
-            steps: Some(procedure.steps.clone()),
+            plan: Outline::new(manifest),
+            steps: procedure.steps.clone(),
         }
     }
 
     /// Returns why the run cannot be replayed with `manifest`.
     pub(super) fn misfit(&self, manifest: &Manifest) -> Option<String> {
-        if let Some(format) = self.format.filter(|&format| format > FORMAT) {
+        let Header { format, plan, .. } = self;
+        if *format > FORMAT {
             return Some(format!(
                 "it has format {format}, which requires a newer kraft-bridge"
             ));
         }
         let expected = Outline::new(manifest);
-        let other = match &self.plan {
-            RecordedPlan::Outline(outline) => &outline.to_string(),
-            RecordedPlan::Sentence(text) => text,
+        // `plan --refresh` can change the nodes.
+        let refreshed = Outline {
+            brokers: expected.brokers.clone(),
+            controllers: expected.controllers.clone(),
+            ..plan.clone()
         };
-        if without_nodes(other).eq(without_nodes(&expected.to_string())) {
-            return None;
-        }
-        Some(format!(
-            "it belongs to the {other}, but the plan is the {expected}"
-        ))
+        (refreshed != expected).then(|| format!("it belongs to the {plan}, but the plan is the {expected}"))
     }
-}
-
-/// Returns the parts of a sentence that `plan --refresh` cannot change.
-fn without_nodes(sentence: &str) -> impl Iterator<Item = &str> {
-    let parts = sentence.split(", ");
-    parts.filter(|part| !part.starts_with("brokers ") && !part.starts_with("controllers "))
 }
 
 impl Outline {
@@ -104,7 +83,6 @@ impl Outline {
 }
 
 impl fmt::Display for Outline {
-    /// Writes the sentence of format 1.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,

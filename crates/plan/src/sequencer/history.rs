@@ -11,9 +11,7 @@ use super::gates::select;
 use super::journal::{Event, Order};
 use super::procedure::Procedure;
 use super::revert::Revert;
-use super::step::{
-    Changes, Group, PREPARE_ALL, PREPARE_VOTERS, Setup, Step, migration_steps, rollback_steps,
-};
+use super::step::{Changes, Group, Setup, Step, migration_steps, rollback_steps};
 use super::{Action, Entry, Goal, Launch, Rejection, Task};
 use crate::{Manifest, Method, Stage};
 
@@ -74,19 +72,7 @@ impl History {
             attempt: Attempt::default(),
             revert: None,
         };
-        // A run that did not record its steps had this build's changes, but possibly fewer checks.
-        let mut may_lack_checks = false;
         for (line, entry) in (1..).zip(journal) {
-            match &entry.event {
-                Event::Began(header) => may_lack_checks = header.steps.is_none(),
-                Event::Finished { step } if may_lack_checks => {
-                    history.procedure_mut().skip_checks(Some(*step))
-                }
-                Event::Executing { action } if may_lack_checks && !action.is_check() => {
-                    history.procedure_mut().skip_checks(None);
-                }
-                _ => {}
-            }
             if let Some(problem) = history.misfit(manifest, &entry.event, line == 1) {
                 return Err(Rejection::Journal { line, problem });
             }
@@ -129,8 +115,6 @@ impl History {
             Event::Began(header) => header.misfit(manifest),
             Event::Observed { .. } => None,
             _ if is_first => Some("the beginning of the journal is missing".to_owned()),
-            // The builds that did not record their steps prepared all nodes at this point.
-            Event::Finished { step: PREPARE_ALL } if self.step() == Some(PREPARE_VOTERS) => None,
             Event::Finished { step } => (self.step() != Some(*step))
                 .then(|| format!("\"{}\" is not the next step", step.title(manifest))),
             Event::Changed { .. }
@@ -225,7 +209,7 @@ impl History {
             Event::Observed { .. } | Event::Changed { .. } | Event::Suspected { .. }
         );
         match &entry.event {
-            Event::Began(header) => self.begin(manifest, header.goal, header.steps.as_deref()),
+            Event::Began(header) => self.begin(manifest, header.goal, Some(&header.steps)),
             Event::Executing { action } => self.execute(manifest, action, entry.time),
             Event::Succeeded => match self.in_doubt.take() {
                 Some(Action::Stop(nodes)) => self.set(&nodes, Process::Stopped),

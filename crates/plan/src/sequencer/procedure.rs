@@ -79,16 +79,6 @@ impl Procedure {
         Some(end)
     }
 
-    /// Skips checks until `target` or a change is next.
-    pub(super) fn skip_checks(&mut self, target: Option<Step>) {
-        while self
-            .step()
-            .is_some_and(|step| step.is_check() && Some(step) != target)
-        {
-            self.next += 1;
-        }
-    }
-
     /// Continues at the first step that matches, in this run and in later ones.
     pub(super) fn move_to(&mut self, matches: impl Fn(&Step) -> bool) {
         if let Some(index) = self.steps.iter().position(matches) {

@@ -30,7 +30,6 @@ pub(crate) enum Step {
     Resume(Group),
 }
 
-pub(super) const PREPARE_ALL: Step = Step::Run(Task::Prepare, Group::All);
 /// The step before [`Step::StartControllers`], which prepares the other nodes while the controllers boot.
 pub(super) const PREPARE_VOTERS: Step = Step::Run(Task::Prepare, Group::Voters);
 
@@ -178,7 +177,7 @@ fn offline_steps(manifest: &Manifest) -> Vec<Step> {
         (true, check_transactions(RestartPoint::OfflineStop)),
         (true, Step::StopBrokers),
         (true, Step::Cluster(Operation::Capture)),
-        (!has_controllers, PREPARE_ALL),
+        (!has_controllers, Step::Run(Task::Prepare, Group::All)),
         (has_controllers, PREPARE_VOTERS),
         (
             has_controllers,

@@ -262,10 +262,10 @@ mod tests {
 
     use super::*;
 
-    /// Returns the timeline of a migration and its revert.
+    /// Returns the timeline of the first `entries` of a real journal.
     fn timeline(method: &str, entries: usize) -> Timeline {
         let directory = format!(
-            "{}/../../fixtures/journals/format-1-{method}",
+            "{}/../../fixtures/journals/0.2.0-{method}",
             env!("CARGO_MANIFEST_DIR")
         );
         let read = |name| fs::read_to_string(format!("{directory}/{name}")).unwrap();
@@ -292,16 +292,14 @@ mod tests {
             )
         };
         assert_eq!(durations(20), [None]);
-        assert_eq!(durations(usize::MAX), [Some(37_577), Some(20_241)]);
+        assert_eq!(durations(usize::MAX), [Some(34_122), Some(19_233)]);
+        assert!(timeline("offline", usize::MAX).revert_verified.is_some());
     }
 
     #[test]
     fn online_migration_has_restarts_and_no_outage() {
         let Timeline {
-            milestones,
-            outages,
-            revert_verified,
-            ..
+            milestones, outages, ..
         } = timeline("online", usize::MAX);
         let point = milestones
             .iter()
@@ -313,7 +311,6 @@ mod tests {
                 .iter()
                 .any(|it| it.kind == MilestoneKind::Start && it.duration_ms.is_some())
         );
-        assert!(outages.iter().all(|it| it.began > milestones[point].time));
-        assert!(revert_verified.is_some());
+        assert!(outages.is_empty());
     }
 }

@@ -3,24 +3,22 @@
 use std::fs;
 use std::path::Path;
 
-use itertools::{Itertools, iproduct};
+use itertools::Itertools;
 use serde_json::{Value, json};
 
 use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
 use crate::sequencer::{Ending, Entry, Goal, Options, Sequencer, position};
-use crate::{Manifest, Method};
+use crate::{Manifest, Method, Plan};
 
 /// Returns a journal as a build without the steps that contain one of `ids` would have written it.
-fn without(journal: &[Entry], ids: &[&str], records_steps: bool) -> Vec<Entry> {
+fn without(journal: &[Entry], ids: &[&str]) -> Vec<Entry> {
     let is_kept = |value: &Value| !ids.iter().any(|id| value.to_string().contains(id));
     let edit = |entry: &Entry| {
         let mut entry = json!(entry);
-        match entry.get_mut("steps") {
-            Some(Value::Array(steps)) if records_steps => steps.retain(is_kept),
-            Some(steps) => *steps = Value::Null,
-            None => {}
+        if let Some(Value::Array(steps)) = entry.get_mut("steps") {
+            steps.retain(is_kept);
         }
         entry
     };
@@ -39,43 +37,48 @@ fn remaining(manifest: &Manifest, journal: &[Entry], goal: Goal) -> Vec<String> 
         .planned()
 }
 
+/// Asserts that the interrupted run can continue, and that the cluster can return to its previous mode.
+fn assert_usable(manifest: &Manifest, journal: &[Entry]) {
+    let at = position(manifest, journal).unwrap();
+    let has_steps = |goal| !remaining(manifest, journal, goal).is_empty();
+    assert_eq!(has_steps(at.goal), at.next.is_some(), "{at:?}");
+    match at.revert {
+        Some(revert) => assert!(revert.is_past_undo || has_steps(Goal::UndoRevert), "{at:?}"),
+        None if at.is_past_rollback => assert!(has_steps(REVERT), "{at:?}"),
+        None if at.next.is_none() => assert!(has_steps(Goal::Migrate), "{at:?}"),
+        None => assert!(has_steps(Goal::RollBack) || at.down.is_empty(), "{at:?}"),
+    }
+}
+
 #[test]
-fn real_journals_of_earlier_builds_allow_a_revert() {
-    let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/journals"));
-    for directory in fs::read_dir(fixtures).unwrap() {
-        let directory = directory.unwrap().path();
-        let read = |name| fs::read_to_string(directory.join(name)).unwrap();
-        let manifest: Manifest = serde_json::from_str(&read("plan.json")).unwrap();
-        let journal: Vec<Entry> = read("journal.jsonl")
-            .lines()
-            .map(serde_json::from_str)
-            .try_collect()
-            .unwrap();
+fn journals_of_releases_resume_and_reverse_after_any_entry() {
+    let fixtures = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures"));
+    let released = fs::read_dir(fixtures.join("journals"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    for directory in released.chain([fixtures.join("reports/migration")]) {
+        let manifest = Plan::load(&directory).unwrap().manifest;
+        let text = fs::read_to_string(directory.join("journal.jsonl")).unwrap();
+        let journal: Vec<Entry> = text.lines().map(serde_json::from_str).try_collect().unwrap();
 
-        let end = position(&manifest, &journal).unwrap();
-
-        assert!(end.is_past_rollback, "{directory:?}");
-        match end.revert {
-            Some(revert) => assert!(revert.is_past_undo && end.next.is_none(), "{directory:?}"),
-            None => assert!(!remaining(&manifest, &journal, REVERT).is_empty()),
+        for length in 0..=journal.len() {
+            println!("{}: {length} entries", directory.display());
+            assert_usable(&manifest, &journal[..length]);
         }
+        assert_eq!(position(&manifest, &journal).unwrap().next, None);
     }
 }
 
 #[test]
 fn run_of_a_build_with_fewer_checks_resumes_with_all_checks() {
-    for (method, records_steps) in iproduct!(METHODS, [true, false]) {
+    for method in METHODS {
         let mut driver = migrated(&Scenario::standard(method));
         let migration = driver.journal.len();
         driver.finish(REVERT);
         let (manifest, journal) = (&driver.cluster.manifest, &driver.journal);
         for length in 0..journal.len() {
             let goal = if length < migration { Goal::Migrate } else { REVERT };
-            let old = without(
-                &journal[..length],
-                &["recheck", "check-transactions"],
-                records_steps,
-            );
+            let old = without(&journal[..length], &["recheck", "check-transactions"]);
             if goal == REVERT || position(manifest, &old).unwrap().next.is_some() {
                 let expected = remaining(manifest, &journal[..length], goal);
                 assert_eq!(remaining(manifest, &old, goal), expected, "{method}, {length}");
@@ -87,7 +90,7 @@ fn run_of_a_build_with_fewer_checks_resumes_with_all_checks() {
 #[test]
 fn run_that_has_made_other_changes_keeps_its_steps() {
     let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
-    driver.journal = without(&driver.journal, &["capture"], true);
+    driver.journal = without(&driver.journal, &["capture"]);
 
     driver.assert_migrates();
     assert!(driver.transcript().starts_with("VerifyMetadata"));
@@ -96,17 +99,13 @@ fn run_that_has_made_other_changes_keeps_its_steps() {
 
 #[test]
 fn run_that_prepared_all_nodes_together_is_resumed() {
-    let driver = Driver::paused(&Scenario::standard(Method::Offline));
+    let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
     let text = json!(driver.journal).to_string();
     let text = text.replace(r#"["prepare","voters"]"#, r#"["prepare","all"]"#);
-    let journal: Vec<Entry> = serde_json::from_str(&text).unwrap();
-    for records_steps in [true, false] {
-        let mut driver = Driver::paused(&Scenario::standard(Method::Offline));
-        driver.journal = without(&journal, &[], records_steps);
+    driver.journal = serde_json::from_str(&text).unwrap();
 
-        driver.assert_migrates();
-        assert!(driver.transcript().starts_with("VerifyMetadata"));
-    }
+    driver.assert_migrates();
+    assert!(driver.transcript().starts_with("VerifyMetadata"));
 }
 
 #[test]
