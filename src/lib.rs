@@ -13,13 +13,13 @@
 //! Migrate a capture of a Kafka 3.9 cluster, and verify the result:
 //!
 //! ```
-//! use kraft_bridge::{Destination, MigrateOptions, MigrationMethod, Source, Verdict, VerifyOptions};
+//! use kraft_bridge::{Destination, MigrateOptions, MigrationMethod, Source, Verdict, VerifyOptions, View};
 //!
 //! # let temporary = tempfile::tempdir()?;
 //! # let directory = temporary.path().join("kraft");
 //! let source = Source {
 //!     old_config: Some("fixtures/captures/kafka-3.9.2.properties".into()),
-//!     ..Source::new("fixtures/captures/kafka-3.9.2.capture")
+//!     ..Source::new("fixtures/captures/kafka-3.9.2.capture", &View::LOCAL)
 //! };
 //! let options = MigrateOptions::default();
 //!
@@ -40,6 +40,7 @@ mod report;
 mod workflows;
 
 pub use kraft_bridge_admin::{QuorumUri, QuorumUriError};
+pub use kraft_bridge_config::View;
 pub use kraft_bridge_diagnostics::{Acceptance, AcceptanceError};
 pub use kraft_bridge_metadata::release::Release;
 pub use kraft_bridge_migration::parity::{ParityReport, Verdict};

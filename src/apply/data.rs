@@ -164,6 +164,7 @@ pub(super) fn options(
             online: files::read_json(&directory.join(OFFSETS))?,
             listings: read_listings(directory)?,
             accepted: plan.manifest.accepted.clone(),
+            view: plan.view.clone(),
         },
     })
 }

@@ -9,6 +9,7 @@ use std::{process, thread};
 
 use kraft_bridge_plan::sequencer::Sequencer;
 use kraft_bridge_terminal::signal::{hangup, terminations};
+use kraft_bridge_tunnel::Route;
 
 /// The exit status of a run that is paused.
 const PAUSED: i32 = 1;
@@ -48,7 +49,11 @@ pub(super) fn print(text: impl Display) {
 /// # Errors
 ///
 /// Fails if the handlers or their thread cannot be created.
-pub(super) fn install(is_manual: bool, summary: impl FnOnce() -> String + Send + 'static) -> io::Result<()> {
+pub(super) fn install(
+    is_manual: bool,
+    route: Route,
+    summary: impl FnOnce() -> String + Send + 'static,
+) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_io()
         .build()?;
@@ -66,7 +71,8 @@ pub(super) fn install(is_manual: bool, summary: impl FnOnce() -> String + Send +
         print("\npausing after the current restart or task; press Ctrl-C again to exit at once");
         wait();
         print(summary());
-        kraft_bridge_site::containers::detach();
+        // `exit` runs no destructor that would remove the gateway.
+        route.close();
         process::exit(PAUSED);
     })?;
     Ok(())

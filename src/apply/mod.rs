@@ -137,7 +137,7 @@ pub(crate) fn run(
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
-    interrupt::install(driver.site.is_manual(), move || {
+    interrupt::install(driver.site.is_manual(), plan.view.route.clone(), move || {
         let findings = Findings::load(&files::findings(&own_plan, goal));
         let report = findings.and_then(|findings| recorder.end(&own_plan, &Ending::Paused, &findings));
         match Summary::new(&Ending::Paused, &own_plan, goal, &own_options, report) {

@@ -130,7 +130,7 @@ pub(super) fn captured(plan: &Plan) -> Source {
     }
     Source {
         old_config: Some(plan.old_config()),
-        ..Source::new(plan.capture().to_string_lossy())
+        ..Source::new(plan.capture().to_string_lossy(), &plan.view)
     }
 }
 

@@ -45,7 +45,10 @@ impl CaptureParts {
         if missing.is_empty() || plan.manifest.brokers().count() == 1 {
             return Ok(());
         }
-        let (source, directory) = (Source::new(capture.to_string_lossy()), files::tasks(plan));
+        let (source, directory) = (
+            Source::new(capture.to_string_lossy(), &plan.view),
+            files::tasks(plan),
+        );
         let cluster = source.read()?.cluster;
         let passes = missing
             .par_chunks(PARTS_PER_PASS)

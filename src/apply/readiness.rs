@@ -84,10 +84,12 @@ pub(crate) fn revert_goal(
 
 /// Returns a problem if brokers are down although the journal has no revert to undo, because it may have been lost.
 pub(crate) fn unrecorded_revert(plan: &Plan) -> Option<String> {
-    let down = plan
-        .manifest
-        .brokers()
-        .filter(|node| !node.broker.as_ref().is_some_and(is_open));
+    let down = plan.manifest.brokers().filter(|node| {
+        !node
+            .broker
+            .as_ref()
+            .is_some_and(|it| is_open(it, &plan.view.route))
+    });
     let down = Vec::from_iter(down.map(|node| node.id));
     (!down.is_empty()).then(|| {
         format!(

@@ -191,7 +191,7 @@ impl Driver<'_> {
 
     /// Returns the hanging transactions according to the running brokers.
     fn hanging(&self, point: RestartPoint, topology: &Topology) -> anyhow::Result<Vec<Finding>> {
-        let config = ClientConfig::load(&self.plan.broker_client())?;
+        let config = ClientConfig::load(&self.plan.broker_client(), &self.plan.view)?;
         let servers = self.plan.manifest.bootstrap_servers();
         find_hanging(&config, &servers, topology.partitions.values(), point)
     }

@@ -166,7 +166,7 @@ fn capture_for(plan: &Plan, task: Task) -> anyhow::Result<Option<PathBuf>> {
                 plan.capture().display()
             );
             let taken = operations::capture(plan, &live);
-            let source = Source::new(live.to_string_lossy());
+            let source = Source::new(live.to_string_lossy(), &plan.view);
             taken
                 .and_then(|()| require_cluster(plan, &source))
                 .is_ok()

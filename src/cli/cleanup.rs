@@ -55,20 +55,24 @@ pub(crate) struct Cleanup {
 impl Cleanup {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let given = self.source.as_ref().map(Source::from);
-        let (source, quorum) = match self.target.resolve()? {
+        let target = self.target.resolve()?;
+        let (source, quorum) = match &target {
             Target::Quorum(quorum) => (
                 given.context("a quorum requires --from; pass it, or pass a plan")?,
-                quorum,
+                quorum.clone(),
             ),
-            Target::Plan(plan) if plan.has_containers() && given.is_none() && !is_zookeeper_open(&plan)? => {
+            Target::Plan(plan) if plan.has_containers() && given.is_none() && !is_zookeeper_open(plan)? => {
                 bail!(
                     "ZooKeeper is not accepting connections. If only this cluster used it, delete its volumes instead of \
                  its znodes; otherwise start its containers, and run this command again"
                 )
             }
             Target::Plan(plan) => (
-                given.unwrap_or_else(|| Source::for_plan(&plan)),
-                Quorum::for_plan(&plan)?,
+                Source {
+                    view: plan.view.clone(),
+                    ..given.unwrap_or_else(|| Source::for_plan(plan))
+                },
+                Quorum::for_plan(plan)?,
             ),
         };
         let confirmation = self.confirm.as_deref().filter(|_| self.apply);

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kraft_bridge_admin::SCHEME;
+use kraft_bridge_config::View;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
@@ -41,6 +42,7 @@ impl Dump {
         let dumped = match uri {
             Some(uri) => dump_quorum(
                 &Quorum {
+                    view: View::LOCAL,
                     uri: uri.parse()?,
                     command_config: self.command_config,
                 },

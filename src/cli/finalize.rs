@@ -78,8 +78,8 @@ impl Finalize {
             Target::Plan(_) if self.confirm.is_some() => bail!("a plan takes no --confirm; use --yes"),
             Target::Plan(plan) => match unfinished_steps(&plan)? {
                 None if apply => {
-                    self.executor
-                        .resume(&self.accept.add_to(plan, true)?, Goal::Migrate, self.yes, out)
+                    let plan = self.accept.add_to(plan, true)?;
+                    self.executor.resume(&plan, Goal::Migrate, self.yes, out)
                 }
                 None => {
                     let plan = self.accept.add_to(plan, false)?;

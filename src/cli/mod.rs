@@ -158,7 +158,6 @@ pub fn main() -> ExitCode {
     init_logging(cli.json);
     let mut out = Output::new(cli.json);
     let outcome = start_workers().and_then(|()| run(cli.command, &mut out));
-    kraft_bridge_site::containers::detach();
     match outcome {
         Ok(Outcome::Done) => ExitCode::SUCCESS,
         Ok(Outcome::ProblemsFound) => ExitCode::from(1),

@@ -7,6 +7,7 @@ use std::path::{self, Path, PathBuf};
 use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use kraft_bridge_config::View;
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -139,6 +140,7 @@ impl Plan {
             return refresh(&request, directory, out);
         }
         let request = PlanRequest {
+            view: View::LOCAL,
             options: Options {
                 controllers: distinct(self.controller)?,
                 controller_log_dir: log_dir.unwrap_or(DEFAULT_CONTROLLER_LOG_DIR.to_owned()),

@@ -1,5 +1,6 @@
 //! The arguments that specify a plan, and the blockers that it accepts.
 
+use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -7,6 +8,7 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Acceptance, Code};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::text::shell_quoted;
+use kraft_bridge_site::containers::{Gateway, attach};
 
 use crate::workflows::plan::{hide_from_git, save_accepted};
 
@@ -28,12 +30,27 @@ pub(super) struct AcceptArgs {
     accept: Vec<Acceptance>,
 }
 
-/// Loads a plan, and connects this process to its containers if it has any. Every command opens its plan this way.
-pub(super) fn open_plan(directory: &Path) -> anyhow::Result<Plan> {
-    let plan = Plan::load(directory)?;
+/// A plan whose containers, if it has any, are reachable until this value is dropped.
+#[derive(Debug)]
+pub(super) struct OpenPlan {
+    plan: Plan,
+    _gateway: Gateway,
+}
+
+impl Deref for OpenPlan {
+    type Target = Plan;
+
+    fn deref(&self) -> &Plan {
+        &self.plan
+    }
+}
+
+/// Loads and attaches a plan. Every command opens its plan this way.
+pub(super) fn open_plan(directory: &Path) -> anyhow::Result<OpenPlan> {
+    let mut plan = Plan::load(directory)?;
     hide_from_git(&plan.path);
-    kraft_bridge_site::containers::attach(&plan)?;
-    Ok(plan)
+    let _gateway = attach(&mut plan)?;
+    Ok(OpenPlan { plan, _gateway })
 }
 
 impl PlanArgs {
@@ -42,7 +59,7 @@ impl PlanArgs {
     /// # Errors
     ///
     /// Fails if `plan.json` cannot be read or written.
-    pub(super) fn load(&self) -> anyhow::Result<Plan> {
+    pub(super) fn load(&self) -> anyhow::Result<OpenPlan> {
         self.accept.add_to(open_plan(&self.plan)?, true)
     }
 }
@@ -53,9 +70,9 @@ impl AcceptArgs {
     /// # Errors
     ///
     /// Fails if that file cannot be written.
-    pub(super) fn add_to(&self, mut plan: Plan, is_saved: bool) -> anyhow::Result<Plan> {
+    pub(super) fn add_to(&self, mut plan: OpenPlan, is_saved: bool) -> anyhow::Result<OpenPlan> {
         let accepted = plan.manifest.accepted.iter().chain(&self.accept);
-        plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
+        plan.plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
         if is_saved && !self.accept.is_empty() {
             save_accepted(&plan)?;
         }

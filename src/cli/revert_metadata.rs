@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_config::View;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_terminal::Output;
 
@@ -57,6 +58,7 @@ impl RevertMetadata {
             _ => Mode::DryRun,
         };
         let output = revert_metadata(&MetadataRevert {
+            view: View::LOCAL,
             backup: self
                 .backup
                 .unwrap_or_else(|| self.from.join("zookeeper-backup.capture")),

@@ -54,8 +54,8 @@ impl Rollback {
             Target::Quorum(quorum) => self.run_on_quorum(&quorum, out),
             Target::Plan(_) if self.source.is_some() => bail!("a plan names its own source; omit --from"),
             Target::Plan(plan) if self.migration.apply => {
-                self.executor
-                    .resume(&self.accept.add_to(plan, true)?, Goal::RollBack, false, out)
+                let plan = self.accept.add_to(plan, true)?;
+                self.executor.resume(&plan, Goal::RollBack, false, out)
             }
             Target::Plan(plan) => {
                 let plan = self.accept.add_to(plan, false)?;

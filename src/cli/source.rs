@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use kraft_bridge_config::View;
 use kraft_bridge_migration::zk::JUTE_MAXBUFFER;
 use kraft_bridge_observe::source::Source;
 
@@ -42,6 +43,7 @@ impl From<&SourceArgs> for Source {
     fn from(args: &SourceArgs) -> Source {
         let args = args.clone();
         Source {
+            view: View::LOCAL,
             from: args.from,
             old_config: args.old_config,
             zookeeper_jaas: args.zookeeper_jaas,

@@ -66,15 +66,16 @@ pub(crate) struct Status {
 
 impl Status {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
-        let mut subject = match self.target.resolve()? {
+        let target = self.target.resolve()?;
+        let mut subject = match &target {
             Target::Quorum(quorum) if !self.watch && self.wait.is_none() => {
-                out.print(&quorum_status(&quorum)?)?;
+                out.print(&quorum_status(quorum)?)?;
                 return Ok(Outcome::Done);
             }
             Target::Quorum(quorum) => {
                 Subject::new(Observer::for_quorum(&quorum.uri, quorum.config()?)?, None)
             }
-            Target::Plan(plan) => Subject::new(Observer::new(&plan)?, Some(plan)),
+            Target::Plan(plan) => Subject::new(Observer::new(plan)?, Some(Plan::clone(plan))),
         };
         if let Some(condition) = self.wait {
             let result = subject.wait(condition, self.timeout)?;

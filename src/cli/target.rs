@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use clap::Args;
 use kraft_bridge_admin::SCHEME;
-use kraft_bridge_plan::Plan;
+use kraft_bridge_config::View;
 
-use super::plan_args::open_plan;
+use super::plan_args::{OpenPlan, open_plan};
 use crate::workflows::quorum::Quorum;
 
 /// Arguments that specify a plan or a live quorum.
@@ -24,7 +24,7 @@ pub(super) struct TargetArgs {
 /// The subject of a command.
 #[derive(Debug)]
 pub(super) enum Target {
-    Plan(Plan),
+    Plan(OpenPlan),
     Quorum(Quorum),
 }
 
@@ -38,6 +38,7 @@ impl TargetArgs {
         let path = Path::new(&self.target);
         if self.target.starts_with(SCHEME) || (self.target.contains(':') && !path.is_dir()) {
             return Ok(Target::Quorum(Quorum {
+                view: View::LOCAL,
                 uri: self.target.parse()?,
                 command_config: self.command_config.clone(),
             }));

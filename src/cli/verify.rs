@@ -102,7 +102,7 @@ impl Verify {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let writer = ReportWriter::new(self.report.html.clone(), self.report.sign.as_deref(), out)?;
         let plan = self.plan.as_deref().map(open_plan).transpose()?;
-        let (source, inputs) = self.inputs(plan.as_ref())?;
+        let (source, inputs) = self.inputs(plan.as_deref())?;
         let options = VerifyOptions {
             only: self.only,
             ignore: self.ignore,
@@ -118,7 +118,7 @@ impl Verify {
             return outcome(last.verdict, &last.not_compared);
         }
         let mut report = crate::verify(&source, &options);
-        if plan.as_ref().is_some_and(has_lost_capture) {
+        if plan.as_deref().is_some_and(has_lost_capture) {
             report = report.context(
                 "nothing was checked: the capture is missing, and the comparison with ZooKeeper failed",
             );

@@ -10,7 +10,7 @@ use kraft_bridge_diagnostics::{
 };
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
-use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open, require_reliable_probes};
+use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
 use kraft_bridge_plan::clients::{Assessment, topic_findings};
@@ -97,6 +97,7 @@ pub(crate) fn check_plan_with(
 ) -> anyhow::Result<PlanReport> {
     let accepted = [accepted, &plan.manifest.accepted].concat();
     let mut source = source.unwrap_or_else(|| Source::for_plan(plan));
+    source.view = plan.view.clone();
     if source.legacy_broker()?.is_none() {
         source.old_config = Some(plan.old_config());
     }
@@ -174,7 +175,7 @@ impl Basis {
     fn read(plan: &Plan, source: &Source, is_live: bool) -> anyhow::Result<Basis> {
         let (manifest, id) = (&plan.manifest, plan.manifest.cluster_id.as_str());
         // The checks of the files report invalid client properties.
-        let client = ClientConfig::load(&plan.controller_client())
+        let client = ClientConfig::load(&plan.controller_client(), &plan.view)
             .ok()
             .filter(|_| is_live);
         let quorum =
@@ -198,7 +199,7 @@ impl Basis {
             let may_be_stale = |id: &NodeId| is_started || manifest.removed_brokers.contains(id);
             cluster
                 .brokers
-                .retain(|id, broker| !(may_be_stale(id) && has_exited(broker)));
+                .retain(|id, broker| !(may_be_stale(id) && has_exited(broker, &plan.view.route)));
         }
         Ok(Basis {
             cluster,
@@ -251,6 +252,7 @@ fn metadata_findings(
             findings.extend(certificates::check(
                 &captured.cluster.brokers,
                 broker.map(|broker| &broker.properties),
+                &plan.view.route,
             ));
         }
     }
@@ -288,8 +290,8 @@ fn check_sessions(
 
 /// Connects and authenticates to each running broker with `broker-client.properties`.
 fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec<Finding> {
-    let path = plan.broker_client();
-    let connect = || anyhow::Ok(BrokerClient::new(&ClientConfig::load(&path)?)?);
+    let (path, route) = (plan.broker_client(), &plan.view.route);
+    let connect = || anyhow::Ok(BrokerClient::new(&ClientConfig::load(&path, &plan.view)?)?);
     let unreachable = |problem: String| Code::BrokerUnreachable.at(path.display().to_string(), problem);
     let mut client = match connect() {
         Ok(client) => client,
@@ -302,7 +304,7 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
         let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
         // A broker that `apply` has just stopped stays registered until its session expires.
         Some(
-            if is_started && !is_open(endpoint) && require_reliable_probes().is_ok() {
+            if is_started && !is_open(endpoint, route) && route.require_reliable_probes().is_ok() {
                 finding.with_severity(Severity::Warning)
             } else {
                 finding
@@ -439,6 +441,7 @@ mod tests {
             "nodes": [{"id": 1, "host": "127.0.0.1", "form": "properties", "broker": "127.0.0.1:1"}],
         });
         let plan = Plan {
+            view: Default::default(),
             path: directory.path().to_owned(),
             manifest: serde_json::from_value(manifest).unwrap(),
         };

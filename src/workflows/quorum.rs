@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
 use kraft_bridge_admin::{QuorumUri, describe_controller, describe_quorum, send_migration_request};
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_observe::cluster::once::is_open;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::NodeId;
@@ -17,11 +17,13 @@ use kraft_bridge_protocol::text::shell_quoted;
 pub(crate) type ControllerReports = BTreeMap<NodeId, Result<OnlineMigrationResponse, String>>;
 
 /// Address of a quorum and the client configuration for it.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Quorum {
     pub(crate) uri: QuorumUri,
     /// A Kafka client properties file; `None` for plaintext.
     pub(crate) command_config: Option<PathBuf>,
+    /// The view in which that file and the addresses apply.
+    pub(crate) view: View,
 }
 
 impl Quorum {
@@ -34,6 +36,7 @@ impl Quorum {
         Ok(Quorum {
             uri: plan.quorum().parse()?,
             command_config: Some(plan.controller_client()),
+            view: plan.view.clone(),
         })
     }
 
@@ -43,7 +46,10 @@ impl Quorum {
     ///
     /// Fails if the file is unreadable or invalid.
     pub(crate) fn config(&self) -> anyhow::Result<ClientConfig> {
-        Ok(ClientConfig::load_or_default(self.command_config.as_deref())?)
+        Ok(ClientConfig::load_or_default(
+            self.command_config.as_deref(),
+            &self.view,
+        )?)
     }
 
     /// Sends `action` to the active controller.
@@ -78,7 +84,7 @@ impl Quorum {
                 .ok_or_else(|| "the quorum does not report its endpoint".to_owned());
             (
                 voter.node_id,
-                server.and_then(|server| report(&server, self.command_config.as_deref())),
+                server.and_then(|server| report(&server, self.command_config.as_deref(), &self.view)),
             )
         });
         Ok(reports.collect())
@@ -104,15 +110,19 @@ impl Quorum {
 pub(crate) fn reports_of_plan(plan: &Plan) -> ControllerReports {
     let voters = plan.manifest.voters().into_iter();
     voters
-        .map(|(id, server)| (id, report(&server, Some(&plan.controller_client()))))
+        .map(|(id, server)| (id, report(&server, Some(&plan.controller_client()), &plan.view)))
         .collect()
 }
 
-fn report(server: &Endpoint, command_config: Option<&Path>) -> Result<OnlineMigrationResponse, String> {
+fn report(
+    server: &Endpoint,
+    command_config: Option<&Path>,
+    view: &View,
+) -> Result<OnlineMigrationResponse, String> {
     // A lost host would otherwise take the whole request timeout.
-    if !is_open(server) {
+    if !is_open(server, &view.route) {
         return Err(format!("{server} does not accept connections"));
     }
-    let config = ClientConfig::load_or_default(command_config).map_err(|error| error.to_string())?;
+    let config = ClientConfig::load_or_default(command_config, view).map_err(|error| error.to_string())?;
     describe_controller(server, &config)
 }

@@ -17,6 +17,7 @@ mod feature_levels;
 mod finalize;
 mod format;
 mod full_disk;
+mod gateway;
 mod kafka_logs;
 mod kerberos;
 mod layering;

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use kraft_bridge_admin::unregister_brokers;
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_harness::{IdentityProvider, Process, free_port, pause, wait_for};
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
@@ -101,7 +101,7 @@ fn unregistering_an_unknown_broker_succeeds() {
     let (dir, port) = (tempfile::tempdir().unwrap(), free_port().unwrap());
     let _node = serve(&formatted(dir.path(), port), &[]);
     let uri = format!("kafka://localhost:{port}").parse().unwrap();
-    let config = ClientConfig::load_or_default(None).unwrap();
+    let config = ClientConfig::load_or_default(None, &View::LOCAL).unwrap();
 
     let unregister = || unregister_brokers(&uri, &config, &[NodeId(7)]).map_err(|error| error.to_string());
 

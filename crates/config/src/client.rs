@@ -11,6 +11,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
+use kraft_bridge_tunnel::Route;
 
 use crate::jaas::parse_login_module;
 use crate::kerberos::{self, KerberosCredentials};
@@ -18,7 +19,7 @@ use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
 use crate::oauth::{self, OAuthCredentials};
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ClientTls, ConfigError, Properties, SaslMechanism};
+use crate::{ClientTls, ConfigError, Properties, SaslMechanism, View};
 
 /// Unsupported SASL keys, each with its error message.
 pub const UNSUPPORTED_CLIENT_KEYS: [(&str, &str); 2] = [
@@ -50,6 +51,8 @@ pub struct ClientConfig {
     pub tls: Option<ClientTls>,
     /// SASL credentials, or `None` without SASL.
     pub credentials: Option<SaslCredentials>,
+    /// The route to the servers.
+    pub route: Route,
 }
 
 /// A client's SASL mechanism and credentials.
@@ -117,8 +120,11 @@ impl ClientConfig {
     /// # Errors
     ///
     /// Same as [`ClientConfig::load`].
-    pub fn load_or_default(path: Option<&Path>) -> Result<ClientConfig, ConfigError> {
-        Ok(path.map(ClientConfig::load).transpose()?.unwrap_or_default())
+    pub fn load_or_default(path: Option<&Path>, view: &View) -> Result<ClientConfig, ConfigError> {
+        match path {
+            Some(path) => ClientConfig::load(path, view),
+            None => ClientConfig::decode(&Properties::default().resolved(view)),
+        }
     }
 
     /// Returns the client's principal.
@@ -143,8 +149,8 @@ impl ClientConfig {
     /// # Errors
     ///
     /// [`ConfigError`] with the file, the key and the fix.
-    pub fn load(path: &Path) -> Result<ClientConfig, ConfigError> {
-        ClientConfig::decode(&Properties::load(path)?)
+    pub fn load(path: &Path, view: &View) -> Result<ClientConfig, ConfigError> {
+        ClientConfig::decode(&Properties::load(path, view)?)
     }
 
     /// Validates parsed properties. Keys unrelated to connections are ignored.
@@ -173,6 +179,7 @@ impl ClientConfig {
             api_timeout: properties.millis("default.api.timeout.ms", default.api_timeout)?,
             tls: is_tls.then(|| ClientTls::decode(properties)).transpose()?,
             credentials: is_sasl.then(|| credentials(properties, listener)).transpose()?,
+            route: properties.view().route.clone(),
         })
     }
 }
@@ -186,6 +193,7 @@ impl Default for ClientConfig {
             api_timeout: Duration::from_millis(API_TIMEOUT_MS),
             tls: None,
             credentials: None,
+            route: Route::DIRECT,
         }
     }
 }

@@ -22,8 +22,8 @@ use std::str::Chars;
 use kraft_bridge_files::PathError;
 use kraft_bridge_protocol::Secret;
 
-use crate::SaslMechanism;
 use crate::keys::SASL_JAAS_CONFIG;
+use crate::{SaslMechanism, View};
 
 /// The section that the ZooKeeper client reads by default.
 pub(super) const CLIENT_SECTION: &str = "Client";
@@ -69,8 +69,8 @@ impl Section {
 /// # Errors
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has none of these sections.
-pub(super) fn read_section(path: &Path, names: &[&str]) -> Result<Section, JaasError> {
-    let text = fs::read_to_string(crate::view::path(path)).map_err(PathError::at(path))?;
+pub(super) fn read_section(path: &Path, names: &[&str], view: &View) -> Result<Section, JaasError> {
+    let text = fs::read_to_string(view.path(path)).map_err(PathError::at(path))?;
     section(&text, names).map_err(|problem| JaasError::Invalid {
         path: path.to_owned(),
         problem,
@@ -371,7 +371,7 @@ mod tests {
 
     #[test]
     fn error_names_the_file() {
-        let error = crate::zookeeper_credentials(Path::new("/no/such/jaas.conf")).unwrap_err();
+        let error = crate::zookeeper_credentials(Path::new("/no/such/jaas.conf"), &View::LOCAL).unwrap_err();
         assert!(error.to_string().starts_with("/no/such/jaas.conf: "), "{error}");
     }
 

@@ -10,7 +10,7 @@ use crate::keys::{
     BROKER_ID, CONTROLLER_QUORUM_VOTERS, LISTENERS, LOG_DIR, LOG_DIRS, METADATA_LOG_DIR, MIN_INSYNC_REPLICAS,
     NODE_ID, PROCESS_ROLES,
 };
-use crate::{ConfigError, Listeners, Properties, QuorumSettings};
+use crate::{ConfigError, Listeners, Properties, QuorumSettings, View};
 
 /// A node's `process.roles`. At least one is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,13 +42,13 @@ pub struct KafkaConfig {
 }
 
 impl KafkaConfig {
-    /// Reads and validates a configuration file.
+    /// Reads and validates the file of a node on this host.
     ///
     /// # Errors
     ///
     /// [`ConfigError`] with the file, the key and the fix.
     pub fn load(path: &Path) -> Result<KafkaConfig, ConfigError> {
-        KafkaConfig::decode(Properties::load(path)?)
+        KafkaConfig::decode(Properties::load(path, &View::LOCAL)?)
     }
 
     /// Validates parsed properties.

@@ -12,7 +12,7 @@ use kraft_bridge_protocol::properties;
 use kraft_bridge_protocol::properties::PropertiesError;
 
 use crate::keys::{CONFIG_PROVIDERS, listener_prefix};
-use crate::{ConfigError, SaslMechanism, environment, providers};
+use crate::{ConfigError, SaslMechanism, View, environment, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
 pub(super) const UNRESOLVED_REFERENCE: &str = "no supported config provider (file, directory, environment variable) resolves this value; set the \
@@ -34,6 +34,7 @@ pub struct Properties {
     mechanism_prefix: Option<String>,
     /// The JAAS file given on the command line, if any.
     jaas_file: Option<PathBuf>,
+    view: View,
 }
 
 impl Properties {
@@ -42,17 +43,18 @@ impl Properties {
     /// # Errors
     ///
     /// [`ConfigError::Io`], or an error of [`Properties::decode`].
-    pub fn load(path: &Path) -> Result<Properties, ConfigError> {
+    pub fn load(path: &Path, view: &View) -> Result<Properties, ConfigError> {
         let bytes = fs::read(path).map_err(PathError::at(path))?;
-        Ok(Properties::decode(path, &bytes)?.resolved())
+        Ok(Properties::decode(path, &bytes)?.resolved(view))
     }
 
-    /// Resolves config provider references, which reads the files and variables that they name.
+    /// Returns a copy whose paths and hosts are those of `view`, with the config provider references resolved there.
     #[must_use]
-    pub fn resolved(self) -> Properties {
+    pub fn resolved(&self, view: &View) -> Properties {
         Properties {
-            values: providers::resolve(&self.values),
-            ..self
+            values: providers::resolve(&self.values, view),
+            view: view.clone(),
+            ..self.clone()
         }
     }
 
@@ -128,6 +130,11 @@ impl Properties {
         let mut prefixes = self.mechanism_prefix.iter().chain([&self.prefix]);
         let prefix = prefixes.find(|prefix| self.values.contains_key(&format!("{prefix}{key}")));
         prefix.map_or("", String::as_str)
+    }
+
+    /// Returns the view that was passed to [`Properties::resolved`]; before that, this host.
+    pub fn view(&self) -> &View {
+        &self.view
     }
 
     /// Returns the path of the file.
@@ -241,6 +248,7 @@ impl Properties {
     pub(crate) fn nested(&self, key: &str, values: BTreeMap<String, String>) -> Properties {
         Properties {
             path: self.origin(key).into(),
+            view: self.view.clone(),
             values,
             ..Properties::default()
         }

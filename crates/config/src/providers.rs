@@ -16,8 +16,8 @@ use std::path::Path;
 
 use kraft_bridge_protocol::properties;
 
+use crate::View;
 use crate::keys::CONFIG_PROVIDERS;
-use crate::view;
 
 /// A supported config provider.
 #[derive(Clone, Copy, Debug)]
@@ -28,11 +28,11 @@ enum Provider {
 }
 
 /// Returns `values` with all resolvable references substituted.
-pub(super) fn resolve(values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+pub(super) fn resolve(values: &BTreeMap<String, String>, view: &View) -> BTreeMap<String, String> {
     let providers = providers(values);
     let resolved = values
         .iter()
-        .map(|(key, text)| (key.clone(), substitute(text, &providers)));
+        .map(|(key, text)| (key.clone(), substitute(text, &providers, view)));
     resolved.collect()
 }
 
@@ -54,7 +54,7 @@ fn providers(values: &BTreeMap<String, String>) -> BTreeMap<&str, Provider> {
 }
 
 /// Substitutes every resolvable reference in `text`.
-fn substitute(text: &str, providers: &BTreeMap<&str, Provider>) -> String {
+fn substitute(text: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> String {
     let mut out = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {
@@ -62,7 +62,7 @@ fn substitute(text: &str, providers: &BTreeMap<&str, Provider>) -> String {
             break;
         };
         out.push_str(before);
-        match lookup(variable, providers) {
+        match lookup(variable, providers, view) {
             Some(value) => out.push_str(&value),
             None => out.extend(["${", variable, "}"]),
         }
@@ -73,19 +73,19 @@ fn substitute(text: &str, providers: &BTreeMap<&str, Provider>) -> String {
 }
 
 /// Resolves `provider:path:key` or `provider:key`.
-fn lookup(variable: &str, providers: &BTreeMap<&str, Provider>) -> Option<String> {
+fn lookup(variable: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> Option<String> {
     let (name, rest) = variable.split_once(':')?;
     match (providers.get(name)?, rest.split_once(':')) {
-        (Provider::File, Some((path, key))) => read_property(Path::new(path), key),
-        (Provider::Directory, Some((path, file))) => read_text(&Path::new(path).join(file)),
-        (Provider::Environment, None) => view::variable(rest),
+        (Provider::File, Some((path, key))) => read_property(Path::new(path), key, view),
+        (Provider::Directory, Some((path, file))) => read_text(&Path::new(path).join(file), view),
+        (Provider::Environment, None) => view.variable(rest),
         _ => None,
     }
 }
 
-fn read_property(path: &Path, key: &str) -> Option<String> {
+fn read_property(path: &Path, key: &str, view: &View) -> Option<String> {
     // Unlike Kafka's other properties files, these are UTF-8.
-    let escaped: String = read_text(path)?
+    let escaped: String = read_text(path, view)?
         .chars()
         .map(|char| {
             if char.is_ascii() {
@@ -100,8 +100,8 @@ fn read_property(path: &Path, key: &str) -> Option<String> {
 
 /// Returns `None` if the file cannot be read. A broker's configuration is useful without its secrets, which
 /// may be on another host.
-fn read_text(path: &Path) -> Option<String> {
-    let read = fs::read_to_string(view::path(path));
+fn read_text(path: &Path, view: &View) -> Option<String> {
+    let read = fs::read_to_string(view.path(path));
     read.inspect_err(|error| tracing::info!(path = %path.display(), %error, "Failed to read config provider file; leaving its references unresolved"))
         .ok()
 }
@@ -126,7 +126,7 @@ mod tests {
                 format!("{CLASSES}.{class}ConfigProvider"),
             );
         }
-        resolve(&values).remove("key").unwrap()
+        resolve(&values, &View::LOCAL).remove("key").unwrap()
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::jaas::{CLIENT_SECTION, digest_credentials, read_section};
 use crate::kerberos::{KerberosCredentials, KerberosLogin};
-use crate::{DigestCredentials, JaasError, system_property};
+use crate::{DigestCredentials, JaasError, View};
 
 /// The SASL credentials of a ZooKeeper client.
 #[derive(Clone, Debug)]
@@ -23,14 +23,14 @@ pub enum ZookeeperCredentials {
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has no `Client` section with credentials that this
 /// build supports.
-pub fn zookeeper_credentials(path: &Path) -> Result<ZookeeperCredentials, JaasError> {
-    let section = read_section(path, &[CLIENT_SECTION])?;
+pub fn zookeeper_credentials(path: &Path, view: &View) -> Result<ZookeeperCredentials, JaasError> {
+    let section = read_section(path, &[CLIENT_SECTION], view)?;
     let credentials = match section
         .modules
         .iter()
         .find(|module| KerberosLogin::is_module(module))
     {
-        Some(module) => KerberosLogin::decode(module, &section.origin(path))
+        Some(module) => KerberosLogin::decode(module, &section.origin(path), view)
             .map(kerberos)
             .map_err(|problem| format!("section {CLIENT_SECTION}: {problem}")),
         None => digest_credentials(&section.modules).map(ZookeeperCredentials::Digest),
@@ -46,13 +46,13 @@ pub fn zookeeper_credentials(path: &Path) -> Result<ZookeeperCredentials, JaasEr
 /// # Errors
 ///
 /// [`JaasError`] if the file cannot be read or parsed, or has no `KafkaServer` section either.
-pub fn has_zookeeper_credentials(path: &Path) -> Result<bool, JaasError> {
-    Ok(read_section(path, &[CLIENT_SECTION, "KafkaServer"])?.name == CLIENT_SECTION)
+pub fn has_zookeeper_credentials(path: &Path, view: &View) -> Result<bool, JaasError> {
+    Ok(read_section(path, &[CLIENT_SECTION, "KafkaServer"], view)?.name == CLIENT_SECTION)
 }
 
 fn kerberos(login: KerberosLogin) -> ZookeeperCredentials {
     // Despite its name, the property is the first component of the servers' principals.
-    let service_name = system_property("zookeeper.sasl.client.username");
+    let service_name = login.view.system_property("zookeeper.sasl.client.username");
     ZookeeperCredentials::Kerberos(KerberosCredentials {
         login,
         service_name: service_name.unwrap_or_else(|| "zookeeper".to_owned()),

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::process::{self, Command};
 use std::sync::OnceLock;
 
-use kraft_bridge_config::system_property;
+use kraft_bridge_config::View;
 use rustix::fs::{MemfdFlags, memfd_create};
 
 /// The variable that holds the private directory.
@@ -55,7 +55,9 @@ pub fn isolate_process() {
 fn execute_again() -> io::Result<Infallible> {
     let directory = format!("{}{:016x}", directory_prefix(), getrandom::u64()?);
     let keytab = format!("FILE:{directory}/{KEYTAB}");
-    let config = system_property("java.security.krb5.conf").or_else(|| env::var("KRB5_CONFIG").ok());
+    let config = View::LOCAL
+        .system_property("java.security.krb5.conf")
+        .or_else(|| env::var("KRB5_CONFIG").ok());
     let config = config.unwrap_or_else(|| "/etc/krb5.conf".to_owned());
     let (_open, overrides) = memory_file(OVERRIDES.as_bytes(), MemfdFlags::empty())?;
     // If the dynamic loader was run as a command, it is the executable, and `env::args_os` lacks its arguments.

@@ -8,8 +8,8 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
+use kraft_bridge_config::View;
 use kraft_bridge_config::kerberos::{CredentialSource, KerberosLogin, Keytab, Principal};
-use kraft_bridge_config::view;
 use libgssapi::credential::{Cred, CredUsage};
 use libgssapi::name::Name;
 use libgssapi::oid::{GSS_MECH_KRB5, GSS_NT_KRB5_PRINCIPAL, OidSet};
@@ -45,23 +45,23 @@ pub(crate) struct Store {
 pub(crate) fn load(login: &KerberosLogin) -> Result<Principal, String> {
     match &login.source {
         CredentialSource::Keytab { path, principal } => {
-            let (principal, entries) = read_keytab(path, &with_realm(principal)?)?;
+            let (principal, entries) = read_keytab(path, &with_realm(principal)?, &login.view)?;
             with_store(|store| store.set_keys(path, &principal, entries))?;
             Ok(principal)
         }
         CredentialSource::TicketCache { path, principal } => {
             let path = path.clone().unwrap_or_else(user_ticket_cache);
             let expected = principal.as_deref().map(with_realm).transpose()?;
-            let (principal, contents) = read_ticket_cache(&path, expected.as_deref())?;
+            let (principal, contents) = read_ticket_cache(&path, expected.as_deref(), &login.view)?;
             with_store(|store| store.set_cache(&principal, contents))?;
             Ok(principal)
         }
     }
 }
 
-fn read_keytab(path: &Path, name: &str) -> Result<(Principal, Vec<u8>), String> {
+fn read_keytab(path: &Path, name: &str, view: &View) -> Result<(Principal, Vec<u8>), String> {
     let file = path.display();
-    let bytes = fs::read(view::path(path)).map_err(|error| format!("cannot read keyTab {file}: {error}"))?;
+    let bytes = fs::read(view.path(path)).map_err(|error| format!("cannot read keyTab {file}: {error}"))?;
     let keytab = Keytab::decode(&bytes).ok_or_else(|| format!("keyTab {file} is not a valid keytab"))?;
     let Some(principal) = keytab
         .principals()
@@ -76,10 +76,14 @@ fn read_keytab(path: &Path, name: &str) -> Result<(Principal, Vec<u8>), String> 
     Ok((principal.clone(), keytab.entries(principal)))
 }
 
-fn read_ticket_cache(path: &Path, expected: Option<&str>) -> Result<(Principal, Vec<u8>), String> {
+fn read_ticket_cache(
+    path: &Path,
+    expected: Option<&str>,
+    view: &View,
+) -> Result<(Principal, Vec<u8>), String> {
     let file = path.display();
     let fix = "run `kinit -c FILE:PATH` and set ticketCache to that path, or use a keytab";
-    let bytes = fs::read(view::path(path))
+    let bytes = fs::read(view.path(path))
         .map_err(|error| format!("cannot read ticket cache {file}: {error}; {fix}"))?;
     match (Principal::from_ticket_cache(&bytes), expected) {
         (None, _) => Err(format!("{file} is not a valid ticket cache; {fix}")),

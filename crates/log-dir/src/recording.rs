@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use kraft_bridge_config::keys::{BROKER_ID, NODE_ID};
-use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_config::{Properties, View, log_dirs};
 use kraft_bridge_files::DirLock;
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_files::user::act_as_owner;
@@ -27,7 +27,7 @@ impl BrokerOffsets {
         time: Timestamp,
         check: fn(&LogDir) -> Result<(), BrokerDirError>,
     ) -> Result<BrokerOffsets, BrokerDirError> {
-        let properties = Properties::load(config)?;
+        let properties = Properties::load(config, &View::LOCAL)?;
         let paths = log_dirs(&properties)?;
         let _owner = act_as_owner(&paths).map_err(FileError::at(config, "access its log directories"))?;
         let directories = paths.iter().map(|path| scan(path, check));

@@ -10,12 +10,12 @@
 //! ```no_run
 //! use std::path::Path;
 //!
-//! use kraft_bridge_config::ClientConfig;
+//! use kraft_bridge_config::{ClientConfig, View};
 //! use kraft_bridge_network::client::{ClientConnection, ConnectionSettings};
 //! use kraft_bridge_protocol::rpc::{DescribeClusterRequest, ENDPOINT_TYPE_CONTROLLER};
 //!
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! let config = ClientConfig::load(Path::new("client.properties"))?;
+//! let config = ClientConfig::load(Path::new("client.properties"), &View::LOCAL)?;
 //! let settings = ConnectionSettings::new(&config)?;
 //! let mut connection = ClientConnection::open(&"c1:9093".parse()?, &settings).await?;
 //!

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_tunnel::{DialError, dial};
+use kraft_bridge_tunnel::{DialError, Route};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, BufReader};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
@@ -42,9 +42,11 @@ pub(super) async fn open_stream(
     address: Option<IpAddr>,
     tls: Option<&TlsConnector>,
     limit: Duration,
+    route: &Route,
 ) -> Result<BoxedStream, ConnectionError> {
     let host = address.map_or_else(|| server.host.clone(), |address| address.to_string());
-    let socket = dial(&host, server.port, limit)
+    let socket = route
+        .dial(&host, server.port, limit)
         .await
         .map_err(|error| match error {
             _ if error.is_timeout() => ConnectionError::Timeout(limit),

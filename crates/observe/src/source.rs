@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use kraft_bridge_config::environment::is_environment_file;
-use kraft_bridge_config::zookeeper_credentials;
+use kraft_bridge_config::{View, zookeeper_credentials};
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::capture::{
     Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
@@ -33,7 +33,7 @@ use kraft_bridge_terminal::progress::Progress;
 
 use crate::clock;
 
-/// The source of a ZooKeeper-mode cluster. Each field is the command-line option of the same name.
+/// The source of a ZooKeeper-mode cluster. Each field but `view` is the command-line option of the same name.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// `zk://host:2181/chroot`, or the path of a broker's `*.properties` file, a ZooKeeper data directory, a
@@ -53,6 +53,8 @@ pub struct Source {
     pub chroot: Option<String>,
     /// The ZooKeeper server's `dataLogDir`, if it is separate from the data directory.
     pub zookeeper_log_dir: Option<PathBuf>,
+    /// The files and the network of the cluster, including its controllers.
+    pub view: View,
 }
 
 /// A source that has been fully read and decoded.
@@ -83,7 +85,7 @@ impl CapturedCluster {
 
 impl Source {
     /// Creates a source with the default settings. Nothing is read yet.
-    pub fn new(from: impl Into<String>) -> Source {
+    pub fn new(from: impl Into<String>, view: &View) -> Source {
         Source {
             from: from.into(),
             old_config: None,
@@ -93,6 +95,7 @@ impl Source {
             passphrase_file: None,
             chroot: None,
             zookeeper_log_dir: None,
+            view: view.clone(),
         }
     }
 
@@ -100,7 +103,7 @@ impl Source {
     pub fn for_plan(plan: &Plan) -> Source {
         Source {
             zookeeper_jaas: plan.existing_zookeeper_jaas(),
-            ..Source::new(plan.old_config().to_string_lossy())
+            ..Source::new(plan.old_config().to_string_lossy(), &plan.view)
         }
     }
 
@@ -175,7 +178,7 @@ impl Source {
                     (cluster.servers, cluster.chroot) = (uri.servers, uri.chroot);
                     self.live(cluster, acls)?
                 }
-                None => self.live(ConnectOptions::plain(uri), None)?,
+                None => self.live(ConnectOptions::plain(uri, self.view.route.clone()), None)?,
             },
             SourceKind::BrokerConfig => {
                 let broker =
@@ -260,7 +263,7 @@ impl Source {
 
     fn apply_flags(&self, mut options: ConnectOptions) -> anyhow::Result<ConnectOptions> {
         if let Some(file) = &self.zookeeper_jaas {
-            options.credentials = Some(zookeeper_credentials(file)?);
+            options.credentials = Some(zookeeper_credentials(file, &self.view)?);
         }
         options.znodes_per_second = self.znodes_per_second;
         options.jute_maxbuffer = self.jute_maxbuffer;
@@ -284,7 +287,7 @@ impl Source {
             (None, SourceKind::BrokerConfig) => Path::new(&self.from),
             (None, _) => return Ok(None),
         };
-        Ok(Some(ZkBrokerConfig::load(file)?))
+        Ok(Some(ZkBrokerConfig::load(file, &self.view)?))
     }
 }
 

@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use itertools::Itertools;
+use kraft_bridge_config::View;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 
@@ -33,6 +34,8 @@ pub struct Plan {
     pub path: PathBuf,
     /// The content of `plan.json`.
     pub manifest: Manifest,
+    /// The nodes' files and network. For containers, every connection fails until the plan is attached to them.
+    pub view: View,
 }
 
 /// The reason why a directory cannot be used as a plan.
@@ -62,6 +65,8 @@ pub enum PlanError {
 impl Plan {
     /// Name of the manifest.
     pub const MANIFEST: &'static str = "plan.json";
+    /// Name of the root of [`Plan::view`] in [`Plan::containers`].
+    pub const VIEW: &'static str = "view";
 
     /// Reads the manifest of the plan in `directory`.
     ///
@@ -120,7 +125,15 @@ impl Plan {
                 host.map_err(|error| invalid(format!("node {id}: {error}")))?;
             }
         }
-        Ok(Plan { path, manifest })
+        let mut plan = Plan {
+            path,
+            manifest,
+            view: View::LOCAL,
+        };
+        if plan.has_containers() {
+            plan.view = View::container(plan.containers().join(Plan::VIEW), Default::default());
+        }
+        Ok(plan)
     }
 
     /// Returns the path of one of a node's configuration files.

@@ -246,6 +246,7 @@ mod tests {
     fn text(manifest: &Manifest) -> String {
         runbook(
             &Plan {
+                view: Default::default(),
                 path: "/srv/my plan".into(),
                 manifest: manifest.clone(),
             },

@@ -6,7 +6,7 @@ use std::path::Path;
 use kraft_bridge_config::keys::{
     BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, KRAFT_BRIDGE_METRICS_ADDRESS, LOG_DIR, LOG_DIRS, NODE_ID,
 };
-use kraft_bridge_config::{Properties, log_dirs};
+use kraft_bridge_config::{Properties, View, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
@@ -151,7 +151,7 @@ impl RunningConfig {
 
     /// Notes the values that this host's config providers return for the references in `file`, except for secrets.
     pub fn add_references(&mut self, file: &Properties) {
-        let resolved = file.clone().resolved();
+        let resolved = file.resolved(&View::LOCAL);
         for ((key, reference), (_, value)) in file.with_prefix("").zip(resolved.with_prefix("")) {
             if is_opaque(reference) && !is_opaque(value) && !is_sensitive_broker_config(key) {
                 self.references.insert(reference.to_owned(), value.to_owned());

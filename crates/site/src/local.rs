@@ -1,7 +1,6 @@
 //! The nodes whose directories are on this host.
 
 use std::collections::BTreeSet;
-use std::net::UdpSocket;
 
 use itertools::Itertools;
 use kraft_bridge_config::{Properties, log_dirs};
@@ -16,7 +15,8 @@ use kraft_bridge_protocol::NodeId;
 pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
     let mut directories = Vec::new();
     for broker in plan.manifest.brokers() {
-        directories.extend(log_dirs(&Properties::load(&plan.config(broker, Stage::Final))?)?);
+        let file = Properties::load(&plan.config(broker, Stage::Final), &plan.view)?;
+        directories.extend(log_dirs(&file)?);
     }
     let hosts = local_hosts(plan);
     let has_local_address = |node: &Node| hosts.contains(&*node.host);
@@ -30,16 +30,6 @@ pub(super) fn nodes(plan: &Plan) -> anyhow::Result<BTreeSet<NodeId>> {
 
 /// Returns the nodes' hosts that are addresses of this host.
 pub fn local_hosts(plan: &Plan) -> BTreeSet<String> {
-    // A container has its own files and processes, even if it advertises an address of this host.
-    if kraft_bridge_tunnel::is_routed() {
-        return BTreeSet::new();
-    }
-    let mut hosts: BTreeSet<String> = plan
-        .manifest
-        .nodes
-        .iter()
-        .map(|node| node.host.to_string())
-        .collect();
-    hosts.retain(|host| UdpSocket::bind((host.as_str(), 0)).is_ok());
-    hosts
+    let hosts = plan.manifest.nodes.iter().map(|node| node.host.to_string());
+    hosts.filter(|host| plan.view.route.is_local(host)).collect()
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use h2::client::{Builder, SendRequest};
 use h2::{Ping, PingPong};
+use parking_lot::Mutex;
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 use tokio::process::{Child, ChildStderr};
@@ -35,7 +36,9 @@ const OPEN_BACKOFF: Duration = Duration::from_secs(1);
 const STDERR_BYTES_MAX: usize = 2048;
 
 /// Returns the command that runs a relay.
-pub(crate) type Open = Arc<dyn Fn() -> io::Result<Command> + Send + Sync>;
+pub(crate) type Open = Box<dyn FnMut() -> io::Result<Command> + Send>;
+/// `None` once the route is closed.
+pub(crate) type SharedOpen = Arc<Mutex<Option<Open>>>;
 
 #[derive(Clone)]
 pub(crate) enum State {
@@ -45,7 +48,7 @@ pub(crate) enum State {
 }
 
 /// Starts a relay, which runs while the channel has a receiver. The channel closes when the next one may start.
-pub(crate) fn start(open: Open) -> watch::Receiver<State> {
+pub(crate) fn start(open: SharedOpen) -> watch::Receiver<State> {
     let (state, receiver) = watch::channel(State::Opening);
     tokio::spawn(async move {
         let Err(error) = run(open, &state).await;
@@ -60,8 +63,9 @@ pub(crate) fn start(open: Open) -> watch::Receiver<State> {
     receiver
 }
 
-async fn run(open: Open, state: &watch::Sender<State>) -> io::Result<Infallible> {
-    let command = spawn_blocking(move || open()).await??;
+async fn run(open: SharedOpen, state: &watch::Sender<State>) -> io::Result<Infallible> {
+    let command = spawn_blocking(move || open.lock().as_mut().map(|open| open())).await?;
+    let command = command.ok_or_else(|| io::Error::other("it is not open"))??;
     let program = command.get_program().display().to_string();
     let mut child = tokio::process::Command::from(command)
         .stdin(Stdio::piped())

@@ -1,4 +1,8 @@
-use std::io::ErrorKind;
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
@@ -6,6 +10,7 @@ use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use super::*;
+use crate::client::Client;
 use crate::session::Open;
 
 const LIMIT: Duration = Duration::from_millis(500);
@@ -18,7 +23,7 @@ struct Faults {
 }
 
 fn shell(script: String) -> Open {
-    Arc::new(move || {
+    Box::new(move || {
         let mut command = Command::new("bash");
         command.args(["-c", &script]);
         Ok(command)
@@ -26,11 +31,11 @@ fn shell(script: String) -> Open {
 }
 
 /// Returns a route to relays in this process. Like `docker exec`, its command takes longer than [`LIMIT`] to start.
-fn tunnel(aliases: BTreeMap<Target, Target>) -> (Arc<Route>, Arc<Faults>) {
+fn tunnel(aliases: BTreeMap<Target, Target>) -> (Arc<Client>, Arc<Faults>) {
     let (listener, (host, port)) = listen(8);
     let script = format!("sleep 0.6; exec 3<>/dev/tcp/{host}/{port}; cat <&0 >&3 2>&- & exec cat <&3");
     let faults = Arc::new(Faults::default());
-    let result = (Route::new(shell(script), aliases), Arc::clone(&faults));
+    let result = (Client::new(Some(shell(script)), aliases), Arc::clone(&faults));
     tokio::spawn(async move {
         let mut hung = Vec::new();
         loop {
@@ -67,7 +72,7 @@ async fn unresponsive() -> (TcpListener, Target) {
 }
 
 /// Returns the client's and the server's end of a connection through `route`.
-async fn connection(route: &Arc<Route>) -> (TcpStream, TcpStream) {
+async fn connection(route: &Arc<Client>) -> (TcpStream, TcpStream) {
     let (listener, target) = listen(8);
     let client = Arc::clone(route).dial(target, LIMIT).await.unwrap();
     client.set_nonblocking(true).unwrap();
@@ -179,10 +184,10 @@ async fn failed_relay_is_replaced_and_its_connections_are_reset() {
 
 #[tokio::test]
 async fn failure_to_open_has_its_reason_and_is_not_a_refusal() {
-    let refusing: Open = Arc::new(|| Err(ErrorKind::ConnectionRefused.into()));
+    let refusing: Open = Box::new(|| Err(ErrorKind::ConnectionRefused.into()));
     let failing = shell("echo no such pod >&2; exit 1".to_owned());
     for (open, reason) in [(refusing, "connection refused"), (failing, "no such pod")] {
-        let error = Route::new(open, [].into())
+        let error = Client::new(Some(open), [].into())
             .dial(bind().1, LIMIT)
             .await
             .unwrap_err();
@@ -199,4 +204,32 @@ async fn forwarder_serves_this_user() {
     let mut client = TcpStream::connect(forwarder.address()).await.unwrap();
 
     assert_eq!(read_all(&mut client).await, (b"imok".to_vec(), None));
+}
+
+#[test]
+fn close_drops_the_gateway_while_a_clone_remains() {
+    let gateway = Arc::new("true");
+    let weak = Arc::downgrade(&gateway);
+    let route = Route::tunnel(move || Ok(Command::new(*gateway)), [].into());
+    assert!(weak.upgrade().is_some());
+
+    route.clone().close();
+
+    assert!(weak.upgrade().is_none());
+    assert!(matches!(
+        route.resolve_blocking("localhost", 1),
+        Err(DialError::Tunnel(_))
+    ));
+}
+
+#[tokio::test]
+async fn failed_probe_affects_only_its_own_route() {
+    let ((_listener, (host, port)), route) = (listen(8), Route::closed());
+
+    assert_eq!(route.clone().probe(&host, port), None);
+    assert_eq!(Route::DIRECT.probe(&host, port), Some(true));
+
+    assert!(route.require_reliable_probes().is_err());
+    assert!(Route::closed().require_reliable_probes().is_ok());
+    assert!(Route::DIRECT.is_local(&host) && !route.is_local(&host));
 }

@@ -15,7 +15,7 @@ use kraft_bridge_config::keys::{
     AUTHORIZER_CLASS_NAME, BROKER_ID, DELEGATION_TOKEN_MASTER_KEY, DELEGATION_TOKEN_SECRET_KEY,
     MIN_INSYNC_REPLICAS, PROCESS_ROLES, SUPER_USERS,
 };
-use kraft_bridge_config::{ConfigError, Properties, log_dirs, super_users};
+use kraft_bridge_config::{ConfigError, Properties, View, log_dirs, super_users};
 use kraft_bridge_protocol::{NodeId, Secret};
 
 use super::zookeeper::{ZkClientRole, acl_store, connect_options, without_tls};
@@ -80,8 +80,8 @@ impl ZkBrokerConfig {
     /// # Errors
     ///
     /// [`ConfigError`] with the file, the key and the fix.
-    pub fn load(path: &Path) -> Result<ZkBrokerConfig, ConfigError> {
-        ZkBrokerConfig::decode(&Properties::load(path)?)
+    pub fn load(path: &Path, view: &View) -> Result<ZkBrokerConfig, ConfigError> {
+        ZkBrokerConfig::decode(&Properties::load(path, view)?)
     }
 
     /// Validates parsed properties.
@@ -139,7 +139,7 @@ impl ZkBrokerConfig {
     ///
     /// [`ConfigError`] if a `zookeeper.ssl.*` setting is invalid.
     pub fn connections(&self) -> Result<(ConnectOptions, Option<ConnectOptions>), ConfigError> {
-        let properties = Properties::load(&self.path)?;
+        let properties = Properties::load(&self.path, self.properties.view())?;
         let options = |owner| connect_options(&properties, owner);
         let acls = self.acl_store.as_ref().map(|_| options(ZkClientRole::Authorizer));
         Ok((options(ZkClientRole::Broker)?, acls.transpose()?))
@@ -352,7 +352,7 @@ mod tests {
                  zookeeper.ssl.truststore.location=/missing.jks\n{extra}"
             );
             std::fs::write(&file, text).unwrap();
-            let error = ZkBrokerConfig::load(&file)
+            let error = ZkBrokerConfig::load(&file, &View::LOCAL)
                 .unwrap()
                 .connections()
                 .unwrap_err()

@@ -89,7 +89,7 @@ pub(super) fn without_tls(
     Ok(ConnectOptions {
         session_timeout: Duration::from_millis(session_timeout),
         connection_timeout: Duration::from_millis(connection_timeout),
-        ..ConnectOptions::plain(EnsembleUri { servers, chroot })
+        ..ConnectOptions::plain(EnsembleUri { servers, chroot }, properties.view().route.clone())
     })
 }
 

@@ -94,7 +94,7 @@ async fn connect_once(options: &ConnectOptions, connector: Connector, server: &s
     let connecting = {
         let (options, server) = (options.clone(), server.to_owned());
         async move {
-            if kraft_bridge_tunnel::is_routed() {
+            if !options.route.is_direct() {
                 tunnel::connect(&options, connector, &server).await
             } else if options.tls.is_some() {
                 connector.secure_connect(&options.servers).await
@@ -166,14 +166,15 @@ pub(super) async fn with_connection_timeout<T>(
     options: &ConnectOptions,
     connecting: impl Future<Output = Result<T, CaptureError>>,
 ) -> Result<T, CaptureError> {
-    let opened = kraft_bridge_tunnel::opened().await;
+    let opened = options.route.opened().await;
     opened.map_err(|error| ensemble_error(options, error.to_string()))?;
     let waited = options.connection_timeout;
     if let Ok(result) = timeout(waited, connecting).await {
         return result;
     }
-    let (servers, tls) = (options.servers.clone(), options.tls.clone());
-    let reasons = spawn_blocking(move || probe::diagnose(&servers, tls.as_ref())).await;
+    let probed = options.clone();
+    let reasons =
+        spawn_blocking(move || probe::diagnose(&probed.servers, probed.tls.as_ref(), &probed.route)).await;
     let reasons = reasons.unwrap_or_default();
     let problem = format!("no server could be reached within {waited:?}: {reasons}");
     Err(ensemble_error(options, problem))

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use itertools::Itertools;
-use kraft_bridge_tunnel::resolve_blocking;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 
@@ -33,9 +32,10 @@ pub(super) async fn diagnose(options: &ConnectOptions, user: &str) -> String {
     if options.tls.is_some() {
         return message(user, &[None]);
     }
-    let queries = options.servers.split(',').map(str::to_owned).map(|server| async {
-        let query = spawn_blocking(move || query_version(&server));
-        timeout(VERSION_TIMEOUT, query).await.ok()?.ok()?
+    let queries = options.servers.split(',').map(|server| {
+        let (server, options) = (server.to_owned(), options.clone());
+        let query = spawn_blocking(move || query_version(&server, &options));
+        async { timeout(VERSION_TIMEOUT, query).await.ok()?.ok()? }
     });
     message(user, &JoinSet::from_iter(queries).join_all().await)
 }
@@ -59,10 +59,11 @@ fn message(user: &str, versions: &[Option<Version>]) -> String {
 }
 
 /// Sends `srvr`, the only four-letter command that servers allow by default.
-fn query_version(server: &str) -> Option<Version> {
+fn query_version(server: &str, options: &ConnectOptions) -> Option<Version> {
     let host = probe::host(server);
-    let mut addresses = resolve_blocking(host, probe::port(server)).ok()?.into_iter();
-    parse_version(&addresses.find_map(|address| four_letter::send(address, host, None, "srvr").ok())?)
+    let addresses = options.route.resolve_blocking(host, probe::port(server));
+    let mut addresses = addresses.ok()?.into_iter();
+    parse_version(&addresses.find_map(|address| four_letter::send(address, host, options, "srvr").ok())?)
 }
 
 /// Parses a response that starts like `Zookeeper version: 3.9.6-COMMIT`.

@@ -4,11 +4,9 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use kraft_bridge_config::ClientTls;
-use kraft_bridge_tunnel::dial_blocking;
 use tokio_rustls::rustls::StreamOwned;
 
-use super::tls;
+use super::{ConnectOptions, tls};
 
 /// Timeout of the connection and of each read.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -23,10 +21,11 @@ const RESPONSE_BYTES_MAX: u64 = 64 * 1024 * 1024;
 pub(super) fn send(
     address: SocketAddr,
     host: &str,
-    tls: Option<&ClientTls>,
+    options: &ConnectOptions,
     command: &str,
 ) -> io::Result<String> {
-    let socket = dial_blocking(&address.ip().to_string(), address.port(), TIMEOUT)?;
+    let ConnectOptions { route, tls, .. } = options;
+    let socket = route.dial_blocking(&address.ip().to_string(), address.port(), TIMEOUT)?;
     socket.set_read_timeout(Some(TIMEOUT))?;
     let response = match tls {
         Some(tls) => {

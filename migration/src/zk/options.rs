@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use kraft_bridge_config::{ClientTls, ZookeeperCredentials};
+use kraft_bridge_tunnel::Route;
 
 use super::outage::Outage;
 use super::uri::EnsembleUri;
@@ -38,11 +39,13 @@ pub struct ConnectOptions {
     pub znodes_per_second: Option<u32>,
     /// Counter of the sessions that are failing to connect.
     pub outage: Outage,
+    /// The route to the servers.
+    pub route: Route,
 }
 
 impl ConnectOptions {
     /// Returns options without TLS or authentication, with Kafka's default timeouts.
-    pub fn plain(ensemble: EnsembleUri) -> ConnectOptions {
+    pub fn plain(ensemble: EnsembleUri, route: Route) -> ConnectOptions {
         ConnectOptions {
             servers: ensemble.servers,
             chroot: ensemble.chroot,
@@ -53,6 +56,7 @@ impl ConnectOptions {
             jute_maxbuffer: JUTE_MAXBUFFER,
             znodes_per_second: None,
             outage: Outage::default(),
+            route,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use itertools::Itertools;
 use kraft_bridge_config::ClientTls;
-use kraft_bridge_tunnel::{DialError, dial_blocking};
+use kraft_bridge_tunnel::{DialError, Route};
 
 use super::tls;
 use super::uri::DEFAULT_PORT;
@@ -16,8 +16,8 @@ const NO_SESSION: &str = "accepts connections but opens no session: check that b
     password is correct";
 
 /// Returns a diagnosis for each of `servers` (`host1:2181,host2:2181`). Blocks for a few seconds at most.
-pub(crate) fn diagnose(servers: &str, tls: Option<&ClientTls>) -> String {
-    let describe = |server| format!("{server} {}", probe(server, tls));
+pub(crate) fn diagnose(servers: &str, tls: Option<&ClientTls>, route: &Route) -> String {
+    let describe = |server| format!("{server} {}", probe(server, tls, route));
     servers.split(',').map(describe).join("; ")
 }
 
@@ -33,8 +33,8 @@ pub(super) fn port(server: &str) -> u16 {
     port.unwrap_or(DEFAULT_PORT)
 }
 
-fn probe(server: &str, tls: Option<&ClientTls>) -> String {
-    match dial_blocking(host(server), port(server), CONNECT_TIMEOUT) {
+fn probe(server: &str, tls: Option<&ClientTls>, route: &Route) -> String {
+    match route.dial_blocking(host(server), port(server), CONNECT_TIMEOUT) {
         Ok(socket) => {
             let rejection = tls.and_then(|tls| tls::diagnose(tls, socket, host(server)));
             rejection.unwrap_or_else(|| NO_SESSION.to_owned())
@@ -60,7 +60,7 @@ mod tests {
             .local_addr()
             .unwrap()
             .to_string();
-        let text = diagnose(&format!("{open},{closed}"), None);
+        let text = diagnose(&format!("{open},{closed}"), None, &Route::DIRECT);
         let (first, second) = text.split_once("; ").unwrap();
         assert!(
             first.starts_with(&open) && first.contains("accepts connections"),

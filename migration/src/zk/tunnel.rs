@@ -8,7 +8,7 @@ use std::io;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientTls;
-use kraft_bridge_tunnel::{Forwarder, dial};
+use kraft_bridge_tunnel::{Forwarder, Route};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::pki_types::ServerName;
 use zookeeper_client::{Client, Connector, Error};
@@ -33,7 +33,7 @@ pub(super) async fn connect(
         ),
         _ => connector,
     };
-    let forwarder = forwarder(server, options.tls.as_ref())
+    let forwarder = forwarder(server, options.tls.as_ref(), options.route.clone())
         .map_err(|error| Error::UnexpectedError(format!("cannot forward to {server}: {error}")))?;
     let client = connector.connect(&forwarder.address().to_string()).await?;
     let mut states = client.state_watcher();
@@ -46,12 +46,12 @@ pub(super) async fn connect(
     Ok(client)
 }
 
-fn forwarder(server: &str, tls: Option<&ClientTls>) -> io::Result<Forwarder> {
+fn forwarder(server: &str, tls: Option<&ClientTls>, route: Route) -> io::Result<Forwarder> {
     let (host, port) = (probe::host(server).to_owned(), probe::port(server));
     let name = ServerName::try_from(host.clone());
     let open = move || {
-        let host = host.clone();
-        async move { dial(&host, port, CONNECT_TIMEOUT).await.map_err(io::Error::from) }
+        let (host, route) = (host.clone(), route.clone());
+        async move { io::Result::Ok(route.dial(&host, port, CONNECT_TIMEOUT).await?) }
     };
     let Some(tls) = tls else {
         return Forwarder::start(open);

@@ -150,6 +150,7 @@ impl<'a> Revert<'a> {
             accepted.extend(removed::acceptances(&manifest.removed_brokers, &cluster)?);
         }
         revert_metadata(&MetadataRevert {
+            view: self.plan.view.clone(),
             exports,
             old_configs: self.configs(self.plan),
             zookeeper_jaas: self.plan.existing_zookeeper_jaas(),

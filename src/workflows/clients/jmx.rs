@@ -13,13 +13,9 @@ use kraft_bridge_site::process::wait;
 
 /// Returns the tool's output for the JMX service at `url`.
 pub(super) fn read(kafka_home: Option<&Path>, url: &str, timeout: Duration) -> anyhow::Result<Vec<u8>> {
-    let output = run_tool(kafka_home, url, timeout);
-    if !kraft_bridge_tunnel::is_routed() {
-        return output;
-    }
-    output.context(
-        "JmxTool runs on this host, outside the container network; use a published JMX port or an http:// \
-         source, or run JmxTool in the container and pass a file with its output",
+    run_tool(kafka_home, url, timeout).context(
+        "JmxTool runs on this host; if it cannot reach the JMX port, as in a container network, use an http:// \
+         source, or run JmxTool beside the broker and pass a file with its output",
     )
 }
 

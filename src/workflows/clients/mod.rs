@@ -178,7 +178,7 @@ impl Clients {
         let nodes = Vec::from_iter(plan.manifest.brokers().filter(|node| is_due(node.id)));
         let reads: Vec<_> = nodes
             .par_iter()
-            .map(|node| (node.id, self.sources.read(node, &plan.manifest)))
+            .map(|node| (node.id, self.sources.read(node, &plan.manifest, &plan.view.route)))
             .collect();
         let mut result = Ok(());
         for (id, read) in reads {

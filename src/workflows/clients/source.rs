@@ -13,6 +13,7 @@ use kraft_bridge_network::http;
 use kraft_bridge_plan::clients::{MBEANS, Metrics};
 use kraft_bridge_plan::{Manifest, Node};
 use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_tunnel::Route;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -104,7 +105,12 @@ impl Sources {
     }
 
     /// Reads a broker's metrics; `None` if it has no source.
-    pub(super) fn read(&self, node: &Node, manifest: &Manifest) -> anyhow::Result<Option<Metrics>> {
+    pub(super) fn read(
+        &self,
+        node: &Node,
+        manifest: &Manifest,
+        route: &Route,
+    ) -> anyhow::Result<Option<Metrics>> {
         let Some(location) = self.location(node) else {
             return Ok(None);
         };
@@ -116,7 +122,7 @@ impl Sources {
                 users.count() == 1,
                 "another broker has the same source; use {{id}} in it, or write ID=SOURCE"
             );
-            let (bytes, at) = self.fetch(&location)?;
+            let (bytes, at) = self.fetch(&location, route)?;
             let mut metrics = Metrics::decode(&String::from_utf8_lossy(&bytes), at)?;
             metrics.is_saved = !is_live(&location);
             Ok(Some(metrics))
@@ -131,7 +137,7 @@ impl Sources {
     }
 
     /// Returns the content, and the time at which the broker reported it.
-    fn fetch(&self, location: &str) -> anyhow::Result<(Vec<u8>, Timestamp)> {
+    fn fetch(&self, location: &str, route: &Route) -> anyhow::Result<(Vec<u8>, Timestamp)> {
         let (base, home) = (location.trim_end_matches('/'), self.kafka_home.as_deref());
         let bytes = match location.split_once("://") {
             Some(("http" | "https", _)) if base.ends_with("/jolokia") => {
@@ -142,9 +148,10 @@ impl Sources {
                     &format!("{base}/"),
                     Some(&Value::from_iter(reads).to_string()),
                     TIMEOUT,
+                    route,
                 )?
             }
-            Some(("http" | "https", _)) => http::fetch(location, None, TIMEOUT)?,
+            Some(("http" | "https", _)) => http::fetch(location, None, TIMEOUT, route)?,
             Some(("jmx", address)) => jmx::read(
                 home,
                 &format!("service:jmx:rmi:///jndi/rmi://{address}/jmxrmi"),

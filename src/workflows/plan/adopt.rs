@@ -7,7 +7,7 @@ use anyhow::{Context, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::running_configs;
 use kraft_bridge_config::keys::ZOOKEEPER_METADATA_MIGRATION_ENABLE;
-use kraft_bridge_config::{ClientConfig, Properties};
+use kraft_bridge_config::{ClientConfig, Properties, View};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_files::atomic_file::write_new;
 use kraft_bridge_health::{Phase, version};
@@ -24,6 +24,7 @@ use kraft_bridge_plan::generate::{
 use kraft_bridge_plan::{Method, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_tunnel::Route;
 
 use super::{PlanRequest, client, known, read_cluster, versions};
 
@@ -39,10 +40,11 @@ pub(super) fn detect(request: &PlanRequest, files: &[BrokerFile]) -> Option<Prop
         .controllers
         .iter()
         .map(|(id, endpoint)| (*id, endpoint));
-    let open = controllers.filter(|(_, endpoint)| request.from.is_none() && is_open(endpoint));
+    let open =
+        controllers.filter(|(_, endpoint)| request.from.is_none() && is_open(endpoint, &request.view.route));
     let running = known(running_configs(
         open,
-        ClientConfig::decode(&Properties::default()),
+        ClientConfig::load_or_default(None, &request.view),
     ));
     running
         .values()
@@ -57,12 +59,13 @@ pub(super) fn adopt(
     node: Properties,
     zookeeper_jaas: Option<&Path>,
 ) -> anyhow::Result<(Generated, Draft, Phase)> {
+    let view = &request.view;
     let connect = request.from.as_deref().map(|from| {
         from.strip_prefix(SCHEME)
             .context("the files belong to a migration that has begun, so --from must be a zk:// address")
     });
     let (connect, adoption) = (connect.transpose()?, Adoption::new(files, node)?);
-    let configured = adoption.controllers();
+    let configured = adoption.controllers(view);
     let servers = configured
         .iter()
         .map(|(_, endpoint)| endpoint)
@@ -74,19 +77,19 @@ pub(super) fn adopt(
     let for_controllers = adoption.controller_client(first)?;
     let quorum = QuorumState::read(
         servers.cloned().sorted().dedup(),
-        &client(&for_controllers)?,
+        &client(&for_controllers, view)?,
         None,
     )
     .context(
         "cannot adopt the migration that these files belong to; start its controllers, or pass the brokers' \
          ZooKeeper-mode files if it was rolled back",
     )?;
-    let voters = voters(&quorum, &configured, &request.options.controllers)?;
+    let voters = voters(&quorum, &configured, &request.options.controllers, &view.route)?;
     let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));
-    let mut running = known(running_configs(addresses, client(&for_controllers)));
+    let mut running = known(running_configs(addresses, client(&for_controllers, view)));
     adoption.complete(&mut running);
     let zookeeper = adoption.zookeeper(&Vec::from_iter(running.values()), connect)?;
-    let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas)?;
+    let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas, view)?;
 
     let mut options = options(request, &quorum, voters, &running)?;
     options.has_dynamic_quorum |= adoption.has_dynamic_quorum();
@@ -99,8 +102,8 @@ pub(super) fn adopt(
     let mut origin = origin(request, &quorum, zookeeper);
     let mut generated = adoption.generate(&cluster, &options, &origin)?;
     let for_brokers = match &request.command_config {
-        Some(file) => Properties::load(file)?,
-        None => generated.broker_client.values().clone().resolved(),
+        Some(file) => Properties::load(file, view)?,
+        None => generated.broker_client.values().resolved(view),
     };
     let brokers = generated
         .manifest
@@ -126,7 +129,8 @@ pub(super) fn adopt(
         running,
         ..Changes::default()
     };
-    let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref()).refresh(&cluster, &changes)?;
+    let draft =
+        Draft::new(&generated, request.zookeeper_jaas.as_deref(), view).refresh(&cluster, &changes)?;
     generated.configs = draft.configs();
     Ok((generated, draft, quorum.phase))
 }
@@ -136,6 +140,7 @@ fn voters(
     quorum: &QuorumState,
     configured: &[(Option<NodeId>, Endpoint)],
     given: &Voters,
+    route: &Route,
 ) -> anyhow::Result<Voters> {
     let mut voters = Voters::new();
     for voter in &quorum.status.voters {
@@ -144,7 +149,7 @@ fn voters(
             .iter()
             .filter(|(other, _)| *other == Some(id))
             .map(|(_, it)| it);
-        let address = voter_address(voter, in_file.chain(given.get(&id)));
+        let address = voter_address(voter, in_file.chain(given.get(&id)), route);
         voters.insert(
             id,
             address
@@ -159,12 +164,17 @@ fn voters(
     Ok(voters)
 }
 
-fn cluster(quorum: &QuorumState, settings: &Document, jaas: Option<&Path>) -> anyhow::Result<LegacyCluster> {
+fn cluster(
+    quorum: &QuorumState,
+    settings: &Document,
+    jaas: Option<&Path>,
+    view: &View,
+) -> anyhow::Result<LegacyCluster> {
     let zookeeper = || {
         let directory = tempfile::tempdir()?;
         let file = directory.path().join("zookeeper.properties");
         write_new(&file, &settings.to_bytes())?;
-        read_cluster(&file, None, jaas)
+        read_cluster(&file, None, jaas, view)
     };
     let id = match &quorum.status.cluster_id {
         Some(id) => id.clone(),

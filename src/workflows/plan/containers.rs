@@ -17,7 +17,7 @@ use kraft_bridge_protocol::text::shell_quoted;
 use kraft_bridge_site::containers::deployment::{config_of, copy_of};
 use kraft_bridge_site::containers::images::{ImageChoice, Images};
 use kraft_bridge_site::containers::inspect::Inspected;
-use kraft_bridge_site::containers::{CONTROLLER_VOLUME, Deployment, Location, running_brokers};
+use kraft_bridge_site::containers::{CONTROLLER_VOLUME, Deployment, Gateway, Location, running_brokers};
 use kraft_bridge_terminal::error_message;
 
 use super::{NewPlan, PlanRequest, draft, write};
@@ -30,12 +30,13 @@ pub(super) fn create(
     request: &mut PlanRequest,
     location: Location,
     directory: &Path,
-) -> anyhow::Result<(Plan, NewPlan)> {
+) -> anyhow::Result<(Plan, NewPlan, Gateway)> {
     let (deployment, inspected) = discover(request, location)?;
     let temporary = write::staging(directory)?;
     let staged = temporary.path().join("containers");
     deployment.save(&staged, &inspected)?;
-    deployment.attach(&staged, request.options.release)?;
+    let gateway = deployment.gateway(&staged, request.options.release)?;
+    request.view = deployment.view(&staged, &gateway);
 
     let from = staged.to_string_lossy();
     let in_container = || jaas_of(&staged, inspected.first()?);
@@ -53,13 +54,14 @@ pub(super) fn create(
     let unwritten = Plan {
         path: path::absolute(directory)?,
         manifest: new.draft.manifest.clone(),
+        view: request.view.clone(),
     };
     for finding in findings {
         finding.replace_path(&from, &unwritten.containers().to_string_lossy());
     }
-    let plan = write::write(directory, &new, &request.clients, Some(&staged))?;
-    deployment.set_view(&plan.containers());
-    Ok((plan, new))
+    let mut plan = write::write(directory, &new, &request.clients, Some(&staged))?;
+    plan.view = deployment.view(&plan.containers(), &gateway);
+    Ok((plan, new, gateway))
 }
 
 /// Reads the brokers. If their migration has begun, the original definitions come from the backup.
@@ -99,7 +101,7 @@ fn complete_request(
     for found in inspected {
         let path = config_of(staged, &found.broker);
         let jaas = jaas_of(staged, found).or(request.zookeeper_jaas.clone());
-        let file = BrokerFile::load(&path, jaas.as_deref())?;
+        let file = BrokerFile::load(&path, jaas.as_deref(), &request.view)?;
         for (advertised, bound) in file.listeners()? {
             ports.extend([advertised.port, bound.port]);
         }
@@ -187,7 +189,7 @@ fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
     Ok(inspected)
 }
 
-/// Reads the containers of a plan again, and attaches to them. Returns true if the plan has changed.
+/// Reads the containers of a plan again. Returns true if the plan has changed.
 ///
 /// This precedes the rest of a refresh, which needs the current stores to connect. It only adds facts about the
 /// cluster and the `images`, so the plan stays valid if the rest fails.
@@ -210,15 +212,13 @@ pub(super) fn refresh(plan: &Plan, images: &[ImageChoice]) -> anyhow::Result<boo
     });
     let (directory, inspected) = (plan.containers(), add_brokers(&mut deployment)?);
     let has_changed = deployment.save(&directory, &inspected)?;
-    deployment.set_view(&directory);
     if !is_explicit
         && let Some(file) = inspected.first().and_then(|found| jaas_of(&directory, found))
-        && has_zookeeper_credentials(&file)?
+        && has_zookeeper_credentials(&file, &plan.view)?
     {
         let content = fs::read(&file).map_err(FileError::at(&file, "read"))?;
         replace_with_mode(&plan.zookeeper_jaas(), &content, FILE_MODE)?;
     }
-    deployment.attach(&directory, plan.manifest.release)?;
     Ok(has_changed)
 }
 

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_admin::{RunningConfigs, running_configs};
-use kraft_bridge_config::{ClientConfig, ConfigError, Properties, has_zookeeper_credentials};
+use kraft_bridge_config::{ClientConfig, ConfigError, Properties, View, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -25,8 +25,8 @@ use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Generator, Options, ReportedVersions};
 use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_site::containers::Location;
 use kraft_bridge_site::containers::images::ImageChoice;
+use kraft_bridge_site::containers::{Gateway, Location};
 
 pub(crate) use self::refresh::{RefreshRequest, refresh_plan};
 use self::summary::Summary;
@@ -48,6 +48,8 @@ pub(crate) struct PlanRequest {
     pub(crate) has_method: bool,
     pub(crate) options: Options,
     pub(crate) clients: ClientOptions,
+    /// The brokers' files and network, which are not an option.
+    pub(crate) view: View,
 }
 
 /// The content of a new plan.
@@ -74,13 +76,14 @@ pub(crate) fn create_plan(
     let accepted = request.options.accepted.clone();
     request.options.accepted.retain(Acceptance::is_lasting);
     write::check_unused(directory)?;
-    let (mut plan, new) = match location {
+    let (mut plan, new, _gateway) = match location {
         Some(location) => containers::create(&mut request, location, directory)?,
         None => create(&request, directory)?,
     };
     let (generated, adopted_in) = (new.generated, new.adopted_in);
     plan.manifest.accepted = accepted;
-    let mut report = check_plan_with(&plan, request.from.map(Source::new), &[]).with_context(|| {
+    let source = request.from.map(|from| Source::new(from, &plan.view));
+    let mut report = check_plan_with(&plan, source, &[]).with_context(|| {
         format!(
             "cannot check the plan that was written to {}; run `kraft-bridge preflight` on it",
             plan.path.display()
@@ -105,23 +108,28 @@ pub(crate) fn create_plan(
 }
 
 /// Writes the plan for the brokers' files in `request`.
-fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, NewPlan)> {
+fn create(request: &PlanRequest, directory: &Path) -> anyhow::Result<(Plan, NewPlan, Gateway)> {
     let jaas = request.zookeeper_jaas.as_deref();
-    let files = load_files(&request.broker_configs, jaas)?;
+    let files = load_files(&request.broker_configs, jaas, &request.view)?;
     let new = draft(request, files, jaas)?;
-    Ok((write::write(directory, &new, &request.clients, None)?, new))
+    Ok((
+        write::write(directory, &new, &request.clients, None)?,
+        new,
+        Gateway::default(),
+    ))
 }
 
-fn load_files(paths: &[PathBuf], jaas: Option<&Path>) -> anyhow::Result<Vec<BrokerFile>> {
-    let files = paths.iter().map(|path| Ok(BrokerFile::load(path, jaas)?));
+fn load_files(paths: &[PathBuf], jaas: Option<&Path>, view: &View) -> anyhow::Result<Vec<BrokerFile>> {
+    let files = paths.iter().map(|path| Ok(BrokerFile::load(path, jaas, view)?));
     files.collect()
 }
 
 /// Generates the files, or adopts those of a migration that has begun.
 fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> anyhow::Result<NewPlan> {
+    let view = &request.view;
     // The file may only have the credentials between brokers.
     let jaas = match jaas {
-        Some(file) if has_zookeeper_credentials(file)? => Some(file),
+        Some(file) if has_zookeeper_credentials(file, view)? => Some(file),
         _ => None,
     };
     let (generated, mut draft, adopted_in) = if let Some(node) = adopt::detect(request, &files) {
@@ -129,7 +137,7 @@ fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> 
         (generated, draft, Some(phase))
     } else {
         let generated = generate(request, files, jaas)?;
-        let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref());
+        let draft = Draft::new(&generated, request.zookeeper_jaas.as_deref(), view);
         (generated, draft, None)
     };
     if let Some(file) = &request.command_config {
@@ -153,15 +161,16 @@ fn generate(
         "the files are in ZooKeeper mode, so a plan needs --controller and --method; to adopt a migration that has \
          begun, pass its controllers, or the files that the brokers run with"
     );
+    let view = &request.view;
     for path in &request.broker_configs {
-        ZkBrokerConfig::load(path)?;
+        ZkBrokerConfig::load(path, view)?;
     }
     let first = request.broker_configs.first().context("pass --broker-config")?;
-    let cluster = read_cluster(first, request.from.clone(), zookeeper_jaas)?;
+    let cluster = read_cluster(first, request.from.clone(), zookeeper_jaas, view)?;
     let generator = Generator::new(files, &cluster)?;
     let client = match &request.command_config {
-        Some(file) => Properties::load(file)?,
-        None => generator.broker_client().values().clone().resolved(),
+        Some(file) => Properties::load(file, view)?,
+        None => generator.broker_client().values().resolved(view),
     };
     let (mut releases, mut running) = (BTreeMap::new(), RunningConfigs::new());
     let reason = if request.from.is_some() {
@@ -170,7 +179,7 @@ fn generate(
         // A broker in KRaft mode is not registered in ZooKeeper.
         let registered = generator
             .endpoints()
-            .filter(|(id, endpoint)| cluster.brokers.contains_key(id) || is_open(endpoint));
+            .filter(|(id, endpoint)| cluster.brokers.contains_key(id) || is_open(endpoint, &view.route));
         running = running_configs(registered, ClientConfig::decode(&client));
         releases = versions::query(generator.endpoints(), &cluster, &client);
         "it is not running"
@@ -205,8 +214,8 @@ fn require_zookeeper_mode(running: &RunningConfigs) -> anyhow::Result<()> {
 }
 
 /// Decodes client properties that have not been written yet.
-fn client(file: &Document) -> Result<ClientConfig, ConfigError> {
-    ClientConfig::decode(&file.values().clone().resolved())
+fn client(file: &Document, view: &View) -> Result<ClientConfig, ConfigError> {
+    ClientConfig::decode(&file.values().resolved(view))
 }
 
 /// Returns the settings of the nodes that could be read.
@@ -218,13 +227,18 @@ fn known(configs: RunningConfigs) -> BTreeMap<NodeId, RunningConfig> {
 }
 
 /// Reads `from`, or else the ensemble in a broker's ZooKeeper-mode `config`.
-fn read_cluster(config: &Path, from: Option<String>, jaas: Option<&Path>) -> anyhow::Result<LegacyCluster> {
+fn read_cluster(
+    config: &Path,
+    from: Option<String>,
+    jaas: Option<&Path>,
+    view: &View,
+) -> anyhow::Result<LegacyCluster> {
     // The address is explicit, because `Source` recognizes a properties file only by its extension.
-    let live = || anyhow::Ok(ZkBrokerConfig::load(config)?.uri());
+    let live = || anyhow::Ok(ZkBrokerConfig::load(config, view)?.uri());
     let source = Source {
         old_config: Some(config.to_owned()),
         zookeeper_jaas: jaas.map(Path::to_owned),
-        ..Source::new(from.map_or_else(live, Ok)?)
+        ..Source::new(from.map_or_else(live, Ok)?, view)
     };
     Ok(source.read()?.cluster)
 }

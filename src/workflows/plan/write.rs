@@ -10,7 +10,6 @@ use kraft_bridge_files::atomic_file::{
     FileError, if_exists, rename, replace, replace_with_mode, sync_directory, write_new,
 };
 use kraft_bridge_files::private::{FILE_MODE, create_directory};
-use kraft_bridge_observe::cluster::once::require_reliable_probes;
 use kraft_bridge_plan::{Plan, alert_rules, runbook};
 
 use super::NewPlan;
@@ -70,13 +69,14 @@ pub(super) fn write(
     let target = Plan {
         path: path::absolute(directory)?,
         manifest: draft.manifest.clone(),
+        view: draft.view.clone(),
     };
     let clients = Clients::new(&target, clients, new.adopted_in.is_some())?;
-    require_reliable_probes()?;
+    draft.view.route.require_reliable_probes()?;
     let temporary = staging(directory)?;
     let plan = Plan {
         path: temporary.path().join("plan"),
-        manifest: draft.manifest.clone(),
+        ..target.clone()
     };
     write_tree(&plan.path, &draft.files(None)?)?;
     write_new(&plan.path.join(".gitignore"), GITIGNORE.as_bytes())?;

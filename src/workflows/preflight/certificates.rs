@@ -16,7 +16,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy::{Broker, Endpoint};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::process::concurrently;
-use kraft_bridge_tunnel::dial_blocking;
+use kraft_bridge_tunnel::Route;
 
 /// Connect timeout per address.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -30,11 +30,15 @@ struct Listener<'a> {
 
 /// Checks the certificates of the live brokers, and the key stores in one broker's configuration `file`. Without
 /// a file, the inter-broker listener is unknown, so every TLS listener is checked and nothing is a blocker.
-pub(crate) fn check(brokers: &BTreeMap<NodeId, Broker>, file: Option<&Properties>) -> Vec<Finding> {
+pub(crate) fn check(
+    brokers: &BTreeMap<NodeId, Broker>,
+    file: Option<&Properties>,
+    route: &Route,
+) -> Vec<Finding> {
     let mut listeners = tls_listeners(brokers);
     let Some(file) = file else {
         let impact = "if this is the inter-broker listener, the controllers could not connect to it";
-        let findings = check_listeners(&listeners, &[]).into_iter();
+        let findings = check_listeners(&listeners, &[], route).into_iter();
         return findings.map(|finding| as_warning(finding, impact)).collect();
     };
     let name = legacy_control_listener(file);
@@ -45,7 +49,7 @@ pub(crate) fn check(brokers: &BTreeMap<NodeId, Broker>, file: Option<&Properties
     ) {
         (Ok(own), Ok(default)) => (own, default),
         (Err(error), _) | (_, Err(error)) => {
-            let mut findings = check_listeners(&listeners, &[]);
+            let mut findings = check_listeners(&listeners, &[], route);
             findings.push(Code::CertificateNotChecked.at_file(file.path(), error.to_string()));
             return findings;
         }
@@ -65,7 +69,7 @@ pub(crate) fn check(brokers: &BTreeMap<NodeId, Broker>, file: Option<&Properties
         .identity
         .filter(|store| own.as_ref().is_none_or(|own| own.path != store.path));
     let impact = "the controllers would reject this broker if their listener requests a client certificate";
-    let mut findings = check_listeners(&listeners, &trusted);
+    let mut findings = check_listeners(&listeners, &trusted, route);
     findings.extend(own.and_then(|store| check_store(store, &trusted)));
     findings.extend(default.and_then(|store| Some(as_warning(check_store(store, &trusted)?, impact))));
     findings
@@ -90,8 +94,8 @@ fn tls_listeners(brokers: &BTreeMap<NodeId, Broker>) -> Vec<Listener<'_>> {
     listeners
 }
 
-fn check_listeners(listeners: &[Listener<'_>], trusted: &[Vec<u8>]) -> Vec<Finding> {
-    let results = concurrently(listeners, |listener| Ok(check_listener(listener, trusted)));
+fn check_listeners(listeners: &[Listener<'_>], trusted: &[Vec<u8>], route: &Route) -> Vec<Finding> {
+    let results = concurrently(listeners, |listener| Ok(check_listener(listener, trusted, route)));
     let not_checked =
         |error: anyhow::Error| Some(Code::CertificateNotChecked.at("/brokers/ids", error.to_string()));
     results
@@ -100,12 +104,12 @@ fn check_listeners(listeners: &[Listener<'_>], trusted: &[Vec<u8>]) -> Vec<Findi
         .collect()
 }
 
-fn check_listener(listener: &Listener<'_>, trusted: &[Vec<u8>]) -> Option<Finding> {
+fn check_listener(listener: &Listener<'_>, trusted: &[Vec<u8>], route: &Route) -> Option<Finding> {
     let Endpoint { host, port, .. } = listener.endpoint;
     let path = format!("/brokers/ids/{}", listener.broker);
     let place = format!("listener {} at {host}:{port}", listener.name);
-    let socket =
-        dial_blocking(host, *port, CONNECT_TIMEOUT).map_err(|error| PresentedChainError::Io(error.into()));
+    let socket = route.dial_blocking(host, *port, CONNECT_TIMEOUT);
+    let socket = socket.map_err(|error| PresentedChainError::Io(error.into()));
     let (problem, fix) = match socket.and_then(|socket| presented_chain(socket, host)) {
         Ok(chain) => {
             let problem = chain_problem(&chain, trusted)?;
@@ -250,10 +254,13 @@ mod tests {
             ),
             ("cn-only", "ssl.keystore.location=@/missing.jks", &[NOT_CHECKED]),
         ] {
-            let findings = check(&broker(presented), Some(&file(settings)));
+            let findings = check(&broker(presented), Some(&file(settings)), &Route::DIRECT);
             assert_eq!(kinds(&findings), expected, "{settings}: {findings:?}");
         }
-        assert_eq!(kinds(&check(&broker("version-1"), None)), [WARNING]);
+        assert_eq!(
+            kinds(&check(&broker("version-1"), None, &Route::DIRECT)),
+            [WARNING]
+        );
     }
 
     #[test]
@@ -261,6 +268,7 @@ mod tests {
         let findings = check(
             &broker("version-1"),
             Some(&file("ssl.keystore.location=@/version-1.jks")),
+            &Route::DIRECT,
         );
 
         assert_eq!(findings[0].path, "/brokers/ids/1");
@@ -280,6 +288,9 @@ mod tests {
             .values_mut()
             .flat_map(|broker| broker.endpoints.values_mut())
             .for_each(|endpoint| endpoint.port = 1);
-        assert_eq!(kinds(&check(&brokers, Some(&file("")))), [NOT_CHECKED]);
+        assert_eq!(
+            kinds(&check(&brokers, Some(&file("")), &Route::DIRECT)),
+            [NOT_CHECKED]
+        );
     }
 }

@@ -80,7 +80,7 @@ pub fn preflight(
             quorum,
             command_config,
         } => {
-            let config = ClientConfig::load_or_default(command_config.as_deref())?;
+            let config = ClientConfig::load_or_default(command_config.as_deref(), &source.view)?;
             let shadow = ShadowStatus::query(quorum, &config, &captured.cluster)?;
             (shadow.release, Some(shadow))
         }
@@ -94,9 +94,11 @@ pub fn preflight(
         Some(_) => {
             let mut report = captured.preflight(&target).for_online_migration();
             let file = broker.map(|broker| &broker.properties);
-            report
-                .findings
-                .extend(certificates::check(&captured.cluster.brokers, file));
+            report.findings.extend(certificates::check(
+                &captured.cluster.brokers,
+                file,
+                &source.view.route,
+            ));
             report
         }
         None => captured.preflight(&target).before_stopping(),

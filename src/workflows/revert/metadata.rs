@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_admin::runtime;
+use kraft_bridge_config::View;
 use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_metadata::image::Replay;
@@ -43,6 +44,8 @@ pub(crate) struct MetadataRevert {
     /// The capture of the chroot before the revert.
     pub(crate) backup: PathBuf,
     pub(crate) mode: Mode,
+    /// The brokers' files and network.
+    pub(crate) view: View,
 }
 
 /// The effect of [`revert_metadata`].
@@ -65,7 +68,10 @@ pub(crate) enum Mode {
 /// Fails if an input or ZooKeeper cannot be read, if a write fails, or if the new tree does not match.
 pub(crate) fn revert_metadata(options: &MetadataRevert) -> anyhow::Result<MetadataOutput> {
     let metadata = CommittedMetadata::load(&options.exports)?;
-    let brokers = options.old_configs.iter().map(|path| ZkBrokerConfig::load(path));
+    let brokers = options
+        .old_configs
+        .iter()
+        .map(|path| ZkBrokerConfig::load(path, &options.view));
     let brokers = brokers.collect::<Result<Vec<_>, _>>()?;
     let revert = Revert {
         image: metadata.image(),
@@ -133,7 +139,7 @@ impl Chroot {
     ) -> anyhow::Result<Chroot> {
         let source = Source {
             zookeeper_jaas: options.zookeeper_jaas.clone(),
-            ..Source::new(broker.path.to_string_lossy())
+            ..Source::new(broker.path.to_string_lossy(), &options.view)
         };
         let SourceLocation::Live { cluster, .. } = source.locate()?.0 else {
             anyhow::bail!("{} is not a broker's configuration file", broker.path.display());

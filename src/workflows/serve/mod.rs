@@ -6,7 +6,7 @@ mod kerberos;
 use std::net::SocketAddr;
 use std::path::Path;
 
-use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
+use kraft_bridge_config::{KafkaConfig, Properties, View, zookeeper_credentials};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::online::driver::Overrides;
 
@@ -22,9 +22,11 @@ pub(crate) fn serve(
     can_lead: bool,
     metrics: Option<SocketAddr>,
 ) -> anyhow::Result<()> {
-    let config = KafkaConfig::decode(Properties::load(config)?.with_jaas_file(jaas))?;
+    let config = KafkaConfig::decode(Properties::load(config, &View::LOCAL)?.with_jaas_file(jaas))?;
     config.require_metadata_log_dir()?;
-    let credentials = jaas.map(zookeeper_credentials).transpose()?;
+    let credentials = jaas
+        .map(|file| zookeeper_credentials(file, &View::LOCAL))
+        .transpose()?;
     let mut migration = OnlineMigrationConfig::from_config(&config, credentials)?;
     if let Some(migration) = &mut migration {
         migration.overrides = overrides;

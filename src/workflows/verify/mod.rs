@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use kraft_bridge_admin::QuorumUri;
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
 use kraft_bridge_migration::translate::ids;
@@ -89,7 +89,7 @@ impl VerifyOptions {
             // The quorum checks ZooKeeper's cluster id in every request.
             let zookeeper = self.zookeeper(source)?;
             let cluster_id = ids::cluster_id(zookeeper.observed().cluster);
-            (zookeeper, self.quorum(cluster_id.as_deref())?)
+            (zookeeper, self.quorum(cluster_id.as_deref(), &source.view)?)
         } else {
             let files = || KraftMetadata::from_path(Path::new(&self.target));
             let (zookeeper, kraft) = rayon::join(|| self.zookeeper(source), files);
@@ -129,9 +129,9 @@ impl VerifyOptions {
             || kind == Kind::Topics && self.only.iter().any(implies_topics)
     }
 
-    fn quorum(&self, cluster_id: Option<&str>) -> anyhow::Result<KraftMetadata> {
+    fn quorum(&self, cluster_id: Option<&str>, view: &View) -> anyhow::Result<KraftMetadata> {
         let uri: QuorumUri = self.target.parse()?;
-        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
+        let config = ClientConfig::load_or_default(self.command_config.as_deref(), view)?;
         Ok(KraftMetadata::from_quorum(&uri, &config, cluster_id)?)
     }
 

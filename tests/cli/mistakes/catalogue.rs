@@ -11,7 +11,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use kraft_bridge_config::Properties;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_plan::{Method, Plan, Stage, Upgrade};
 use serde_json::Value;
 
@@ -53,7 +53,7 @@ impl<'a> Mistake<'a> {
     }
 
     fn apply(&self, plan: &Plan, path: &Path, text: &str) {
-        let old = Properties::load(&plan.old_config()).unwrap();
+        let old = Properties::load(&plan.old_config(), &View::LOCAL).unwrap();
         let broker = plan
             .manifest
             .brokers()
@@ -96,8 +96,11 @@ fn without(path: &Path, key: &str) -> String {
 /// Returns the properties of a plan that a mistake can need.
 fn features(plan: &Plan) -> Vec<&'static str> {
     let manifest = &plan.manifest;
-    let controller =
-        Properties::load(&plan.config(manifest.controllers().next().unwrap(), Stage::Final)).unwrap();
+    let controller = Properties::load(
+        &plan.config(manifest.controllers().next().unwrap(), Stage::Final),
+        &View::LOCAL,
+    )
+    .unwrap();
     let protocol = controller.get("listener.security.protocol.map").unwrap();
     let features = [
         ("online", manifest.method == Method::Online),

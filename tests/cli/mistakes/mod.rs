@@ -7,8 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use kraft_bridge_config::Properties;
 use kraft_bridge_config::legacy::listener_protocols;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_plan::Plan;
 use tempfile::TempDir;
 
@@ -78,7 +78,8 @@ impl Cluster {
 
     /// Replaces the capture with one that has these brokers, each with its port, and more znodes.
     fn register(&self, brokers: &[(u16, u16)], more: &[(&str, &str)]) {
-        let protocols = listener_protocols(&Properties::load(&self.path("1.properties")).unwrap()).unwrap();
+        let protocols =
+            listener_protocols(&Properties::load(&self.path("1.properties"), &View::LOCAL).unwrap()).unwrap();
         let protocols = format!(r#""listener_security_protocol_map":{protocols:?}"#);
         let registration = |(id, port): &(u16, u16)| {
             let host = self.host;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kraft_bridge_admin::BrokerClient;
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_harness::{DualWrite, wait_for};
 use kraft_bridge_protocol::rpc::CreatePartitionsRequest;
 
@@ -18,7 +18,8 @@ pub(super) fn finalize_despite_zero_timeout(cluster: &DualWrite) {
     );
 
     let brokers = &cluster.legacy.brokers;
-    let mut client = BrokerClient::new(&ClientConfig::load(&brokers.client_file("admin")).unwrap()).unwrap();
+    let mut client =
+        BrokerClient::new(&ClientConfig::load(&brokers.client_file("admin"), &View::LOCAL).unwrap()).unwrap();
     let broker = format!("127.0.0.1:{}", brokers.members[0].port).parse().unwrap();
     let request = CreatePartitionsRequest {
         timeout_ms: 0,

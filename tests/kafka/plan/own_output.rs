@@ -10,7 +10,7 @@ use std::path::Path;
 use std::process::Command;
 
 use itertools::Itertools;
-use kraft_bridge_config::Properties;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{Product, libs};
 use kraft_bridge_metadata::release::Release;
@@ -95,7 +95,7 @@ fn as_properties(path: &Path, form: Form) -> String {
     if form == Form::Properties {
         return fs::read_to_string(path).unwrap();
     }
-    let file = Properties::load(path).unwrap();
+    let file = Properties::load(path, &View::LOCAL).unwrap();
     file.with_prefix("")
         .map(|(key, value)| format!("{key}={}", escape(value)))
         .join("\n")

@@ -48,6 +48,7 @@ impl ZnodeSink for RecordingSink {
 /// Returns plaintext connection options for `servers`.
 pub(crate) fn options(servers: &str) -> ConnectOptions {
     ConnectOptions {
+        route: Default::default(),
         servers: servers.to_owned(),
         chroot: "/".to_owned(),
         tls: None,

@@ -58,6 +58,7 @@ fn java_store(path: &Path, password: Option<&str>) -> Option<KeyMaterial> {
         value: password.map(|text| Secret(text.to_owned())),
     };
     Some(KeyMaterial {
+        view: Default::default(),
         origin: None,
         path: path.to_owned(),
         kind: KeyMaterialKind::JksOrPkcs12,

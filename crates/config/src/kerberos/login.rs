@@ -4,16 +4,18 @@
 
 use std::path::PathBuf;
 
-use crate::SaslMechanism;
 use crate::jaas::LoginModule;
+use crate::{SaslMechanism, View};
 
 /// A Kerberos identity.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct KerberosLogin {
     /// The file and the key or section that configure it, for error messages.
     pub origin: String,
     /// The source of its tickets.
     pub source: CredentialSource,
+    /// The view that contains the keytab or the ticket cache.
+    pub view: View,
 }
 
 /// The source of a principal's tickets. A principal without a realm is in the default realm.
@@ -46,7 +48,7 @@ impl KerberosLogin {
     /// # Errors
     ///
     /// Returns the problem and its fix if an option is missing, or this build does not support Kerberos.
-    pub(crate) fn decode(module: &LoginModule, origin: &str) -> Result<KerberosLogin, String> {
+    pub(crate) fn decode(module: &LoginModule, origin: &str, view: &View) -> Result<KerberosLogin, String> {
         let option = |key: &str| match module.options.get(key) {
             Some(value) if value.contains("${") => Err(format!(
                 "{key} refers to a system property; set the value directly"
@@ -84,6 +86,7 @@ impl KerberosLogin {
         Ok(KerberosLogin {
             origin: origin.to_owned(),
             source,
+            view: view.clone(),
         })
     }
 

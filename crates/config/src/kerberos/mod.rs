@@ -24,7 +24,7 @@ pub use rules::{PrincipalRules, RuleError};
 use crate::jaas::{LoginModule, parse_login_module, read_section};
 use crate::keys::{SASL_JAAS_CONFIG, SASL_MECHANISM, jaas_key};
 use crate::properties::UNRESOLVED_REFERENCE;
-use crate::{ConfigError, Properties, SaslMechanism, system_property};
+use crate::{ConfigError, Properties, SaslMechanism};
 
 /// Time to wait for a ticket. The Kerberos library itself waits much longer for a KDC that does not respond.
 pub const TICKET_TIMEOUT: Duration = Duration::from_secs(10);
@@ -125,7 +125,12 @@ fn login(
             Err(problem) => (key, Err(not_set(&problem, listener.is_some()))),
         },
     };
-    let decoded = module.and_then(|module| Ok((KerberosLogin::decode(&module, &origin)?, module)));
+    let decoded = module.and_then(|module| {
+        Ok((
+            KerberosLogin::decode(&module, &origin, properties.view())?,
+            module,
+        ))
+    });
     decoded.map_err(|problem| ConfigError::Login { origin, problem })
 }
 
@@ -135,14 +140,14 @@ pub(crate) fn static_section(
     listener: Option<&str>,
 ) -> Result<(String, Vec<LoginModule>), String> {
     let file = properties.jaas_file().map(PathBuf::from);
-    let file = file.or_else(|| system_property(JAAS_FILE).map(PathBuf::from));
+    let file = file.or_else(|| properties.view().system_property(JAAS_FILE).map(PathBuf::from));
     let file = file.ok_or_else(|| format!("KAFKA_OPTS names no JAAS file (-D{JAAS_FILE})"))?;
     let own = listener.map(|name| format!("{}.KafkaServer", name.to_lowercase()));
     let names = match &own {
         Some(own) => vec![own.as_str(), "KafkaServer"],
         None => vec!["KafkaClient"],
     };
-    let section = read_section(&file, &names).map_err(|error| error.to_string())?;
+    let section = read_section(&file, &names, properties.view()).map_err(|error| error.to_string())?;
     Ok((section.origin(&file), section.modules))
 }
 

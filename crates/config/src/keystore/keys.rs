@@ -73,6 +73,7 @@ pub fn key_material(
         origin: Some(properties.origin(keys.location)),
         kind: kind(properties, keys, default_type, &path)?,
         path,
+        view: properties.view().clone(),
         password,
         key_password,
     }))

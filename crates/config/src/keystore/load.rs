@@ -256,7 +256,7 @@ fn into_text(material: &KeyMaterial, bytes: Vec<u8>) -> Result<String, KeyMateri
 
 fn read(material: &KeyMaterial) -> Result<Vec<u8>, KeyMaterialError> {
     let path = &material.path;
-    let bytes = std::fs::read(crate::view::path(path)).map_err(PathError::at(path))?;
+    let bytes = std::fs::read(material.view.path(path)).map_err(PathError::at(path))?;
     if bytes.starts_with(&JCEKS_MAGIC) {
         let file = shell_quoted(&path.to_string_lossy());
         return Err(material.unusable(format!(

@@ -23,6 +23,8 @@ pub use presented::{PresentedChainError, presented_chain};
 pub use subject::subject;
 pub use verify::{covers_host, distrust_reason};
 
+use crate::View;
+
 /// A key store or trust store.
 #[derive(Clone, Debug)]
 pub struct KeyMaterial {
@@ -30,6 +32,8 @@ pub struct KeyMaterial {
     pub origin: Option<String>,
     /// Path of the store file.
     pub path: PathBuf,
+    /// The view that contains the file.
+    pub view: View,
     /// File format.
     pub kind: KeyMaterialKind,
     /// Password of the store.
@@ -44,6 +48,7 @@ impl KeyMaterial {
         KeyMaterial {
             origin: None,
             path: path.into(),
+            view: View::LOCAL,
             kind: KeyMaterialKind::Pem,
             password: StorePassword::default(),
             key_password: StorePassword::default(),

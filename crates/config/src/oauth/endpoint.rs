@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
-use crate::{ClientTls, ConfigError, Properties, redacted_url};
+use crate::{ClientTls, ConfigError, Properties, View, redacted_url};
 
 /// Default connect timeout and read timeout. Kafka's default is to wait indefinitely.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -21,6 +21,8 @@ pub struct OAuthEndpoint {
     pub url: String,
     /// The meaning of the URL.
     pub location: OAuthLocation,
+    /// The view that contains the file or the host.
+    pub view: View,
     /// `sasl.login.connect.timeout.ms`
     pub connect_timeout: Duration,
     /// `sasl.login.read.timeout.ms`
@@ -65,6 +67,7 @@ impl OAuthEndpoint {
             key: keys.url,
             url: url.to_owned(),
             location: location(properties, options, keys.url, url)?,
+            view: properties.view().clone(),
             connect_timeout: properties.millis("sasl.login.connect.timeout.ms", TIMEOUT)?,
             read_timeout: properties.millis("sasl.login.read.timeout.ms", TIMEOUT)?,
             backoff: properties.millis(keys.backoff, BACKOFF)?,

@@ -21,6 +21,7 @@ use kraft_bridge_protocol::rpc::{
     AnyRequest, AnyResponse, ApiVersionsRequest, ApiVersionsResponse, ErrorCode, FetchSnapshotRequest,
     Request, decode_response, request_frame,
 };
+use kraft_bridge_tunnel::Route;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -56,6 +57,7 @@ pub struct ConnectionSettings {
     pub address: Option<IpAddr>,
     tls: Option<watch::Receiver<TlsConnector>>,
     credentials: Option<SaslCredentials>,
+    route: Route,
 }
 
 impl ConnectionSettings {
@@ -98,6 +100,7 @@ impl ConnectionSettings {
             address: None,
             tls: config.tls.as_ref().map(connector).transpose()?,
             credentials: config.credentials.clone(),
+            route: config.route.clone(),
         })
     }
 }
@@ -171,7 +174,14 @@ impl ClientConnection {
         let limit = settings.request_timeout.min(CONNECT_TIMEOUT);
         let connector = settings.tls.as_ref().map(|tls| tls.borrow().clone());
         Ok(ClientConnection {
-            stream: open_stream(server, settings.address, connector.as_ref(), limit).await?,
+            stream: open_stream(
+                server,
+                settings.address,
+                connector.as_ref(),
+                limit,
+                &settings.route,
+            )
+            .await?,
             host: server.host.clone(),
             client_id: settings.client_id.clone(),
             correlation_id: 0,

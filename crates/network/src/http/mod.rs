@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kraft_bridge_config::ClientTls;
+use kraft_bridge_tunnel::Route;
 use ureq::Agent;
 use ureq::config::Config;
 use ureq::unversioned::resolver::{DefaultResolver, Resolver};
@@ -22,11 +23,11 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 const BODY_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 /// Returns an agent for `https:` URLs if `tls` is given, and otherwise for `http:` URLs.
-pub(crate) fn agent(config: Config, tls: Option<&ClientTls>) -> Result<Agent, TlsError> {
-    if kraft_bridge_tunnel::is_routed() {
-        agent_with(config, tls, Tunnel, Tunnel)
-    } else {
+pub(crate) fn agent(config: Config, tls: Option<&ClientTls>, route: &Route) -> Result<Agent, TlsError> {
+    if route.is_direct() {
         agent_with(config, tls, TcpConnector::default(), DefaultResolver::default())
+    } else {
+        agent_with(config, tls, Tunnel(route.clone()), Tunnel(route.clone()))
     }
 }
 
@@ -49,7 +50,7 @@ fn agent_with(
 /// # Errors
 ///
 /// Fails unless a complete and successful response arrives within `timeout`.
-pub fn fetch(url: &str, json: Option<&str>, timeout: Duration) -> io::Result<Vec<u8>> {
+pub fn fetch(url: &str, json: Option<&str>, timeout: Duration, route: &Route) -> io::Result<Vec<u8>> {
     let config = Agent::config_builder()
         .http_status_as_error(false)
         .max_redirects(0)
@@ -62,7 +63,7 @@ pub fn fetch(url: &str, json: Option<&str>, timeout: Duration) -> io::Result<Vec
         identity: None,
         verify_host_name: true,
     };
-    let agent = agent(config, url.starts_with("https:").then_some(&tls)).map_err(io::Error::other)?;
+    let agent = agent(config, url.starts_with("https:").then_some(&tls), route).map_err(io::Error::other)?;
     let response = match json {
         None => agent.get(url).call(),
         Some(json) => agent.post(url).content_type("application/json").send(json),

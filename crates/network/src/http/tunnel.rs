@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use kraft_bridge_tunnel::{dial_blocking, resolve_blocking};
+use kraft_bridge_tunnel::Route;
 use ureq::Error;
 use ureq::config::Config;
 use ureq::http::Uri;
@@ -14,7 +14,7 @@ use ureq::unversioned::transport::{
 };
 
 #[derive(Debug)]
-pub(super) struct Tunnel;
+pub(super) struct Tunnel(pub(super) Route);
 
 #[derive(Debug)]
 pub(super) struct TunnelTransport {
@@ -26,7 +26,7 @@ impl Resolver for Tunnel {
     /// Returns one address, as `ureq` requires. The connector tries all of them.
     fn resolve(&self, uri: &Uri, _: &Config, _: NextTimeout) -> Result<ResolvedSocketAddrs, Error> {
         let (host, port) = target(uri);
-        let addresses = resolve_blocking(host, port).map_err(io::Error::from)?;
+        let addresses = self.0.resolve_blocking(host, port).map_err(io::Error::from)?;
         let mut first = self.empty();
         first.push(*addresses.first().ok_or(Error::HostNotFound)?);
         Ok(first)
@@ -42,7 +42,7 @@ impl Connector for Tunnel {
         _: Option<()>,
     ) -> Result<Option<TunnelTransport>, Error> {
         let (host, port) = target(details.uri);
-        let socket = dial_blocking(
+        let socket = self.0.dial_blocking(
             host,
             port,
             limit(details.timeout)?.unwrap_or(super::CONNECT_TIMEOUT),

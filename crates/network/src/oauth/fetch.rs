@@ -6,7 +6,6 @@ use std::io::Read;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use kraft_bridge_config::oauth::{ClientCredentialsGrant, OAuthEndpoint, OAuthLocation};
-use kraft_bridge_config::view;
 use ureq::http::StatusCode;
 use ureq::{Agent, Timeout};
 
@@ -76,14 +75,15 @@ pub(super) fn fetch(
         .build();
     let tls = match &endpoint.location {
         OAuthLocation::File(path) => {
-            let file = File::open(view::path(path))
+            let file = File::open(endpoint.view.path(path))
                 .map_err(|error| EndpointError::transient(endpoint, error.to_string()))?;
             return read_bounded(endpoint, file);
         }
         OAuthLocation::Http => None,
         OAuthLocation::Https(tls) => Some(&**tls),
     };
-    let agent = agent(config, tls).map_err(|error| EndpointError::permanent(endpoint, error.to_string()))?;
+    let agent = agent(config, tls, &endpoint.view.route)
+        .map_err(|error| EndpointError::permanent(endpoint, error.to_string()))?;
     let response = match grant {
         None => agent.get(&endpoint.url).call(),
         Some(grant) => {

@@ -16,7 +16,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use kraft_bridge_config::keystore::{KeyMaterial, subject};
-use kraft_bridge_config::view;
 use kraft_bridge_protocol::Timestamp;
 use sha2::{Digest, Sha256};
 use tokio::sync::watch;
@@ -213,7 +212,7 @@ impl TlsStores {
     fn digests(&self) -> Vec<FileDigest> {
         let stores = self.identity.iter().chain(&self.trust);
         stores
-            .map(|store| Some(Sha256::digest(fs::read(view::path(&store.path)).ok()?).into()))
+            .map(|store| Some(Sha256::digest(fs::read(store.view.path(&store.path)).ok()?).into()))
             .collect()
     }
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use anyhow::{Context, bail};
-use kraft_bridge_config::{KafkaConfig, Properties, zookeeper_credentials};
+use kraft_bridge_config::{KafkaConfig, Properties, View, zookeeper_credentials};
 use kraft_bridge_files::user::act_as_owner;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::release::Release;
@@ -98,7 +98,8 @@ struct Directory {
 /// Fails if the options contradict the configuration or the cluster in ZooKeeper, or if a directory is not
 /// empty or cannot be written.
 pub fn format_node(options: &FormatOptions) -> anyhow::Result<FormatOutput> {
-    let properties = Properties::load(&options.config)?.with_jaas_file(options.zookeeper_jaas.as_deref());
+    let properties =
+        Properties::load(&options.config, &View::LOCAL)?.with_jaas_file(options.zookeeper_jaas.as_deref());
     let config = KafkaConfig::decode(properties)?;
     config.require_log_dirs()?;
     config.check_principal_rules(None)?;
@@ -153,7 +154,8 @@ pub fn random_uuid() -> anyhow::Result<Uuid> {
 impl FormatOptions {
     /// Returns the cluster id and the release to format with.
     fn identify(&self, config: &KafkaConfig) -> anyhow::Result<(String, Release)> {
-        let credentials = self.zookeeper_jaas.as_deref().map(zookeeper_credentials);
+        let jaas = self.zookeeper_jaas.as_deref();
+        let credentials = jaas.map(|file| zookeeper_credentials(file, &View::LOCAL));
         let given_id = self.cluster_id.as_deref();
         if let Some(migration) = OnlineMigrationConfig::from_config(config, credentials.transpose()?)? {
             return online::identify(config, migration.zookeeper, given_id, self.release_version);

@@ -1,8 +1,8 @@
 //! Formats a controller of an online migration, or a node that replaces a lost one.
 
 use anyhow::Context;
-use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_log_dir::revert::is_reverted;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::{Method, Stage};
@@ -28,7 +28,7 @@ impl Runner<'_> {
     pub(super) fn format(&mut self) -> anyhow::Result<()> {
         self.clear_controller(&self.load(Stage::Migration)?)?;
         let broker = migration_broker_config(self.plan).context("the plan has no broker")?;
-        let release = Properties::load(&broker)?
+        let release = Properties::load(&broker, &View::LOCAL)?
             .non_empty(INTER_BROKER_PROTOCOL_VERSION)
             // Only Kafka 3.9 runs in migration mode with an older protocol version than any release has.
             .map(|protocol| protocol.parse().unwrap_or(Release::V3_9));

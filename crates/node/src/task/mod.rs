@@ -27,6 +27,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use kraft_bridge_config::View;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_files::private::write_transient;
 use kraft_bridge_plan::sequencer::Task;
@@ -164,7 +165,11 @@ impl Request {
 
     fn run_in(self, path: PathBuf, node: &Node) -> Response {
         let manifest = self.manifest.clone();
-        let plan = &Plan { path, manifest };
+        let plan = &Plan {
+            path,
+            manifest,
+            view: View::LOCAL,
+        };
         let notes = Notes::default();
         let mut runner = Runner { plan, node, notes };
         let result = table::run(&mut runner, self.task, self.input);

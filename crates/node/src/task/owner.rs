@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_config::{KafkaConfig, Properties, View};
 use kraft_bridge_files::user;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_plan::{Node, Plan, Stage};
@@ -21,9 +21,10 @@ impl Request {
     /// Returns the node's log directories; `None` if its file is invalid, which the task reports.
     fn directories(&self, node: &Node) -> Option<Vec<PathBuf>> {
         let (path, manifest) = (PathBuf::new(), self.manifest.clone());
-        let file = Plan { path, manifest }.config(node, Stage::Final);
+        let view = View::LOCAL;
+        let file = Plan { path, manifest, view }.config(node, Stage::Final);
         let content = STANDARD.decode(self.files.get(&file)?).ok()?;
-        let properties = Properties::decode(&file, &content).ok()?.resolved();
+        let properties = Properties::decode(&file, &content).ok()?.resolved(&View::LOCAL);
         Some(log_dir_paths(&KafkaConfig::decode(properties).ok()?))
     }
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::ensure;
-use kraft_bridge_config::{KafkaConfig, Properties};
+use kraft_bridge_config::{KafkaConfig, Properties, View};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths};
@@ -235,7 +235,7 @@ impl Runner<'_> {
                 Some(_) => self.config(Stage::Original),
                 None => self.plan.old_config(),
             }),
-            ..Source::new(self.plan.capture().to_string_lossy())
+            ..Source::new(self.plan.capture().to_string_lossy(), &View::LOCAL)
         }
     }
 
@@ -245,7 +245,7 @@ impl Runner<'_> {
 
     pub(super) fn load(&self, stage: Stage) -> anyhow::Result<KafkaConfig> {
         let jaas = self.plan.existing_zookeeper_jaas();
-        let properties = Properties::load(&self.config(stage))?.with_jaas_file(jaas.as_deref());
+        let properties = Properties::load(&self.config(stage), &View::LOCAL)?.with_jaas_file(jaas.as_deref());
         Ok(KafkaConfig::decode(properties)?)
     }
 }

@@ -52,7 +52,7 @@ pub fn describe_nodes(plan: &Plan, nodes: &[&Node]) -> RunningConfigs {
     let controllers = nodes.iter().filter(|node| node.broker.is_none());
     let controllers = controllers.filter_map(|node| Some((node.id, node.controller.as_ref()?)));
     let [for_brokers, for_controllers] =
-        [plan.broker_client(), plan.controller_client()].map(|path| ClientConfig::load(&path));
+        [plan.broker_client(), plan.controller_client()].map(|path| ClientConfig::load(&path, &plan.view));
     let mut described = running_configs(brokers, for_brokers);
     described.extend(running_configs(controllers, for_controllers));
     described
@@ -69,7 +69,7 @@ fn outdated_nodes(plan: &Plan, seen: &Observation) -> anyhow::Result<Vec<NodeId>
         let running = described[&node.id].as_ref().ok().map(RunningConfig::properties);
         let mut planned = Vec::new();
         for stage in plan.manifest.stages(node) {
-            planned.extend(voters(&Properties::load(&plan.config(node, stage))?));
+            planned.extend(voters(&Properties::load(&plan.config(node, stage), &plan.view)?));
         }
         if running
             .as_ref()

@@ -33,6 +33,7 @@ use kraft_bridge_plan::{Manifest, Node, Plan, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_terminal::error_message;
+use kraft_bridge_tunnel::Route;
 use tokio::runtime::{Builder, Runtime};
 
 use self::brokers::BrokerProbes;
@@ -57,6 +58,7 @@ const NODES_WAIT: Duration = Duration::from_millis(100);
 /// A read-only client of a whole cluster. It must not be used or dropped inside an async runtime.
 pub struct Observer {
     quorum: Quorum,
+    route: Route,
     log: MetadataLog,
     /// `None` if only the controllers' addresses are known.
     planned: Option<Planned>,
@@ -93,7 +95,7 @@ impl Observer {
     pub fn for_stage(plan: &Plan, stage: Stage) -> anyhow::Result<Observer> {
         let create = || {
             let controllers = endpoints(&plan.manifest, |node| &node.controller);
-            let config = ClientConfig::load(&plan.controller_client())?;
+            let config = ClientConfig::load(&plan.controller_client(), &plan.view)?;
             let quorum = Quorum::new(controllers.values().cloned().collect(), controllers, &config)?;
             Observer::with(quorum, config, Some(Planned::new(plan, stage)?))
         };
@@ -122,6 +124,7 @@ impl Observer {
             .map(|planned| planned.manifest.cluster_id.clone());
         Ok(Observer {
             quorum,
+            route: config.route.clone(),
             log: MetadataLog::new(config, cluster_id),
             planned,
             is_first: true,
@@ -148,7 +151,7 @@ impl Observer {
         };
         let (mut seen, mut metadata) = (Observation::default(), Metadata::default());
         // Replacing a relay takes longer than the reads wait.
-        if let Err(error) = kraft_bridge_tunnel::ensure_open() {
+        if let Err(error) = self.runtime.block_on(self.route.opened()) {
             seen.problems.push(error.to_string());
         }
         let (leader, is_broker_listening) = self.read_nodes(wait, &mut seen);
@@ -247,21 +250,23 @@ impl Planned {
     fn new(plan: &Plan, stage: Stage) -> anyhow::Result<Planned> {
         let manifest = plan.manifest.clone();
         let first = manifest.brokers().next().context("the plan has no broker")?;
-        let old = ZkBrokerConfig::load(&plan.config(first, stage))?;
+        let old = ZkBrokerConfig::load(&plan.config(first, stage), &plan.view)?;
         let (mut options, _) = old.connections()?;
         if let Some(file) = plan.existing_zookeeper_jaas() {
-            options.credentials = Some(zookeeper_credentials(&file)?);
+            options.credentials = Some(zookeeper_credentials(&file, &plan.view)?);
         }
-        let load = |node| Properties::load(&plan.config(node, stage));
+        let load = |node| Properties::load(&plan.config(node, stage), &plan.view);
         let files: Vec<Properties> = manifest.brokers().map(load).collect::<Result<_, _>>()?;
         let brokers = endpoints(&manifest, |node| &node.broker);
         let ports = endpoints(&manifest, |node| &node.controller)
             .into_iter()
             .chain(brokers.clone());
-        let settings = ConnectionSettings::new(&ClientConfig::load(&plan.broker_client())?)?;
+        let settings = ConnectionSettings::new(&ClientConfig::load(&plan.broker_client(), &plan.view)?)?;
         Ok(Planned {
             config: StaticConfig::decode(&files, &manifest.source_release)?,
-            ports: ports.map(|(id, endpoint)| Port::new(id, endpoint)).collect(),
+            ports: ports
+                .map(|(id, endpoint)| Port::new(id, endpoint, plan.view.route.clone()))
+                .collect(),
             zookeeper: Zookeeper::new(options, old.delete_topic_enable),
             brokers: BrokerProbes::new(settings, brokers),
             manifest,

@@ -1,8 +1,5 @@
 //! Single readings of ports and of the quorum, for the commands that write or check a plan.
 
-use std::sync::OnceLock;
-use std::time::Duration;
-
 use itertools::Itertools;
 use kraft_bridge_admin::{QuorumStatus, QuorumUri, ReplicaStatus, describe_quorum};
 use kraft_bridge_config::ClientConfig;
@@ -14,17 +11,13 @@ use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_tunnel::{DialError, dial_blocking};
+use kraft_bridge_tunnel::Route;
 use rayon::prelude::*;
 
 use super::interpret;
 use crate::metadata::KraftMetadata;
 
 const ZOOKEEPER_PORT: u16 = 2181;
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The first probe that did not reach the container network.
-static TUNNEL_FAILURE: OnceLock<String> = OnceLock::new();
 
 /// The state of a quorum that has a leader.
 pub struct QuorumState {
@@ -38,42 +31,21 @@ pub struct QuorumState {
     pub is_dynamic: bool,
 }
 
-/// Returns whether a port accepts connections; `None` if its host does not respond.
-pub fn probe(host: &str, port: u16) -> Option<bool> {
-    match dial_blocking(host, port, CONNECT_TIMEOUT) {
-        Ok(_) => Some(true),
-        Err(error @ DialError::Tunnel(_)) => {
-            tracing::warn!(host, port, %error, "Failed to check a port");
-            TUNNEL_FAILURE.get_or_init(|| format!("cannot check {host}:{port}: {error}"));
-            None
-        }
-        Err(error) => error.is_refused().then_some(false),
-    }
-}
-
-/// Fails if a running node may have been taken for a stopped one, because the tunnel failed during a probe.
-pub fn require_reliable_probes() -> anyhow::Result<()> {
-    match TUNNEL_FAILURE.get() {
-        Some(failure) => anyhow::bail!("{failure}; run the command again"),
-        None => Ok(()),
-    }
-}
-
 /// Returns true if a port accepts connections.
-pub fn is_open(endpoint: &Endpoint) -> bool {
-    probe(&endpoint.host, endpoint.port) == Some(true)
+pub fn is_open(endpoint: &Endpoint, route: &Route) -> bool {
+    route.probe(&endpoint.host, endpoint.port) == Some(true)
 }
 
 /// Returns true if one of a plan's ZooKeeper servers accepts connections.
 pub fn is_zookeeper_open(plan: &Plan) -> anyhow::Result<bool> {
-    let (options, _) = ZkBrokerConfig::load(&plan.old_config())?.connections()?;
+    let (options, _) = ZkBrokerConfig::load(&plan.old_config(), &plan.view)?.connections()?;
     Ok(options
         .servers
         .split(',')
         .map(str::trim)
         .any(|server| match server.parse() {
-            Ok(endpoint) => is_open(&endpoint),
-            Err(_) => probe(server, ZOOKEEPER_PORT) == Some(true),
+            Ok(endpoint) => is_open(&endpoint, &options.route),
+            Err(_) => options.route.probe(server, ZOOKEEPER_PORT) == Some(true),
         }))
 }
 
@@ -81,17 +53,18 @@ pub fn is_zookeeper_open(plan: &Plan) -> anyhow::Result<bool> {
 pub fn voter_address<'a>(
     voter: &ReplicaStatus,
     configured: impl IntoIterator<Item = &'a Endpoint>,
+    route: &Route,
 ) -> Option<Endpoint> {
     let addresses = configured.into_iter().cloned().chain(voter.addresses());
-    addresses.dedup().find_or_first(is_open)
+    addresses.dedup().find_or_first(|it| is_open(it, route))
 }
 
 /// Returns true if all ports of a broker are closed. It stays registered until its session expires.
-pub fn has_exited(broker: &Broker) -> bool {
+pub fn has_exited(broker: &Broker, route: &Route) -> bool {
     broker
         .endpoints
         .values()
-        .all(|it| probe(&it.host, it.port) == Some(false))
+        .all(|it| route.probe(&it.host, it.port) == Some(false))
 }
 
 impl QuorumState {
@@ -107,7 +80,7 @@ impl QuorumState {
     ) -> anyhow::Result<QuorumState> {
         let servers: Vec<Endpoint> = Vec::from_iter(controllers)
             .into_par_iter()
-            .filter(is_open)
+            .filter(|it| is_open(it, &client.route))
             .collect();
         anyhow::ensure!(!servers.is_empty(), "no controller accepts connections");
         let uri = QuorumUri { servers };

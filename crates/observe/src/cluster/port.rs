@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_tunnel::dial;
+use kraft_bridge_tunnel::Route;
 use tokio::time::{Instant, timeout};
 
 use super::attempt::{Attempt, Failure};
@@ -22,6 +22,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct Port {
     pub(super) node: NodeId,
     pub(super) endpoint: Endpoint,
+    route: Route,
     connection: Option<Connection>,
     /// Yields `None` if the connection is refused.
     attempt: Attempt<Option<Connection>>,
@@ -33,10 +34,11 @@ struct Connection {
 }
 
 impl Port {
-    pub(super) fn new(node: NodeId, endpoint: Endpoint) -> Port {
+    pub(super) fn new(node: NodeId, endpoint: Endpoint, route: Route) -> Port {
         Port {
             node,
             endpoint,
+            route,
             connection: None,
             attempt: Attempt::default(),
         }
@@ -50,7 +52,8 @@ impl Port {
             Some(_) => CONNECT_TIMEOUT,
             None => wait,
         };
-        self.attempt.start(wait, connect(self.endpoint.clone()));
+        self.attempt
+            .start(wait, connect(self.endpoint.clone(), self.route.clone()));
     }
 
     /// Returns whether the port accepts connections. Call [`Port::start`] first.
@@ -74,9 +77,9 @@ impl Connection {
     }
 }
 
-async fn connect(endpoint: Endpoint) -> Result<Option<Connection>, Failure> {
+async fn connect(endpoint: Endpoint, route: Route) -> Result<Option<Connection>, Failure> {
     let connecting = async {
-        let stream = dial(&endpoint.host, endpoint.port, CONNECT_TIMEOUT).await?;
+        let stream = route.dial(&endpoint.host, endpoint.port, CONNECT_TIMEOUT).await?;
         let (stream, opened) = (stream.into_std()?, Instant::now());
         Ok(Connection { stream, opened })
     };
@@ -101,7 +104,7 @@ mod tests {
     async fn port_is_open_until_its_listener_closes() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let endpoint = listener.local_addr().unwrap().to_string().parse().unwrap();
-        let mut port = Port::new(NodeId(1), endpoint);
+        let mut port = Port::new(NodeId(1), endpoint, Route::DIRECT);
         let mut probe = async || {
             port.start(CONNECT_TIMEOUT);
             port.is_open().await

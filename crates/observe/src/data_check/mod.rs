@@ -42,7 +42,7 @@ use compare::Comparison;
 pub use hanging::find_hanging;
 use itertools::Itertools;
 use kraft_bridge_admin::BrokerClient;
-use kraft_bridge_config::ClientConfig;
+use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_diagnostics::{Acceptance, Code};
 use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -85,6 +85,8 @@ pub struct PlanInputs {
     pub listings: Listings,
     /// The blockers that count as warnings.
     pub accepted: Vec<Acceptance>,
+    /// The brokers' files and network.
+    pub view: View,
 }
 
 /// A data check whose input files have been read.
@@ -102,7 +104,7 @@ impl DataCheckOptions {
     ///
     /// Fails if one of the files is missing or invalid.
     pub fn prepare(&self) -> anyhow::Result<DataChecker> {
-        let config = ClientConfig::load_or_default(self.command_config.as_deref())?;
+        let config = ClientConfig::load_or_default(self.command_config.as_deref(), &self.plan.view)?;
         Ok(DataChecker {
             recordings: Recordings::read(&self.offsets)?,
             plan: self.plan.clone(),

@@ -39,7 +39,7 @@ impl Sampler {
     /// Fails if the plan's client properties are invalid.
     pub fn new(plan: &Plan) -> anyhow::Result<Sampler> {
         Ok(Sampler {
-            client: BrokerClient::new(&ClientConfig::load(&plan.broker_client())?)?,
+            client: BrokerClient::new(&ClientConfig::load(&plan.broker_client(), &plan.view)?)?,
             bootstrap: plan.manifest.bootstrap_servers(),
             clock: Clock::start(),
             interval: Duration::ZERO,

@@ -72,7 +72,7 @@ pub fn plan(
     let mut originals = Vec::new();
     for node in manifest.brokers() {
         let path = plan.config(node, Stage::Original);
-        match ZkBrokerConfig::load(&path) {
+        match ZkBrokerConfig::load(&path, &plan.view) {
             Ok(original) => originals.push((node.id, original)),
             Err(error) => findings.push(error_finding(Code::ConfigFileInvalid, &path, &error)),
         }

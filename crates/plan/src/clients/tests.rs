@@ -26,6 +26,7 @@ fn evidence_of(text: &str) -> Evidence {
 
 fn findings(evidence: &Evidence, config: &str, code: Code) -> Vec<Finding> {
     let plan = Plan {
+        view: Default::default(),
         path: "plan".into(),
         manifest: manifest(Method::Online, 1, &[9]),
     };

@@ -7,7 +7,7 @@ use kraft_bridge_config::keys::{
     CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS, INTER_BROKER_PROTOCOL_VERSION, NODE_ID,
     SUPER_USERS, ZOOKEEPER_CONNECT, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
-use kraft_bridge_config::{Properties, super_users};
+use kraft_bridge_config::{Properties, View, super_users};
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -74,8 +74,8 @@ impl<'a> Adoption<'a> {
     }
 
     /// Returns the configured addresses of the controllers, with their ids if the voters are static.
-    pub fn controllers(&self) -> Vec<(Option<NodeId>, Endpoint)> {
-        let file = self.node.clone().resolved();
+    pub fn controllers(&self, view: &View) -> Vec<(Option<NodeId>, Endpoint)> {
+        let file = self.node.resolved(view);
         let list = file
             .non_empty(CONTROLLER_QUORUM_VOTERS)
             .or(file.get(CONTROLLER_QUORUM_BOOTSTRAP_SERVERS));

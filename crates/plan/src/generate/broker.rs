@@ -12,7 +12,7 @@ use kraft_bridge_config::legacy::{
     advertised_endpoints, jaas_file_credentials, listener_protocols, with_old_addresses,
 };
 use kraft_bridge_config::{
-    ConfigError, Properties, SaslMechanism, inter_broker_name, legacy_control_listener,
+    ConfigError, Properties, SaslMechanism, View, inter_broker_name, legacy_control_listener,
 };
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_files::PathError;
@@ -70,14 +70,18 @@ impl BrokerFile {
     /// # Errors
     ///
     /// [`ConfigError`] if the file is unreadable or malformed.
-    pub fn load(path: &Path, jaas_file: Option<&Path>) -> Result<BrokerFile, ConfigError> {
+    pub fn load(path: &Path, jaas_file: Option<&Path>, view: &View) -> Result<BrokerFile, ConfigError> {
         let content = fs::read(path).map_err(PathError::at(path))?;
         let path = path::absolute(path).map_err(PathError::at(path))?;
-        Ok(BrokerFile::new(Document::parse(&path, &content)?, jaas_file))
+        Ok(BrokerFile::new(
+            Document::parse(&path, &content)?,
+            jaas_file,
+            view,
+        ))
     }
 
-    pub(super) fn new(document: Document, jaas_file: Option<&Path>) -> BrokerFile {
-        let resolved = document.values().clone().resolved().with_jaas_file(jaas_file);
+    pub(super) fn new(document: Document, jaas_file: Option<&Path>, view: &View) -> BrokerFile {
+        let resolved = document.values().resolved(view).with_jaas_file(jaas_file);
         let listeners = [inter_broker_name(&resolved), legacy_control_listener(&resolved)];
         let logins = listeners.map(|listener| {
             let login = jaas_file_credentials(&resolved, &listener, mechanism(&resolved));
@@ -120,7 +124,7 @@ impl BrokerFile {
         let mut document = self.document.clone();
         document.remove(|key| [ADVERTISED_LISTENERS, ADVERTISED_HOST_NAME, ADVERTISED_PORT].contains(&key));
         let advertised = endpoints(&self.resolved)?;
-        let bound = endpoints(&document.values().clone().resolved())?.into_iter();
+        let bound = endpoints(&document.values().resolved(self.resolved.view()))?.into_iter();
         Ok(bound
             .map(|(name, bound)| (advertised.get(&name).unwrap_or(&bound).clone(), bound))
             .collect())
@@ -131,7 +135,7 @@ impl BrokerFile {
         BrokerFile {
             given: self.given.clone(),
             known_id: self.known_id,
-            ..BrokerFile::new(document, self.jaas_file.as_deref())
+            ..BrokerFile::new(document, self.jaas_file.as_deref(), self.resolved.view())
         }
     }
 

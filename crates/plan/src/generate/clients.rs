@@ -129,7 +129,8 @@ pub(super) fn control_principal(broker: &Broker) -> Option<String> {
         (SECURITY_PROTOCOL, "SASL_PLAINTEXT"),
         (SASL_MECHANISM, broker.mechanism()),
     ];
-    let client = ClientConfig::decode(&Properties::default().with_overrides(settings.chain(protocol)));
+    let empty = Properties::default().resolved(broker.resolved.view());
+    let client = ClientConfig::decode(&empty.with_overrides(settings.chain(protocol)));
     client
         .ok()?
         .principal()

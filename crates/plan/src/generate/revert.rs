@@ -58,7 +58,7 @@ mod tests {
         fs::write(&path, text).unwrap();
         let mut manifest = manifest(Method::Offline, 1, &[1]);
         manifest.source_release = "0.11".to_owned();
-        let file = BrokerFile::load(&path, None).unwrap();
+        let file = BrokerFile::load(&path, None, &Default::default()).unwrap();
         revert_config(&file, &manifest, release.parse().unwrap()).unwrap()
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use kraft_bridge_config::keys::{SASL_ENABLED_MECHANISMS, SSL_KEYSTORE_LOCATION};
 use kraft_bridge_config::{
-    ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism,
+    ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism, View,
 };
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_network::ConnectionError;
@@ -91,7 +91,7 @@ impl Cluster<'_> {
         }
         let mut checks = Vec::new();
         for (file, node, listener) in targets {
-            let client = ClientConfig::load(&file)?;
+            let client = ClientConfig::load(&file, &View::LOCAL)?;
             let (status, text) = self
                 .handshake(node, &listener, &client)
                 .await

@@ -131,7 +131,8 @@ impl<'a> Cluster<'a> {
         let node = self.plan.manifest.node(id);
         let node =
             node.with_context(|| format!("{}: the plan has no node {id}", broker.planned.file().display()))?;
-        Ok(ZkBrokerConfig::load(&self.plan.config(node, Stage::Original))?)
+        let file = self.plan.config(node, Stage::Original);
+        Ok(ZkBrokerConfig::load(&file, &self.plan.view)?)
     }
 
     /// Returns the log of a started node.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
-use kraft_bridge_config::system_property;
 use kraft_bridge_node::kafka::classes::{class_path, interface};
 use kraft_bridge_plan::check::named_classes;
 use kraft_bridge_protocol::text::short_list;
@@ -30,8 +29,8 @@ struct Plugin {
 impl Cluster<'_> {
     /// Returns one check for each plugin with problems, and one for all others.
     pub(super) async fn check_plugins(&self) -> anyhow::Result<Vec<Check>> {
-        let jaas = system_property("java.security.auth.login.config").map(PathBuf::from);
-        let jaas = jaas.or_else(|| self.plan.existing_zookeeper_jaas());
+        let jaas = self.plan.view.system_property("java.security.auth.login.config");
+        let jaas = jaas.map(PathBuf::from).or(self.plan.existing_zookeeper_jaas());
         let mut plugins = BTreeMap::<Plugin, Vec<&PlannedNode>>::new();
         for node in self.planned {
             let modules = jaas.as_deref().and_then(|file| login_modules(node, file));

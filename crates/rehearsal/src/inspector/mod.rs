@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use kraft_bridge_config::Properties;
+use kraft_bridge_config::{Properties, View};
 use tokio::time::{Instant, sleep};
 
 use super::java::Launcher;
@@ -96,7 +96,7 @@ pub(super) async fn inspect(
         .await
         .with_context(|| format!("cannot inspect the {name}; check CLASSPATH and KAFKA_OPTS"))?;
 
-    let responses = Properties::load(&output)?;
+    let responses = Properties::load(&output, &View::LOCAL)?;
     let results = (0..inspections.len()).map(|index| {
         let field = |field: &str| responses.get(&format!("{index}.{field}"));
         let (status, problems) = match (field("failed"), field("uncertain")) {

@@ -298,7 +298,7 @@ mod tests {
         };
         let connecting = tokio::spawn(ZkWatcher::open(ConnectOptions {
             outage: api.outage.clone(),
-            ..ConnectOptions::plain("127.0.0.1:1".parse().unwrap())
+            ..ConnectOptions::plain("127.0.0.1:1".parse().unwrap(), Default::default())
         }));
         while !api.outage.is_ongoing() {
             assert!(!connecting.is_finished(), "the failure was not recorded");

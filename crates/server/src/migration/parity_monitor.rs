@@ -228,7 +228,7 @@ mod tests {
             cluster_id: String::new(),
             zookeeper: ConnectOptions {
                 connection_timeout: Duration::from_millis(1),
-                ..ConnectOptions::plain("localhost:1".parse().unwrap())
+                ..ConnectOptions::plain("localhost:1".parse().unwrap(), Default::default())
             },
             password_encoder: None,
             image: SharedImage::default(),

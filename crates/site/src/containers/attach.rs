@@ -1,76 +1,67 @@
-//! Gives this process the brokers' files and network.
+//! Gives a plan the brokers' files and network.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::path::Path;
-use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use anyhow::Context;
-use kraft_bridge_config::view;
+use kraft_bridge_config::View;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::generate::BrokerFile;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 use kraft_bridge_terminal::error_message;
-use kraft_bridge_tunnel::Target;
+use kraft_bridge_tunnel::{Route, Target};
 
-use super::deployment::{VIEW, config_of};
+use super::deployment::config_of;
 use super::{Deployment, Location, TaskContainer};
 
-/// The container of the relay. It is global because the tunnel is.
-static GATEWAY: Mutex<Option<TaskContainer>> = Mutex::new(None);
+/// The tunnel through a temporary container, if the cluster needs one. Dropping it removes that container.
+#[derive(Debug, Default)]
+#[must_use]
+pub struct Gateway(Route);
 
-/// Connects this process to the containers of a plan, if it has any, until [`detach`].
-pub fn attach(plan: &Plan) -> anyhow::Result<()> {
-    Deployment::load(plan)?.map_or(Ok(()), |it| it.attach(&plan.containers(), plan.manifest.release))
+impl Drop for Gateway {
+    fn drop(&mut self) {
+        // Threads that outlive the command have clones of the route.
+        self.0.close();
+    }
 }
 
-/// Removes the gateway, if there is one.
-pub fn detach() {
-    *gateway() = None;
-}
-
-fn gateway() -> MutexGuard<'static, Option<TaskContainer>> {
-    GATEWAY.lock().unwrap_or_else(PoisonError::into_inner)
+/// Connects a plan to its containers, if it has any, until the result is dropped.
+pub fn attach(plan: &mut Plan) -> anyhow::Result<Gateway> {
+    let Some(deployment) = Deployment::load(plan)? else {
+        return Ok(Gateway::default());
+    };
+    let gateway = deployment.gateway(&plan.containers(), plan.manifest.release)?;
+    plan.view = deployment.view(&plan.containers(), &gateway);
+    Ok(gateway)
 }
 
 impl Deployment {
-    /// Reads the brokers' files from `directory`, and connects through a gateway. Call it once in a process.
-    pub fn attach(&self, directory: &Path, release: Release) -> anyhow::Result<()> {
-        self.set_view(directory);
-        let aliases = self.aliases(directory)?;
+    /// Creates a gateway to the brokers whose files are in `directory`. It replaces a container that has vanished.
+    pub fn gateway(&self, directory: &Path, release: Release) -> anyhow::Result<Gateway> {
+        let (deployment, aliases) = (self.clone(), self.aliases(directory)?);
         // Creating it takes longer than the timeout of a connection.
-        *gateway() = Some(self.create_gateway(release)?);
-        let deployment = self.clone();
+        let mut container = self.create_gateway(release)?;
         let open = move || {
-            deployment
-                .relay(release)
-                .map_err(|error| io::Error::other(error_message(&error)))
+            if !container.is_running() {
+                let created = deployment.create_gateway(release);
+                container = created.map_err(|error| io::Error::other(error_message(&error)))?;
+            }
+            Ok(container.kraft_bridge(["relay"]))
         };
-        kraft_bridge_tunnel::route_through(open, aliases);
-        Ok(())
+        Ok(Gateway(Route::tunnel(open, aliases)))
     }
 
-    /// Reads the brokers' files from `directory`.
-    pub fn set_view(&self, directory: &Path) {
-        let variables = self
-            .brokers
-            .values()
-            .rev()
-            .flat_map(|broker| broker.environment.clone());
-        view::set(directory.join(VIEW), variables.collect());
-    }
-
-    /// Returns the command of the relay, after replacing a gateway that has vanished.
-    fn relay(&self, release: Release) -> anyhow::Result<Command> {
-        let mut gateway = gateway();
-        let container = gateway.as_mut().context("the command has ended")?;
-        if !container.is_running() {
-            *container = self.create_gateway(release)?;
-        }
-        Ok(container.kraft_bridge(["relay"]))
+    /// Returns the view that reads the brokers' files from `directory`, and connects through `gateway`.
+    pub fn view(&self, directory: &Path, gateway: &Gateway) -> View {
+        let brokers = self.brokers.values().rev();
+        let variables = brokers.flat_map(|broker| broker.environment.clone());
+        let mut view = View::container(directory.join(Plan::VIEW), variables.collect());
+        view.route = gateway.0.clone();
+        view
     }
 
     /// Tries the target image and then the old one, because a rollback must not depend on the former.
@@ -90,8 +81,10 @@ impl Deployment {
     fn aliases(&self, directory: &Path) -> anyhow::Result<BTreeMap<Target, Target>> {
         let is_compose = matches!(self.location, Location::Compose(_));
         let (platform, mut aliases) = (self.location.platform(), BTreeMap::new());
+        let view = self.view(directory, &Gateway(Route::closed()));
         for (id, broker) in &self.brokers {
-            for (advertised, bound) in BrokerFile::load(&config_of(directory, broker), None)?.listeners()? {
+            let file = BrokerFile::load(&config_of(directory, broker), None, &view)?;
+            for (advertised, bound) in file.listeners()? {
                 if !needs_alias(&advertised, &bound, is_compose) {
                     continue;
                 }

@@ -23,7 +23,6 @@ use super::inspect::Inspected;
 use super::{Broker, Cluster, Deployment, Location, Platform};
 
 const DEPLOYMENT: &str = "deployment.json";
-pub(super) const VIEW: &str = "view";
 /// The timeout of the commands that have no `--hook-timeout`.
 const TIMEOUT: Duration = Duration::from_mins(10);
 
@@ -80,9 +79,9 @@ impl Deployment {
         for (path, file) in files.unique_by(|(path, _)| *path) {
             // A path such as `bin/../config/file` also needs the directories that it passes through.
             for passed in parent(path).ancestors() {
-                create_directories(&below(directory.join(VIEW), passed))?;
+                create_directories(&below(directory.join(Plan::VIEW), passed))?;
             }
-            update(&below(directory.join(VIEW), path), &file.content)?;
+            update(&below(directory.join(Plan::VIEW), path), &file.content)?;
         }
         for (id, broker) in &self.brokers {
             for (path, file) in &broker.files {

@@ -25,7 +25,7 @@ mod variables;
 mod workload;
 mod yaml;
 
-pub use attach::{attach, detach};
+pub use attach::{Gateway, attach};
 use exec::Exec;
 pub use images::Images;
 use model::User;

@@ -74,7 +74,8 @@ impl Cluster<'_> {
         }
         if manifest.method == Method::Online {
             // The checks of the files report an invalid one.
-            let file = |node| Properties::load(&self.plan.config(node, Stage::Migration)).ok();
+            let file =
+                |node| Properties::load(&self.plan.config(node, Stage::Migration), &self.plan.view).ok();
             findings.extend(
                 manifest
                     .brokers()
@@ -119,11 +120,11 @@ impl Cluster<'_> {
     /// Reports a controller whose certificate, which is a broker's, does not name it.
     fn unnamed_controller(&self, node: &Node) -> Option<Finding> {
         let (plan, host) = (self.plan, &node.controller.as_ref()?.host);
-        ClientConfig::load(&plan.controller_client())
+        ClientConfig::load(&plan.controller_client(), &plan.view)
             .ok()?
             .tls
             .filter(|tls| tls.verify_host_name)?;
-        let file = Properties::load(&plan.config(node, Stage::Final)).ok()?;
+        let file = Properties::load(&plan.config(node, Stage::Final), &plan.view).ok()?;
         let config = KafkaConfig::decode(file.clone()).ok()?;
         let listener = file.for_listener(config.listeners.controller_names.first()?);
         let finding = missing_name(

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 
-use kraft_bridge_tunnel::resolve_blocking;
+use kraft_bridge_tunnel::Route;
 use rayon::prelude::*;
 use zookeeper_client::{Client, Error};
 
@@ -41,7 +41,7 @@ impl Clients {
         let members = parse::members(&config);
         let addresses = clients.locate(options, &members);
         let read = |(address, host): (&SocketAddr, &String)| {
-            let send = |command: &str| four_letter::send(*address, host, options.tls.as_ref(), command);
+            let send = |command: &str| four_letter::send(*address, host, options, command);
             (address.to_string(), read_server(send))
         };
         clients.servers = addresses.par_iter().map(read).collect();
@@ -82,28 +82,34 @@ impl Clients {
         options: &ConnectOptions,
         members: &[(&str, Option<u16>)],
     ) -> BTreeMap<SocketAddr, String> {
-        let mut addresses = BTreeMap::new();
+        let (route, mut addresses) = (&options.route, BTreeMap::new());
         // This normalizes the addresses.
         let servers = options
             .servers
             .parse()
             .map_or_else(|_| options.servers.clone(), |uri: EnsembleUri| uri.servers);
         for server in servers.split(',') {
-            self.resolve(probe::host(server), probe::port(server), &mut addresses);
+            self.resolve(probe::host(server), probe::port(server), &mut addresses, route);
         }
         if addresses.len() < members.len()
             && let Some(usual_port) = addresses.keys().next().map(SocketAddr::port)
         {
             for &(host, port) in members {
                 let port = port.filter(|_| options.tls.is_none()).unwrap_or(usual_port);
-                self.resolve(host, port, &mut addresses);
+                self.resolve(host, port, &mut addresses, route);
             }
         }
         addresses
     }
 
-    fn resolve(&mut self, host: &str, port: u16, addresses: &mut BTreeMap<SocketAddr, String>) {
-        match resolve_blocking(host, port) {
+    fn resolve(
+        &mut self,
+        host: &str,
+        port: u16,
+        addresses: &mut BTreeMap<SocketAddr, String>,
+        route: &Route,
+    ) {
+        match route.resolve_blocking(host, port) {
             Ok(resolved) => {
                 // A name can stand for several servers, but its IPv6 addresses repeat them.
                 let (v4, v6): (Vec<_>, _) = resolved.into_iter().partition(SocketAddr::is_ipv4);

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::ReplicaStatus;
-use kraft_bridge_observe::cluster::once::{QuorumState, is_open, probe, voter_address};
+use kraft_bridge_observe::cluster::once::{QuorumState, is_open, voter_address};
 use kraft_bridge_plan::check::known_brokers;
 use kraft_bridge_plan::sequencer::{Goal, Position};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::text::shell_quoted;
+use kraft_bridge_tunnel::Route;
 
 use super::RefreshRequest;
 use super::read::Seen;
@@ -62,8 +63,8 @@ pub(super) fn check_removed(
                 .clone()
                 .any(|it| it.host == own.host && it.port == own.port)
         });
-        let is_running =
-            seen.cluster.brokers.contains_key(id) || request.from.is_none() && address.is_some_and(is_open);
+        let is_running = seen.cluster.brokers.contains_key(id)
+            || request.from.is_none() && address.is_some_and(|it| is_open(it, &plan.view.route));
         ensure!(
             !is_running,
             "--remove-broker {id}: the broker is running; move its replicas and stop it, or wait until its \
@@ -82,7 +83,7 @@ pub(super) fn controllers(
 ) -> anyhow::Result<Voters> {
     let (given, planned) = (&request.controllers, plan.manifest.voters());
     let mut voters = match &seen.quorum {
-        Some(quorum) => actual_voters(quorum, &planned, given)?,
+        Some(quorum) => actual_voters(quorum, &planned, given, &plan.view.route)?,
         None => planned,
     };
     let moved = voters
@@ -93,8 +94,9 @@ pub(super) fn controllers(
     if moved.is_empty() && !is_new_set {
         return Ok(voters);
     }
-    let runs =
-        |id: NodeId, old: &Endpoint| request.from.is_none() && is_running(seen, id, old, given.get(&id));
+    let runs = |id: NodeId, old: &Endpoint| {
+        request.from.is_none() && is_running(seen, id, old, given.get(&id), &plan.view.route)
+    };
     let is_rolled_back = position.goal == Goal::RollBack && position.next.is_none();
     let has_started =
         seen.quorum.is_some() || seen.outdated.is_some() || plan.started().exists() && !is_rolled_back;
@@ -126,10 +128,15 @@ pub(super) fn controllers(
 }
 
 /// Returns the quorum's voters. Each keeps its address in the plan, unless it runs at another one.
-fn actual_voters(quorum: &QuorumState, planned: &Voters, given: &Voters) -> anyhow::Result<Voters> {
+fn actual_voters(
+    quorum: &QuorumState,
+    planned: &Voters,
+    given: &Voters,
+    route: &Route,
+) -> anyhow::Result<Voters> {
     let voter = |voter: &ReplicaStatus| {
         let id = voter.node_id;
-        let address = voter_address(voter, planned.get(&id)).or(given.get(&id).cloned());
+        let address = voter_address(voter, planned.get(&id), route).or(given.get(&id).cloned());
         Ok((
             id,
             address.with_context(|| {
@@ -141,7 +148,7 @@ fn actual_voters(quorum: &QuorumState, planned: &Voters, given: &Voters) -> anyh
 }
 
 /// If the old host does not respond to this one, the leader shows whether the controller fetches.
-fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>) -> bool {
+fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>, route: &Route) -> bool {
     let fetch_age = || {
         let status = &seen.quorum.as_ref()?.status;
         let voter = status.voters.iter().find(|voter| voter.node_id == id)?;
@@ -152,8 +159,8 @@ fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>) -
                 .saturating_sub(voter.last_fetch_timestamp?.0),
         )
     };
-    probe(&old.host, old.port).unwrap_or_else(|| {
-        fetch_age().is_some_and(|age| age <= FETCH_AGE_MAX_MS) && !new.is_some_and(is_open)
+    route.probe(&old.host, old.port).unwrap_or_else(|| {
+        fetch_age().is_some_and(|age| age <= FETCH_AGE_MAX_MS) && !new.is_some_and(|it| is_open(it, route))
     })
 }
 
@@ -201,7 +208,7 @@ pub(super) fn voter_commands(plan: &Plan, seen: &Seen) -> Vec<String> {
     let client = quoted(&plan.controller_client());
     let commands = voters.filter_map(|voter| {
         let (id, node) = (voter.node_id, plan.manifest.node(voter.node_id)?);
-        let has_moved = voter.addresses().all(|old| node.controller.as_ref() != Some(&old) && !is_open(&old));
+        let has_moved = voter.addresses().all(|old| node.controller.as_ref() != Some(&old) && !is_open(&old, &plan.view.route));
         let directory = voter.directory_id.filter(|_| has_moved)?;
         let file = quoted(&plan.config(node, Stage::Final));
         Some([

@@ -13,7 +13,6 @@ use anyhow::{Context, ensure};
 use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_observe::cluster::once::require_reliable_probes;
 use kraft_bridge_observe::journal::Journal;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};
@@ -21,6 +20,7 @@ use kraft_bridge_plan::sequencer::{Goal, Position, position};
 use kraft_bridge_plan::{Manifest, Node, Plan, Stage, removal};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_site::containers::attach;
 use kraft_bridge_site::containers::images::ImageChoice;
 
 use self::read::{Reader, Seen};
@@ -65,8 +65,9 @@ pub(crate) fn refresh_plan(
         request.controller_log_dir.is_none() || !unlocked.has_containers(),
         "a controller in a container has a volume of its own; omit --controller-log-dir"
     );
-    let plan = Plan::load(directory)?;
+    let mut plan = Plan::load(directory)?;
     let has_new_containers = containers::refresh(&plan, &request.images)?;
+    let _gateway = attach(&mut plan)?;
     let (old, position) = (Draft::load(&plan)?, position(&plan.manifest, journal.entries())?);
     let mut changes = Changes {
         files: given_files(&plan, request)?,
@@ -88,7 +89,7 @@ pub(crate) fn refresh_plan(
         .then(containers::log_dir)
         .or(request.controller_log_dir.clone());
     reader.settings(&mut seen, &mut changes)?;
-    require_reliable_probes()?;
+    plan.view.route.require_reliable_probes()?;
     let mut new = old.refresh(&seen.cluster, &changes)?;
     if request.upgrades_after_finalize {
         postpone_upgrade(&plan, &mut new.manifest, &position, &seen)?;
@@ -121,7 +122,7 @@ pub(crate) fn refresh_plan(
     result.previous = commit::commit(&plan, &old, &new, cluster)?;
     clients.save(&plan)?;
 
-    let plan = Plan::load(directory)?;
+    plan.manifest = Plan::load(directory)?.manifest;
     containers::forget_removed(&plan)?;
     result.describe(
         &plan,
@@ -130,7 +131,8 @@ pub(crate) fn refresh_plan(
     );
     // `revert` has its own checks.
     if position.revert.is_none() {
-        result.report = check_plan_with(&plan, request.from.as_ref().map(Source::new), &changes.accepted)
+        let source = request.from.as_ref().map(|from| Source::new(from, &plan.view));
+        result.report = check_plan_with(&plan, source, &changes.accepted)
             .context("the plan is refreshed, but cannot be checked; run `kraft-bridge preflight` on it")?;
         if position.goal == Goal::Migrate || position.next.is_none() {
             result
@@ -202,5 +204,5 @@ fn given_files(plan: &Plan, request: &RefreshRequest) -> anyhow::Result<Vec<Brok
             (fs::read(&path).ok()? != fs::read(plan.given(node.id)).ok()?).then_some(path)
         }));
     }
-    load_files(&paths, plan.existing_zookeeper_jaas().as_deref())
+    load_files(&paths, plan.existing_zookeeper_jaas().as_deref(), &plan.view)
 }

@@ -48,12 +48,13 @@ impl Reader<'_, '_> {
     /// Reads the metadata from the source of truth.
     pub(super) fn cluster(&mut self, position: &Position, changes: &mut Changes) -> anyhow::Result<Seen> {
         let (plan, is_live) = (self.plan, self.request.from.is_none());
-        let id = &plan.manifest.cluster_id;
+        let (id, route) = (&plan.manifest.cluster_id, &plan.view.route);
         let empty = LegacyCluster {
             cluster_id: Some(id.clone()),
             ..LegacyCluster::default()
         };
-        let is_running = |node: &&Node| is_live && node.broker.iter().chain(&node.controller).any(is_open);
+        let is_up = |endpoint: &_| is_open(endpoint, route);
+        let is_running = |node: &&Node| is_live && node.broker.iter().chain(&node.controller).any(is_up);
         let running: Vec<&Node> = plan.manifest.nodes.par_iter().filter(is_running).collect();
         let processes = (self.processes)(plan, &running);
         changes.running = known(processes.clone());
@@ -94,7 +95,7 @@ impl Reader<'_, '_> {
         let registered = seen.cluster.running_brokers();
         seen.cluster
             .brokers
-            .retain(|id, broker| !is_live || registered.contains(id) && !has_exited(broker));
+            .retain(|id, broker| !is_live || registered.contains(id) && !has_exited(broker, route));
         Ok(seen)
     }
 
@@ -108,7 +109,7 @@ impl Reader<'_, '_> {
                 .chain(self.request.controllers.values().cloned());
             QuorumState::read(
                 servers.sorted().dedup(),
-                &client(&draft.controller_client)?,
+                &client(&draft.controller_client, &draft.view)?,
                 Some(&manifest.cluster_id),
             )
         };
@@ -125,7 +126,7 @@ impl Reader<'_, '_> {
         let mut source = match &self.request.from {
             Some(from) => Source {
                 old_config: Some(copy.old_config()),
-                ..Source::new(from)
+                ..Source::new(from, &self.plan.view)
             },
             None => Source::for_plan(&copy),
         };
@@ -220,7 +221,8 @@ impl Reader<'_, '_> {
     fn describe(&self, seen: &Seen, changes: &Changes) -> RunningConfigs {
         let mut brokers = seen.preview.broker_endpoints(&seen.cluster);
         let mut controllers = changes.controllers.clone().unwrap_or_default();
-        controllers.retain(|id, endpoint| !brokers.contains_key(id) && is_open(endpoint));
+        controllers
+            .retain(|id, endpoint| !brokers.contains_key(id) && is_open(endpoint, &self.plan.view.route));
         brokers.retain(|id, _| seen.cluster.brokers.contains_key(id) || seen.processes.contains_key(id));
         let mut described = RunningConfigs::new();
         for draft in [&seen.preview, self.draft] {
@@ -231,7 +233,10 @@ impl Reader<'_, '_> {
                 let rest = nodes
                     .iter()
                     .filter(|(id, _)| !matches!(described.get(id), Some(Ok(_))));
-                let results = running_configs(rest.map(|(id, endpoint)| (*id, endpoint)), client(file));
+                let results = running_configs(
+                    rest.map(|(id, endpoint)| (*id, endpoint)),
+                    client(file, &draft.view),
+                );
                 described.extend(results);
             }
         }
@@ -246,6 +251,7 @@ impl Reader<'_, '_> {
         let copy = Plan {
             path,
             manifest: draft.manifest.clone(),
+            view: draft.view.clone(),
         };
         if self.plan.has_containers() {
             std::os::unix::fs::symlink(self.plan.containers(), copy.containers())?;

@@ -5,7 +5,7 @@ mod text;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_config::KafkaConfig;
+use kraft_bridge_config::{KafkaConfig, View};
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_log_dir::coordinator::Conversion;
 use kraft_bridge_log_dir::revert::{Backups, BrokerRevert, DirectorySummary, RevertPlan, RevertUndo};
@@ -74,7 +74,7 @@ pub struct UndoOutput {
 pub fn revert_broker(options: &RevertOptions) -> anyhow::Result<RevertOutput> {
     let (config, mut directories) = load(&options.config)?;
     let release = options.to;
-    let old = ZkBrokerConfig::load(&options.old_config)?;
+    let old = ZkBrokerConfig::load(&options.old_config, &View::LOCAL)?;
     let metadata = CommittedMetadata::load(&options.from)?;
     let revert = BrokerRevert {
         node: broker_node(&config),

@@ -14,7 +14,7 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{
     ClientAuth, ClientConfig, ConfigError, KafkaConfig, ListenerConfig, Properties, SaslCredentials,
-    SaslMechanism,
+    SaslMechanism, View,
 };
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::properties::list_elements;
@@ -65,8 +65,8 @@ struct Connections<'a> {
 /// them one by one, the files of any two stages meet.
 pub(super) fn of_plan(plan: &Plan, files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
     let mut connections = Connections::new(context);
-    let admin = connections.admin(&plan.controller_client());
-    let broker_admin = connections.admin(&plan.broker_client());
+    let admin = connections.admin(&plan.controller_client(), &plan.view);
+    let broker_admin = connections.admin(&plan.broker_client(), &plan.view);
     connections.check_controllers(files, admin);
     for file in files.iter().filter(|file| file.is_kraft_bridge) {
         connections.findings.extend(serve_errors(file));
@@ -146,12 +146,12 @@ impl<'a> Connections<'a> {
     }
 
     /// Reads one of the plan's client properties files.
-    fn admin(&mut self, path: &Path) -> Option<Client<'a>> {
+    fn admin(&mut self, path: &Path, view: &View) -> Option<Client<'a>> {
         let invalid = |error: &ConfigError| {
             self.findings
                 .push(error_finding(Code::ConfigFileInvalid, path, error))
         };
-        let properties = Properties::load(path).inspect_err(invalid).ok()?;
+        let properties = Properties::load(path, view).inspect_err(invalid).ok()?;
         let keys = [SECURITY_PROTOCOL, SASL_MECHANISM, SASL_JAAS_CONFIG];
         self.findings
             .extend(stores::references(&properties, self.context));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use kraft_bridge_config::View;
 use kraft_bridge_files::atomic_file::{FileError, list_names, parent};
 use kraft_bridge_protocol::NodeId;
 
@@ -13,7 +14,7 @@ use crate::{Node, Plan, Replaced, Stage};
 
 impl Draft {
     /// Takes the files of a new plan. `jaas_file` is the brokers' JAAS file.
-    pub fn new(generated: &Generated, jaas_file: Option<&Path>) -> Draft {
+    pub fn new(generated: &Generated, jaas_file: Option<&Path>, view: &View) -> Draft {
         let mut nodes = BTreeMap::<NodeId, NodeFiles>::new();
         for ((id, stage), document) in &generated.configs {
             let files = nodes.entry(*id).or_default();
@@ -28,6 +29,7 @@ impl Draft {
             findings: Vec::new(),
             nodes,
             jaas_file: jaas_file.map(Path::to_owned),
+            view: view.clone(),
         }
     }
 
@@ -47,6 +49,7 @@ impl Draft {
             findings: Vec::new(),
             nodes: nodes.collect::<Result<_, _>>()?,
             jaas_file: plan.existing_zookeeper_jaas(),
+            view: plan.view.clone(),
         })
     }
 
@@ -73,6 +76,7 @@ impl Draft {
         let plan = Plan {
             path: PathBuf::new(),
             manifest: self.manifest.clone(),
+            view: self.view.clone(),
         };
         let mut files = Vec::new();
         let mut add = |path: PathBuf, content: Vec<u8>, is_forced: bool| {

@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use itertools::Itertools;
+use kraft_bridge_config::View;
 use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
@@ -45,6 +46,8 @@ pub struct Draft {
     pub metrics_ports: BTreeMap<NodeId, u16>,
     /// The changes that were not made because of a manual edit.
     pub findings: Vec<Finding>,
+    /// The nodes' files and network.
+    pub view: View,
     nodes: BTreeMap<NodeId, NodeFiles>,
     jaas_file: Option<PathBuf>,
 }

@@ -34,7 +34,7 @@ impl Draft {
     /// Returns the inter-broker listener of each broker that is in the plan or registered.
     pub fn broker_endpoints(&self, cluster: &LegacyCluster) -> BTreeMap<NodeId, Endpoint> {
         let file = self.first_broker().stages[&Stage::Final].values();
-        let name = inter_broker_name(&file.clone().resolved());
+        let name = inter_broker_name(&file.resolved(&self.view));
         let registered = cluster.brokers.iter().filter_map(|(id, broker)| {
             let listener = broker.endpoints.get(&name).or(broker.endpoints.values().next())?;
             Some((*id, listener.address()))
@@ -85,6 +85,7 @@ impl Draft {
         Some(BrokerFile::new(
             files.stages.get(&Stage::Original)?.clone(),
             self.jaas_file.as_deref(),
+            &self.view,
         ))
     }
 

@@ -1,4 +1,4 @@
-use kraft_bridge_config::SaslCredentials;
+use kraft_bridge_config::{SaslCredentials, View};
 use kraft_bridge_migration::legacy::{
     Acl, AclOperation, AclPermission, PatternType, ResourcePattern, ResourceType,
 };
@@ -200,7 +200,7 @@ fn provider_references_are_copied_without_their_secrets() {
         assert!(!String::from_utf8_lossy(&document.to_bytes()).contains("hush"));
         assert!(
             read(document)
-                .resolved()
+                .resolved(&View::LOCAL)
                 .with_prefix("")
                 .any(|(_, value)| value.contains("hush"))
         );
@@ -208,7 +208,7 @@ fn provider_references_are_copied_without_their_secrets() {
     assert_eq!(
         generated
             .file(3000, Final)
-            .resolved()
+            .resolved(&View::LOCAL)
             .get("delegation.token.secret.key"),
         Some("hush")
     );

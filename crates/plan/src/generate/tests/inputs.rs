@@ -1,3 +1,4 @@
+use kraft_bridge_config::View;
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_migration::legacy;
 use kraft_bridge_protocol::BrokerEpoch;
@@ -51,7 +52,8 @@ fn equal_files_are_matched_by_their_known_ids() {
     register(&mut setup, 1001, "b1");
     register(&mut setup, 1002, "b2");
     let document = Document::parse("/given".as_ref(), b"broker.id=-1\nzookeeper.connect=zk").unwrap();
-    let files = [1002, 1001].map(|id| BrokerFile::new(document.clone(), None).with_id(NodeId(id)));
+    let files =
+        [1002, 1001].map(|id| BrokerFile::new(document.clone(), None, &View::LOCAL).with_id(NodeId(id)));
 
     let generator = Generator::new(files.into(), &setup.cluster).unwrap();
 

@@ -9,7 +9,7 @@ mod refresh;
 use std::fs;
 use std::path::Path;
 
-use kraft_bridge_config::{ClientConfig, KafkaConfig};
+use kraft_bridge_config::{ClientConfig, KafkaConfig, View};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_metadata::version::KafkaVersion;
 
@@ -105,8 +105,9 @@ impl Setup {
         };
         let jaas = write("jaas.conf", self.jaas.unwrap_or_default());
         let files = self.files.iter().enumerate();
-        let files =
-            files.map(|(index, text)| BrokerFile::load(&write(&index.to_string(), text), Some(&jaas)));
+        let files = files.map(|(index, text)| {
+            BrokerFile::load(&write(&index.to_string(), text), Some(&jaas), &View::LOCAL)
+        });
         let generator = Generator::new(files.collect::<Result<_, _>>()?, &self.cluster)?;
         let reported = generator.endpoints().map(|(id, _)| (id, self.reported)).collect();
         generator.generate(&self.options, &reported, [7; 32])

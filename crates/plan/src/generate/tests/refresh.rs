@@ -1,3 +1,5 @@
+use kraft_bridge_config::View;
+
 use super::*;
 use crate::replaced::changed_keys;
 
@@ -17,6 +19,7 @@ fn file(text: &str) -> BrokerFile {
     BrokerFile::new(
         Document::parse(Path::new("/given"), text.as_bytes()).unwrap(),
         None,
+        &View::LOCAL,
     )
 }
 
@@ -45,7 +48,7 @@ fn value(draft: &Draft, id: i32, stage: Stage, key: &str) -> String {
 impl Setup {
     /// Refreshes a plan, and checks that doing so again changes nothing.
     pub(super) fn refresh(&self, generated: &Generated, changes: &Changes) -> Draft {
-        let draft = Draft::new(generated, None)
+        let draft = Draft::new(generated, None, &View::LOCAL)
             .refresh(&self.cluster, changes)
             .unwrap();
         self.assert_unchanged(&draft, changes);
@@ -75,7 +78,7 @@ fn node_that_runs_any_of_its_files_changes_nothing() {
         let generated = setup.generate();
         for (id, stage) in generated.configs.keys() {
             setup.assert_unchanged(
-                &Draft::new(&generated, None),
+                &Draft::new(&generated, None, &View::LOCAL),
                 &running(id.0, &generated.text(id.0, *stage)),
             );
         }
@@ -269,7 +272,7 @@ fn shorter_retention_is_a_blocker_unless_the_broker_runs_with_it() {
     ] {
         let findings = setup
             .refresh(&generated, &changes)
-            .shortened_retention(&Draft::new(&generated, None), &changes.running);
+            .shortened_retention(&Draft::new(&generated, None, &View::LOCAL), &changes.running);
         assert_eq!(
             kraft_bridge_diagnostics::count_blockers(&findings),
             blockers,
@@ -289,7 +292,7 @@ fn accepted_certificate_skips_only_the_controllers_host_names() {
     let refreshed = setup.refresh(&setup.generate(), &changes);
     setup.options.accepted = changes.accepted;
 
-    for draft in [refreshed, Draft::new(&setup.generate(), None)] {
+    for draft in [refreshed, Draft::new(&setup.generate(), None, &View::LOCAL)] {
         for ((id, stage), file) in draft.configs() {
             let expected = (stage != Stage::Original).then_some("");
             assert_eq!(

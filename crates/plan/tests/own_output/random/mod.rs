@@ -8,7 +8,7 @@ use std::path::Path;
 
 use fastrand::Rng;
 use itertools::Itertools;
-use kraft_bridge_config::environment;
+use kraft_bridge_config::{View, environment};
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -50,7 +50,7 @@ impl RandomPlan {
         let files = (1..=brokers).map(|id| {
             let path = directory.join(format!("broker-{id}"));
             write(&path, text.replace("{id}", &id.to_string()).as_bytes());
-            BrokerFile::load(&path, None)
+            BrokerFile::load(&path, None, &View::LOCAL)
         });
         let cluster = cluster();
         let generator = Generator::new(files.try_collect()?, &cluster)?;
@@ -145,6 +145,7 @@ fn render(rng: &mut Rng, settings: &Settings, form: Form) -> String {
 
 fn write_plan(directory: &Path, generated: &Generated) -> Plan {
     let plan = Plan {
+        view: Default::default(),
         path: directory.join("plan"),
         manifest: generated.manifest.clone(),
     };

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_config::Properties;
+use kraft_bridge_config::{Properties, View};
 use kraft_bridge_plan::{Program, Stage};
 use serde_json::json;
 
@@ -79,7 +79,9 @@ pub(super) fn manage(
         command: secrets::with_variables().into_iter().chain(command).collect(),
         mounts: project.store(service, workload)?,
         needs_bundle,
-        health_port: has_check.then(|| first_port(&workload.config)).transpose()?,
+        health_port: has_check
+            .then(|| first_port(&workload.config, &cluster.plan.view))
+            .transpose()?,
     };
     // A return to ZooKeeper needs the dependencies that the final stage has dropped.
     if workload.stage != Stage::Final
@@ -161,8 +163,8 @@ fn take_over(
 }
 
 /// Returns the port of the first listener. A combined node's controller listener follows those of the broker.
-fn first_port(config: &[u8]) -> anyhow::Result<u16> {
-    let properties = Properties::decode(Path::new(secrets::PROPERTIES), config)?.resolved();
+fn first_port(config: &[u8], view: &View) -> anyhow::Result<u16> {
+    let properties = Properties::decode(Path::new(secrets::PROPERTIES), config)?.resolved(view);
     let listeners = properties
         .non_empty("listeners")
         .or(properties.non_empty("port"))

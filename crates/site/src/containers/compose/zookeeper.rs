@@ -33,7 +33,8 @@ pub(super) fn ensemble<'a>(
     let mut text = String::new();
     for id in cluster.deployment.brokers.keys() {
         let config = cluster.original_workload(*id)?.config;
-        let properties = Properties::decode(Path::new(secrets::PROPERTIES), &config)?.resolved();
+        let properties =
+            Properties::decode(Path::new(secrets::PROPERTIES), &config)?.resolved(&cluster.plan.view);
         text.extend([properties.get(ZOOKEEPER_CONNECT).unwrap_or_default(), " "]);
     }
     for service in named_in(&text) {
