@@ -6,15 +6,13 @@ use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
-use kraft_bridge_health::{ClusterHealth, PartitionHealth, version};
+use kraft_bridge_health::{BrokerLogs, ClusterHealth, PartitionHealth, TRANSACTIONS_TOPIC, version};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_node::revert::CommittedMetadata;
 use kraft_bridge_node::task::revert::exports;
 use kraft_bridge_node::task::{ReadCoordinators, ReadProducers};
 use kraft_bridge_observe::data_check::{find_hanging, reverted_topics};
-use kraft_bridge_plan::restart::{
-    BrokerLogs, RestartAssessment, RestartCheck, RestartPoint, TRANSACTIONS_TOPIC,
-};
+use kraft_bridge_plan::restart::{RestartAssessment, RestartCheck, RestartPoint};
 use kraft_bridge_plan::sequencer::{Input, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 

@@ -8,7 +8,6 @@ mod features;
 mod log_reader;
 mod migration;
 mod quorum_status;
-mod running_config;
 mod unregister;
 mod uri;
 
@@ -20,6 +19,5 @@ pub use features::upgrade_features;
 pub use log_reader::{LiveQuorum, ReadOutcome};
 pub use migration::{MigrationRequestError, describe_controller, send_migration_request, send_to_leader};
 pub use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
-pub use running_config::{RunningConfigs, running_configs};
 pub use unregister::unregister_brokers;
 pub use uri::{QuorumUri, QuorumUriError, SCHEME, reported_endpoint};

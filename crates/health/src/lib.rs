@@ -6,6 +6,7 @@ mod restart;
 mod sources;
 #[cfg(test)]
 mod tests;
+mod transactions;
 pub mod version;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use kraft_bridge_protocol::rpc::MigrationPhase;
 pub use restart::{ReplicaCounts, RestartRisk, Unhealthy};
 use serde::{Deserialize, Serialize};
 pub use sources::{BrokerDefaults, StaticConfig};
+pub use transactions::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC, Transaction};
 
 /// The phase of a migration. All output uses these names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

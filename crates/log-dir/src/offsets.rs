@@ -14,7 +14,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use kraft_bridge_files::atomic_file::FileError;
-use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
+use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 

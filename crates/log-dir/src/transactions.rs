@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use kraft_bridge_files::DirLock;
+use kraft_bridge_health::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC};
 use kraft_bridge_network::clock::{pause, wall};
-use kraft_bridge_plan::restart::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC};
 use kraft_bridge_protocol::Timestamp;
 
 use super::BrokerDirError;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::bail;
-use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_node::task::{CommandLine, ProcessConfig, ReadSettings, Request};
+use kraft_bridge_observe::cluster::RunningConfigs;
 use kraft_bridge_plan::{Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::{ExecutorOptions, Site, exchange};

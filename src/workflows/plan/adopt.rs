@@ -5,7 +5,6 @@ use std::path::Path;
 
 use anyhow::{Context, ensure};
 use itertools::Itertools;
-use kraft_bridge_admin::running_configs;
 use kraft_bridge_config::keys::ZOOKEEPER_METADATA_MIGRATION_ENABLE;
 use kraft_bridge_config::{ClientConfig, Properties, View};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
@@ -17,6 +16,7 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::SCHEME;
 use kraft_bridge_observe::cluster::once::{QuorumState, is_open, voter_address};
+use kraft_bridge_observe::cluster::running_configs;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
     Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Origin, log_dir_pattern,

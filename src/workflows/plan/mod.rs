@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::{ClientConfig, ConfigError, Properties, View, has_zookeeper_credentials};
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_health::Phase;
@@ -20,6 +19,7 @@ use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_observe::cluster::once::is_open;
+use kraft_bridge_observe::cluster::{RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Generator, Options, ReportedVersions};

@@ -33,9 +33,9 @@ use std::time::Duration;
 pub(crate) use compression::unsupported_compression;
 pub(crate) use inspection::{inspect_replicas, read_transactions};
 use kraft_bridge_config::ConfigError;
+use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::Timestamp;
 
 use self::segment::SegmentReader;

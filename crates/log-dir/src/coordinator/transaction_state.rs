@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_plan::restart::Transaction;
+use kraft_bridge_health::Transaction;
 use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::wire::{Reader, Wire};
 

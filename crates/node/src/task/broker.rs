@@ -4,9 +4,9 @@ use std::mem;
 
 use anyhow::ensure;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_health::BrokerLogs;
 use kraft_bridge_log_dir::listing::{BrokerListing, list_segments};
 use kraft_bridge_log_dir::{SegmentSamples, read_logs};
-use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::{Method, Stage};
 use kraft_bridge_protocol::text::counted;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 //! The input, the output and the function of each task. The sequencer's step table describes their purposes.
 
+use kraft_bridge_health::BrokerLogs;
 use kraft_bridge_log_dir::listing::BrokerListing;
-use kraft_bridge_plan::restart::BrokerLogs;
 use kraft_bridge_plan::sequencer::{RevertTask, Task};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

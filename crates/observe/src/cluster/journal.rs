@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::keys::CONTROLLER_QUORUM_VOTERS;
 use kraft_bridge_config::{ClientConfig, Properties};
 use kraft_bridge_network::clock::wall;
@@ -11,7 +10,7 @@ use kraft_bridge_plan::{Node, Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::list_elements;
 
-use super::Observer;
+use super::{Observer, RunningConfigs, running_configs};
 use crate::journal;
 
 /// Reads the journal without locking it, and adds its [`missing_entry`].

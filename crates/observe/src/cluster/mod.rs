@@ -16,6 +16,7 @@ mod log;
 pub mod once;
 mod port;
 mod quorum;
+mod running_config;
 mod zookeeper;
 
 use std::collections::BTreeMap;
@@ -44,6 +45,7 @@ use self::log::MetadataLog;
 use self::port::Port;
 pub use self::quorum::NO_LEADER;
 use self::quorum::{Leader, Quorum};
+pub use self::running_config::{RunningConfigs, running_configs};
 use self::zookeeper::Zookeeper;
 
 /// The start of the problem for an unreachable node, which its id follows.

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::{BrokerClient, reported_endpoint};
+use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
-use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult, EARLIEST_TIMESTAMP, ErrorCode,

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_health::PartitionHealth;
-use kraft_bridge_plan::restart::{RestartPoint, TRANSACTIONS_TOPIC};
+use kraft_bridge_health::{PartitionHealth, TRANSACTIONS_TOPIC};
+use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
     DescribeProducersRequest, DescribeTransactionsRequest, ErrorCode, LATEST_TIMESTAMP,

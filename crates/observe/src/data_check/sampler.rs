@@ -6,11 +6,11 @@ use std::time::Duration;
 use anyhow::{anyhow, ensure};
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
+use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_log_dir::{GroupOffsets, OFFSETS_TOPIC};
 use kraft_bridge_network::clock::{Clock, wall};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::activity::{History, Reading, Sample, Subject};
-use kraft_bridge_plan::restart::TRANSACTIONS_TOPIC;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{LATEST_TIMESTAMP, MetadataRequest};
 

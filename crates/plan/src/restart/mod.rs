@@ -18,13 +18,13 @@ mod transactions;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_health::PartitionHealth;
+use kraft_bridge_health::{BrokerLogs, PartitionHealth, ReplicaLog};
 use kraft_bridge_metadata::release::Release;
-use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
+use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use self::order::{Precedence, start_order};
-pub use self::transactions::{TRANSACTIONS_TOPIC, Transaction, hanging_problem};
+pub use self::transactions::hanging_problem;
 use crate::Manifest;
 
 /// The point of a procedure at which the check runs.
@@ -45,26 +45,6 @@ pub enum RestartPoint {
     RevertStart,
     /// Undo of a revert: the stopped brokers are about to start in KRaft mode.
     UndoStart,
-}
-
-/// The content of one broker's log directories.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct BrokerLogs {
-    /// True if the broker was running.
-    pub is_running: bool,
-    /// Every replica, by `topic-partition`.
-    pub replicas: BTreeMap<String, ReplicaLog>,
-}
-
-/// The transactions in one replica.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct ReplicaLog {
-    /// The state of each transactional id; empty except in [`TRANSACTIONS_TOPIC`].
-    pub transactions: BTreeMap<String, Transaction>,
-    /// The first offset of each transaction without a marker; empty if the producers were not read.
-    pub open: BTreeMap<ProducerId, Offset>,
 }
 
 /// The inputs of the check.

@@ -1,3 +1,6 @@
+use kraft_bridge_health::Transaction;
+use kraft_bridge_protocol::{Offset, ProducerId};
+
 use super::RestartPoint::{OfflineStart, OfflineStop, RevertStart, RevertStop, Rolling, UndoStart};
 use super::*;
 use crate::Method;

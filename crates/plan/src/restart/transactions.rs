@@ -4,33 +4,16 @@ use std::collections::BTreeSet;
 
 use itertools::{Itertools, iproduct};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_health::PartitionHealth;
+use kraft_bridge_health::{PartitionHealth, TRANSACTIONS_TOPIC, Transaction};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
-use serde::{Deserialize, Serialize};
 
 use super::order::{Precedence, start_order};
 use super::{RestartCheck, RestartPoint};
 
-/// The topic in which the transaction coordinators store their state.
-pub const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 /// The first release that skips the marker of a partition without a leader.
 const SKIPS_MARKERS_SINCE: Release = Release::V4_3;
-
-/// The state of a transactional id according to its coordinator.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Transaction {
-    /// Its current producer id.
-    pub producer_id: ProducerId,
-    /// The partitions of its ongoing or prepared transaction; empty if it has none.
-    pub pending: BTreeSet<String>,
-    /// The partitions of all of its transactions that are still in the coordinator's log.
-    pub used: BTreeSet<String>,
-    /// True if its producer was observed to run transactions.
-    pub is_active: bool,
-}
 
 /// A transactional id in one eligible replica of its coordinator's partition.
 struct Coordinated<'a> {

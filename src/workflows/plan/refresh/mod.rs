@@ -10,9 +10,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_admin::RunningConfigs;
 use kraft_bridge_diagnostics::{Acceptance, Finding, accept, count_blockers};
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_observe::cluster::RunningConfigs;
 use kraft_bridge_observe::journal::Journal;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{BrokerFile, Changes, Draft};

@@ -3,12 +3,12 @@
 
 use anyhow::{Context, bail, ensure};
 use itertools::Itertools;
-use kraft_bridge_admin::{RunningConfigs, running_configs};
 use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open};
+use kraft_bridge_observe::cluster::{RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{Changes, Draft};
 use kraft_bridge_plan::sequencer::Position;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use kraft_bridge_admin::{QuorumError, runtime};
 use kraft_bridge_config::{ClientConfig, ConfigError};
 use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_network::ConnectionError;
@@ -16,8 +17,6 @@ use kraft_bridge_protocol::rpc::{
 };
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-
-use super::QuorumError;
 
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -47,7 +46,7 @@ pub fn running_configs<'a>(
 ) -> RunningConfigs {
     let prepared = client.map_err(QueryError::from).and_then(|client| {
         let settings = ConnectionSettings::new(&client).map_err(QuorumError::from)?;
-        Ok((settings, super::runtime()?))
+        Ok((settings, runtime()?))
     });
     let (mut settings, runtime) = match prepared {
         Ok(prepared) => prepared,
