@@ -168,17 +168,8 @@ impl ExecutorArgs {
 
     /// Returns the options of a run with the given executor, or else with that of the plan's last run.
     fn or_last_used(&self, plan: &Plan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
-        anyhow::ensure!(
-            !(self.is_given() && plan.has_containers()),
-            "this plan stops and starts its containers itself; omit --hook, --node-hook, --ansible and --manual"
-        );
-        let executor = if self.is_given() {
-            self.given()
-        } else {
-            ExecutorOptions::last_used(plan)?
-        };
         Ok(ApplyOptions {
-            executor: executor.resolve()?,
+            executor: ExecutorOptions::choose(plan, self.is_given().then(|| self.given()))?,
             is_confirmed,
             timeout: self.timeout,
             hook_timeout: self.hook_timeout,

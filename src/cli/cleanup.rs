@@ -1,6 +1,6 @@
 //! `kraft-bridge step cleanup`
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use clap::Args;
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
@@ -12,6 +12,9 @@ use super::source::SourceArgs;
 use super::target::{Target, TargetArgs};
 use crate::workflows::cleanup::cleanup;
 use crate::workflows::quorum::Quorum;
+
+const ZOOKEEPER_DOWN: &str = "ZooKeeper is not accepting connections; start it, and run this command again. If the \
+    migration is finalized and only this cluster used ZooKeeper, you can delete its volumes instead of its znodes";
 
 /// Delete a migrated cluster's znodes from ZooKeeper.
 ///
@@ -61,12 +64,6 @@ impl Cleanup {
                 given.context("a quorum requires --from; pass it, or pass a plan")?,
                 quorum.clone(),
             ),
-            Target::Plan(plan) if plan.has_containers() && given.is_none() && !is_zookeeper_open(plan)? => {
-                bail!(
-                    "ZooKeeper is not accepting connections. If only this cluster used it, delete its volumes instead of \
-                 its znodes; otherwise start its containers, and run this command again"
-                )
-            }
             Target::Plan(plan) => (
                 Source {
                     view: plan.view.clone(),
@@ -82,7 +79,13 @@ impl Cleanup {
             self.delete_unmigrated,
             confirmation,
             &self.accept,
-        )?;
+        );
+        let output = match &target {
+            Target::Plan(plan) if output.is_err() && self.source.is_none() && !is_zookeeper_open(plan)? => {
+                output.context(ZOOKEEPER_DOWN)?
+            }
+            _ => output?,
+        };
         out.print(&output)?;
         Ok(Outcome::from_blockers(&output.assessment.blockers))
     }

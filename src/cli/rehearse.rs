@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, ensure};
+use anyhow::bail;
 use clap::Args;
 use kraft_bridge_plan::Plan;
 use kraft_bridge_rehearsal::{Installation, rehearse};
@@ -42,13 +42,15 @@ pub(crate) struct Rehearse {
 impl Rehearse {
     pub(crate) fn run(self, out: &mut Output) -> anyhow::Result<Outcome> {
         let plan = self.plan.load()?;
-        let Some(home) = &self.kafka_home else {
-            return rehearse_in_container(&plan, out);
+        let home = match (&self.kafka_home, Deployment::load(&plan)?) {
+            (Some(home), None) => home,
+            (None, Some(deployment)) => return rehearse_in_container(&plan, &deployment, out),
+            (Some(_), Some(_)) => bail!("this plan is rehearsed in its target image; remove --kafka-home"),
+            (None, None) => bail!(
+                "--kafka-home is missing; pass the directory of Kafka {}",
+                plan.manifest.release
+            ),
         };
-        ensure!(
-            !plan.has_containers(),
-            "a plan for containers is rehearsed in its target image; remove --kafka-home"
-        );
         let kafka = Installation::find(home, plan.manifest.release)?;
         if !self.checked && !is_clear(&plan, out)? {
             return Ok(Outcome::ProblemsFound);
@@ -61,13 +63,7 @@ impl Rehearse {
     }
 }
 
-fn rehearse_in_container(plan: &Plan, out: &mut Output) -> anyhow::Result<Outcome> {
-    let deployment = Deployment::load(plan)?.with_context(|| {
-        format!(
-            "--kafka-home is missing; pass the directory of Kafka {}",
-            plan.manifest.release
-        )
-    })?;
+fn rehearse_in_container(plan: &Plan, deployment: &Deployment, out: &mut Output) -> anyhow::Result<Outcome> {
     if !is_clear(plan, out)? {
         return Ok(Outcome::ProblemsFound);
     }

@@ -267,6 +267,16 @@ impl Plan {
         }
     }
 
+    /// Returns the command that rehearses the plan. A target image has its own Kafka.
+    pub fn rehearse_command(&self) -> String {
+        let home = (!self.has_containers()).then_some(" --kafka-home DIR");
+        format!(
+            "kraft-bridge rehearse {}{}",
+            quoted(&self.path),
+            home.unwrap_or("")
+        )
+    }
+
     /// Returns the controllers' addresses, as `kafka://host:port,…`.
     pub fn quorum(&self) -> String {
         let listeners = self

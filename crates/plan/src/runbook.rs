@@ -1,5 +1,7 @@
 //! `runbook.md`: the steps that `apply` takes for one cluster, from the sequencer's own lists.
 
+use std::path::Path;
+
 use itertools::Itertools;
 use kraft_bridge_health::BrokerMode;
 use kraft_bridge_protocol::text::Escaped;
@@ -22,12 +24,12 @@ const ROLLING_RESTARTS: &str = "\
 With `--parallel rack`, brokers that share a rack and no partition restart together.
 ";
 
-/// Returns the runbook of a plan, as Markdown. `has_containers` is true for Compose or a StatefulSet.
-pub fn runbook(plan: &Plan, has_containers: bool) -> String {
+/// Returns the runbook of a plan, as Markdown. Its commands name the plan as `path`.
+pub fn runbook(plan: &Plan, path: &Path) -> String {
     let manifest = &plan.manifest;
-    let path = quoted(&plan.path);
+    let path = quoted(path);
     let mut sections = vec![
-        introduction(manifest, &path, has_containers),
+        introduction(manifest, &path, plan.has_containers()),
         format!(
             "## Steps\n\n{}",
             list(manifest, &migration_steps(manifest, false))
@@ -247,10 +249,10 @@ mod tests {
         runbook(
             &Plan {
                 view: Default::default(),
-                path: "/srv/my plan".into(),
+                path: "/srv/staged".into(),
                 manifest: manifest.clone(),
             },
-            false,
+            "/srv/my plan".as_ref(),
         )
     }
 

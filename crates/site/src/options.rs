@@ -56,12 +56,17 @@ impl ExecutorOptions {
         })
     }
 
-    /// Checks the files, and makes their paths absolute.
+    /// Returns the `given` options, or else those of the plan's last run, with absolute paths.
     ///
     /// # Errors
     ///
-    /// Fails if a file is missing, or a script is not executable.
-    pub fn resolve(self) -> anyhow::Result<ExecutorOptions> {
+    /// Fails if the plan's site takes no options, a file is missing, or a script is not executable.
+    pub fn choose(plan: &Plan, given: Option<ExecutorOptions>) -> anyhow::Result<ExecutorOptions> {
+        ensure!(
+            given.is_none() || !plan.has_containers(),
+            "this plan stops and starts its containers itself; omit --hook, --node-hook, --ansible and --manual"
+        );
+        let options = given.map_or_else(|| ExecutorOptions::last_used(plan), Ok)?;
         let resolve = |option: &str, path: Option<PathBuf>| {
             let Some(path) = path else { return Ok(None) };
             let name = format!("{option} {}", path.display());
@@ -74,9 +79,9 @@ impl ExecutorOptions {
             Ok(Some(std::path::absolute(path)?))
         };
         Ok(ExecutorOptions {
-            hook: resolve("--hook", self.hook)?,
-            node_hook: resolve("--node-hook", self.node_hook)?,
-            ansible: resolve("--ansible", self.ansible)?,
+            hook: resolve("--hook", options.hook)?,
+            node_hook: resolve("--node-hook", options.node_hook)?,
+            ansible: resolve("--ansible", options.ansible)?,
         })
     }
 

@@ -124,7 +124,7 @@ fn complete_request(
 }
 
 /// Returns the log directory of a dedicated controller.
-pub(super) fn log_dir() -> String {
+fn log_dir() -> String {
     format!("{CONTROLLER_VOLUME}/data")
 }
 
@@ -192,8 +192,12 @@ fn add_brokers(deployment: &mut Deployment) -> anyhow::Result<Vec<Inspected>> {
 /// Reads the containers of a plan again. Returns true if the plan has changed.
 ///
 /// This precedes the rest of a refresh, which needs the current stores to connect. It only adds facts about the
-/// cluster and the `images`, so the plan stays valid if the rest fails.
-pub(super) fn refresh(plan: &Plan, images: &[ImageChoice]) -> anyhow::Result<bool> {
+/// cluster and the `images`, so the plan stays valid if the rest fails. Sets `controller_log_dir` to the volume.
+pub(super) fn refresh(
+    plan: &Plan,
+    images: &[ImageChoice],
+    controller_log_dir: &mut Option<String>,
+) -> anyhow::Result<bool> {
     let Some(mut deployment) = Deployment::load(plan)? else {
         ensure!(
             images.is_empty(),
@@ -201,6 +205,10 @@ pub(super) fn refresh(plan: &Plan, images: &[ImageChoice]) -> anyhow::Result<boo
         );
         return Ok(false);
     };
+    ensure!(
+        controller_log_dir.replace(log_dir()).is_none(),
+        "a controller in a container has a volume of its own; omit --controller-log-dir"
+    );
     deployment.images.add(images, plan.manifest.release);
     if let Location::StatefulSet(set) = &mut deployment.location {
         set.refresh()?;

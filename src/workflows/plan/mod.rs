@@ -101,7 +101,7 @@ pub(crate) fn create_plan(
         status_pages,
         order: generated.order.map(|order| order.to_string()),
         report,
-        has_containers: plan.has_containers(),
+        rehearse_command: plan.rehearse_command(),
         path: plan.path,
         manifest: plan.manifest,
     })

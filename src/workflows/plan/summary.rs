@@ -29,7 +29,7 @@ pub(crate) struct Summary {
     #[serde(skip)]
     pub(super) is_finalized: bool,
     #[serde(skip)]
-    pub(super) has_containers: bool,
+    pub(super) rehearse_command: String,
     /// The cost of the whole migration, including any steps before an adoption.
     pub(super) cost: Cost,
     pub(super) status_pages: BTreeMap<NodeId, String>,
@@ -148,11 +148,6 @@ impl Summary {
 
     fn conclusion(&self) -> Diagnostic {
         let path = quoted(&self.path);
-        let kafka_home = if self.has_containers {
-            ""
-        } else {
-            " --kafka-home DIR"
-        };
         let conclusion = match self.report.blockers {
             0 if self.is_adopted => Diagnostic::ok(format!(
                 "adopted the migration, and wrote the plan to {path}; it contains secrets"
@@ -162,7 +157,7 @@ impl Summary {
                 format!("to continue the migration, `kraft-bridge apply {path}`"),
             ),
             0 => Diagnostic::ok(format!("wrote the plan to {path}; it contains secrets"))
-                .line("next", format!("`kraft-bridge rehearse {path}{kafka_home}`"))
+                .line("next", format!("`{}`", self.rehearse_command))
                 .line("next", format!("`kraft-bridge apply {path}`")),
             blockers => {
                 let blockers = counted(blockers, "blocker", "blockers");

@@ -95,10 +95,7 @@ pub(super) fn write(
     if let Some(staged) = containers {
         rename(staged, &plan.containers())?;
     }
-    write_new(
-        &plan.path.join(RUNBOOK),
-        runbook(&target, plan.has_containers()).as_bytes(),
-    )?;
+    write_new(&plan.path.join(RUNBOOK), runbook(&plan, &target.path).as_bytes())?;
     sync_directory(&plan.path)?;
     rename(&plan.path, &target.path)?;
     Ok(Plan::load(&target.path)?)

@@ -32,10 +32,7 @@ pub(super) fn commit(
             manifest: new.manifest.clone(),
             ..plan.clone()
         };
-        derived.push((
-            plan.path.join(RUNBOOK),
-            runbook(&refreshed, plan.has_containers()),
-        ));
+        derived.push((plan.path.join(RUNBOOK), runbook(&refreshed, &plan.path)));
         derived.push((plan.path.join(ALERTS), alerts(plan, new)));
     }
     if let Some(cluster) = cluster {

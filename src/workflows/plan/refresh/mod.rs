@@ -61,12 +61,9 @@ pub(crate) fn refresh_plan(
     super::hide_from_git(&unlocked.path);
     let journal = Journal::open(&unlocked)?;
     commit::complete(&unlocked)?;
-    ensure!(
-        request.controller_log_dir.is_none() || !unlocked.has_containers(),
-        "a controller in a container has a volume of its own; omit --controller-log-dir"
-    );
     let mut plan = Plan::load(directory)?;
-    let has_new_containers = containers::refresh(&plan, &request.images)?;
+    let mut log_dir = request.controller_log_dir.clone();
+    let has_new_containers = containers::refresh(&plan, &request.images, &mut log_dir)?;
     let _gateway = attach(&mut plan)?;
     let (old, position) = (Draft::load(&plan)?, position(&plan.manifest, journal.entries())?);
     let mut changes = Changes {
@@ -84,10 +81,7 @@ pub(crate) fn refresh_plan(
     membership::check_removed(&plan, request, &position, &seen)?;
     changes.removed.clone_from(&request.removed);
     changes.controllers = Some(membership::controllers(&plan, request, &position, &seen)?);
-    changes.controller_log_dir = plan
-        .has_containers()
-        .then(containers::log_dir)
-        .or(request.controller_log_dir.clone());
+    changes.controller_log_dir = log_dir;
     reader.settings(&mut seen, &mut changes)?;
     plan.view.route.require_reliable_probes()?;
     let mut new = old.refresh(&seen.cluster, &changes)?;

@@ -253,9 +253,8 @@ impl Reader<'_, '_> {
             manifest: draft.manifest.clone(),
             view: draft.view.clone(),
         };
-        if self.plan.has_containers() {
-            std::os::unix::fs::symlink(self.plan.containers(), copy.containers())?;
-        }
+        // Without containers, the link has no target.
+        std::os::unix::fs::symlink(self.plan.containers(), copy.containers())?;
         Ok((directory, copy))
     }
 }
