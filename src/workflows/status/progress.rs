@@ -121,7 +121,6 @@ mod tests {
                 is_start_in_doubt: false,
                 running: [].into(),
                 down: Vec::new(),
-                ready: Vec::new(),
                 revert: None,
             };
             Progress::new(position, "p", " --hook h")
