@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_log_dir::{BrokerOffsets, require_zookeeper_mode};
-use kraft_bridge_observe::clock::report_time;
+use kraft_bridge_observe::report_time;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_terminal::Diagnostic;

@@ -31,7 +31,7 @@ use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::counted;
 use kraft_bridge_terminal::progress::Progress;
 
-use crate::clock;
+use crate::report_time;
 
 /// The source of a ZooKeeper-mode cluster. Each field but `view` is the command-line option of the same name.
 #[derive(Clone, Debug)]
@@ -121,7 +121,7 @@ impl Source {
         })?;
         let last_modified = Timestamp(decoder.last_modified());
         let (cluster, mut findings) = decoder.finish();
-        findings.extend(summary.staleness(last_modified, clock::report_time()?));
+        findings.extend(summary.staleness(last_modified, report_time()?));
         Ok(CapturedCluster {
             cluster,
             findings,

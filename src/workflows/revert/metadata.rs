@@ -19,11 +19,12 @@ use kraft_bridge_migration::revert::{Revert, ZkRelease, is_being_written, restor
 use kraft_bridge_migration::zk::{
     ConnectOptions, ControllerSession, EnsembleClient, LiveEnsemble, WriteError,
 };
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_network::random_bytes;
 use kraft_bridge_node::offline::problems;
 use kraft_bridge_node::revert::CommittedMetadata;
+use kraft_bridge_observe::default_compare_options;
 use kraft_bridge_observe::source::{Source, SourceLocation};
-use kraft_bridge_observe::{clock, default_compare_options};
 use kraft_bridge_terminal::progress::Progress;
 
 use super::last_election::LastElection;
@@ -196,7 +197,7 @@ impl Chroot {
         if !is_repeated {
             self.back_up(backup)?;
         }
-        let inputs = (clock::now()?, random_bytes()?);
+        let inputs = (wall(), random_bytes()?);
         self.write(async |session| {
             revert
                 .write_tree(session, &self.inventory, wanted.image(), inputs)
@@ -259,7 +260,7 @@ impl Chroot {
             backup.display(),
             self.connection.chroot
         );
-        let now = clock::now()?;
+        let now = wall();
         self.write(async |session| restore_tree(session, cluster_id, &self.inventory, &saved, now).await)?;
         set_aside(backup)
     }

@@ -11,10 +11,11 @@ use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_migration::diff::Kind;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, ParityReport, Verification, ZkMetadata};
 use kraft_bridge_migration::translate::ids;
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_observe::data_check::{DataCheckOptions, DataChecker};
 use kraft_bridge_observe::metadata::KraftMetadata;
 use kraft_bridge_observe::source::{Source, SourceLocation, decoder};
-use kraft_bridge_observe::{clock, data_check, default_compare_options};
+use kraft_bridge_observe::{data_check, default_compare_options};
 use kraft_bridge_terminal::progress::Progress;
 
 pub(crate) use self::watch::Watch;
@@ -103,7 +104,7 @@ impl VerifyOptions {
         let decoder = decoder(legacy_broker.as_ref());
         Ok(match location {
             SourceLocation::Files(mut capture) => {
-                let loaded = ZkMetadata::from_files(decoder, clock::now()?, |sink| {
+                let loaded = ZkMetadata::from_files(decoder, wall(), |sink| {
                     Progress::new(sink).read_all(capture.as_mut())
                 })?;
                 let acl_broker =

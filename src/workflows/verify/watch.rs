@@ -9,8 +9,8 @@ use kraft_bridge_migration::parity::{
 };
 use kraft_bridge_migration::znode::{Zxid, rfc3339};
 use kraft_bridge_network::clock::{Clock, pause};
-use kraft_bridge_observe::clock;
 use kraft_bridge_observe::metadata::KraftMetadata;
+use kraft_bridge_observe::report_time;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::text::counted;
@@ -81,7 +81,7 @@ impl Watch {
         let mut pass = 0;
         loop {
             pass += 1;
-            options.now = clock::report_time()?;
+            options.now = report_time()?;
             let result = state.pass(open, &mut verification, &options, writer, out);
             let is_last = self.passes == Some(pass);
             let has_reader = match &result {

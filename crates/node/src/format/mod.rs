@@ -12,6 +12,7 @@ use kraft_bridge_files::user::act_as_owner;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::config::OnlineMigrationConfig;
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_network::random_bytes;
 use kraft_bridge_protocol::control::{Voter, VoterEndpoint};
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -121,7 +122,7 @@ pub fn format_node(options: &FormatOptions) -> anyhow::Result<FormatOutput> {
         voters: options.voters(&config, &log_dirs)?,
         log_dirs,
         allow_topic_data: false,
-        timestamp: kraft_bridge_observe::clock::now()?,
+        timestamp: wall(),
         bootstrap: bootstrap_records(metadata_version, release.default_features()),
     };
     let _owner = act_as_owner(&log_dir_paths(&config))?;

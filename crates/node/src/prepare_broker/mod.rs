@@ -21,7 +21,7 @@ use kraft_bridge_migration::config::OnlineMigrationConfig;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::preflight::{deletion_markers, missing_cluster_id, persistent_znodes};
 use kraft_bridge_migration::translate::ids;
-use kraft_bridge_observe::clock::report_time;
+use kraft_bridge_observe::report_time;
 use kraft_bridge_observe::source::{CapturedCluster, Source};
 use kraft_bridge_plan::check;
 use kraft_bridge_protocol::NodeId;

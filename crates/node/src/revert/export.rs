@@ -17,7 +17,7 @@ use kraft_bridge_files::{DirLock, handle};
 use kraft_bridge_log_dir::ListedVoters;
 use kraft_bridge_metadata::image::{MetadataImage, Replay};
 use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_observe::clock;
+use kraft_bridge_network::clock::wall;
 use kraft_bridge_observe::metadata::{KraftReadError, ReplayedLog};
 use kraft_bridge_protocol::batch::BatchError;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
@@ -123,13 +123,7 @@ impl MetadataExport {
         if voters.is_empty() {
             voters.extend(config.quorum.voters.keys());
         }
-        let export = MetadataExport::new(
-            cluster_id,
-            config.node_id,
-            log.replay.image(),
-            log.end,
-            clock::now()?,
-        )?;
+        let export = MetadataExport::new(cluster_id, config.node_id, log.replay.image(), log.end, wall())?;
         Ok(MetadataExport {
             voters,
             last_record_time,

@@ -12,7 +12,7 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names};
 use kraft_bridge_log_dir::revert::RevertUndo;
 use kraft_bridge_log_dir::{BrokerOffsets, log_dir_paths};
 use kraft_bridge_migration::revert::ZkRelease;
-use kraft_bridge_observe::clock::report_time;
+use kraft_bridge_observe::report_time;
 use kraft_bridge_plan::check::stores_on_host;
 use kraft_bridge_plan::sequencer::RevertTask;
 use kraft_bridge_plan::{Plan, Stage};

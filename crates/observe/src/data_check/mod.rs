@@ -48,15 +48,13 @@ use kraft_bridge_migration::diff::Relation;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, Notice, ParityReport};
 use kraft_bridge_migration::translate::ids;
-use kraft_bridge_network::clock::{Clock, pause};
+use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use online::OnlineRecording;
 use recording::Recordings;
 pub use revert::{check_reverted, reverted_topics};
 pub use sampler::Sampler;
 pub use segments::{Listing, Listings};
-
-use crate::clock;
 
 /// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -185,7 +183,7 @@ impl DataChecker {
         loop {
             let waited = started.elapsed();
             let live = fetch::fetch(&mut self.client, &self.bootstrap, baseline)?;
-            let mut result = compare::compare(baseline, &live, ignore, clock::now()?);
+            let mut result = compare::compare(baseline, &live, ignore, wall());
             // A client may have deleted a topic or a group between two requests.
             let is_unconfirmed =
                 mem::take(&mut is_first) && baseline.online.is_some() && !result.check.problems.is_empty();

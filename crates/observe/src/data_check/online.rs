@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::ensure;
 use kraft_bridge_log_dir::{GroupOffsets, OFFSETS_TOPIC};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_network::clock::pause;
+use kraft_bridge_network::clock::{pause, wall};
 use kraft_bridge_protocol::rpc::{ErrorCode, ListGroupsRequest};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,6 @@ use super::baseline::{
 use super::fetch::{Fetcher, READ_UNCOMMITTED, checked, fetch_offsets};
 use super::live::{FetchError, Fetched, LiveCluster, get};
 use super::{DataChecker, RETRY_INTERVAL};
-use crate::clock;
 
 /// The number of times that an incomplete recording is repeated, because a leader may have changed.
 const RETRIES: usize = 3;
@@ -82,7 +81,7 @@ impl DataChecker {
                 found.timestamp
             })
         });
-        let mut recording = OnlineRecording::new(epochs, &live, &oldest, clock::now()?);
+        let mut recording = OnlineRecording::new(epochs, &live, &oldest, wall());
         if recording.partitions.contains_key(OFFSETS_TOPIC) {
             let result = fetcher.add_groups(&live, &mut recording.groups);
             recording.groups_gap = result.err().map(|error| error.to_string());
