@@ -36,8 +36,6 @@ pub(super) enum Event {
 #[derive(Debug)]
 pub(super) struct Console {
     pub(super) out: Output,
-    /// True if `--yes` answers the question.
-    pub(super) is_confirmed: bool,
     pub(super) findings: Findings,
 }
 
@@ -68,11 +66,11 @@ impl Console {
         }
     }
 
-    /// Prints all findings and the question, and returns true if the answer is `yes`.
-    pub(super) fn confirm(&mut self, question: String) -> io::Result<bool> {
+    /// Prints all findings and the question, and returns true if the answer is `yes` or `--yes` has confirmed it.
+    pub(super) fn confirm(&mut self, question: String, is_confirmed: bool) -> io::Result<bool> {
         let findings = self.findings.take_all();
         self.print_findings(findings);
-        if self.is_confirmed {
+        if is_confirmed {
             return Ok(true);
         }
         self.print(&Event::Question(question));

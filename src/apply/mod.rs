@@ -229,7 +229,6 @@ impl<'a> Driver<'a> {
             site,
             console: Console {
                 out: out.clone(),
-                is_confirmed: options.is_confirmed,
                 findings: Findings::load(&files::findings(plan, goal))?,
             },
             revert,
@@ -288,7 +287,8 @@ impl<'a> Driver<'a> {
                     Effect::Execute(action) => input = Some(self.attempt(|it| it.execute(action))),
                     Effect::Check(check) => input = Some(self.attempt(|it| it.check(goal, check))),
                     Effect::Confirm(question) => {
-                        input = Some(Input::Answered(self.console.confirm(question)?))
+                        let answer = self.console.confirm(question, self.options.is_confirmed)?;
+                        input = Some(Input::Answered(answer));
                     }
                     Effect::Sleep(duration) => {
                         pause(duration);

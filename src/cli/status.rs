@@ -8,7 +8,6 @@ use anyhow::ensure;
 use clap::Args;
 use kraft_bridge_observe::cluster::Observer;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 use serde::Serialize;
 
@@ -83,7 +82,7 @@ impl Status {
             return Ok(Outcome::from_success(result.holds));
         }
         if self.watch {
-            subject.watch(last_executor, |status| {
+            subject.watch(|status| {
                 let time = format!("{:.0}", jiff::Timestamp::now());
                 if !out.is_json() && io::stdout().is_terminal() {
                     write!(io::stdout(), "{CLEAR_SCREEN}")?;
@@ -92,7 +91,7 @@ impl Status {
             })?;
             return Ok(Outcome::Done);
         }
-        let status = subject.status(last_executor)?;
+        let status = subject.status()?;
         out.print(&status)?;
         ensure!(
             status.phase.is_some(),
@@ -100,10 +99,6 @@ impl Status {
         );
         Ok(Outcome::Done)
     }
-}
-
-fn last_executor(plan: &Plan) -> anyhow::Result<String> {
-    Ok(ExecutorOptions::last_used(plan)?.arguments())
 }
 
 /// One status of `--watch`.

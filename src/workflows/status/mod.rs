@@ -16,6 +16,7 @@ use kraft_bridge_observe::journal;
 use kraft_bridge_observe::journal::read_json;
 use kraft_bridge_plan::sequencer::{Observation, Position, RevertState, Scope, catch_up, position};
 use kraft_bridge_plan::{Manifest, Plan, Stage, quoted};
+use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_site::containers::Deployment;
 use kraft_bridge_terminal::error_message;
 
@@ -77,15 +78,12 @@ impl Subject {
         self.plan.as_ref().map(|plan| &plan.manifest)
     }
 
-    /// Observes the cluster once. `executor` returns the options of a plan's last run, for the next command.
+    /// Observes the cluster once.
     ///
     /// # Errors
     ///
     /// Fails if the plan's files cannot be read.
-    pub(crate) fn status(
-        &mut self,
-        executor: fn(&Plan) -> anyhow::Result<String>,
-    ) -> anyhow::Result<ClusterStatus> {
+    pub(crate) fn status(&mut self) -> anyhow::Result<ClusterStatus> {
         let (mut seen, position) = self.observe(None)?;
         let progress = match position.zip(self.plan.as_ref()) {
             Some((mut position, plan)) => {
@@ -98,7 +96,8 @@ impl Subject {
                     seen.problems.extend(definition_problem(&deployment, plan));
                 }
                 let path = quoted(&plan.path);
-                let mut progress = Progress::new(position, &path, &executor(plan)?);
+                let executor = ExecutorOptions::last_used(plan)?.arguments();
+                let mut progress = Progress::new(position, &path, &executor);
                 let runs: Vec<Run> = read_json(&plan.runs())?.unwrap_or_default();
                 if let Some((run, problem)) = runs.last().and_then(|run| Some((run, run.problem()?))) {
                     progress.set_failed_run(run.goal, problem, &path);
@@ -113,12 +112,11 @@ impl Subject {
     /// Passes one [status](Subject::status) after another to `report`, until it returns false or fails.
     pub(crate) fn watch(
         &mut self,
-        executor: fn(&Plan) -> anyhow::Result<String>,
         mut report: impl FnMut(ClusterStatus) -> anyhow::Result<bool>,
     ) -> anyhow::Result<()> {
         loop {
             let started = Clock::start();
-            if !report(self.status(executor)?)? {
+            if !report(self.status()?)? {
                 return Ok(());
             }
             pause(delay(started, WATCH_INTERVAL));
