@@ -105,11 +105,8 @@ impl<'a> Driver<'a> {
         }
         let request = |node: &Node| {
             let part = capture.as_ref().map(|_| self.capture.get(node));
-            let mut request = Request::new(BUILD, plan, task(node), node, part)?;
-            for path in self.revert.iter().flat_map(|revert| revert.files(T::KIND, node)) {
-                request.add_file(plan, &path)?;
-            }
-            Ok(request)
+            let extra = self.revert.iter().flat_map(|revert| revert.files(T::KIND, node));
+            Request::new(BUILD, plan, task(node), node, part, extra.collect())
         };
         let (mut outputs, mut problems) = (Vec::new(), Vec::new());
         for (node, Response { result, notes, .. }) in exchange(&*self.site, plan, nodes, request)? {

@@ -40,7 +40,10 @@ pub(super) fn read(
     if nodes.is_empty() || !(last.is_empty() || site.keeps_files()) {
         return Processes::new();
     }
-    let request = |it: &Node| Request::new(BUILD, plan, ReadSettings(last.get(&it.id).cloned()), it, None);
+    let request = |it: &Node| {
+        let task = ReadSettings(last.get(&it.id).cloned());
+        Request::new(BUILD, plan, task, it, None, Vec::new())
+    };
     match exchange(site, plan, nodes, request) {
         Ok(responses) => responses
             .into_iter()

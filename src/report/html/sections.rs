@@ -44,19 +44,17 @@ pub(super) fn sources(report: &ParityReport) -> Markup {
         Relation::Shadow => "ZooKeeper is the source of truth, and the metadata log contains a copy",
         Relation::DualWrite => "dual write; the active controller writes every change to ZooKeeper and KRaft",
     };
-    html! {
-        section #sources aria-labelledby="sources-heading" {
-            h2 #sources-heading { "Sources" }
-            div .sides { (zookeeper(report)) (kraft(report)) }
-            p .caption {
-                "Migration phase: " (relation) "."
-                @if report.settling.rounds > 0 {
-                    " Differences were reread " (counted(report.settling.rounds, "time", "times")) ", and "
-                    (counted(report.settling.settled, "difference", "differences")) " settled."
-                }
+    let content = html! {
+        div .sides { (zookeeper(report)) (kraft(report)) }
+        p .caption {
+            "Migration phase: " (relation) "."
+            @if report.settling.rounds > 0 {
+                " Differences were reread " (counted(report.settling.rounds, "time", "times")) ", and "
+                (counted(report.settling.settled, "difference", "differences")) " settled."
             }
         }
-    }
+    };
+    section("Sources", "sources", content)
 }
 
 fn zookeeper(report: &ParityReport) -> Markup {
@@ -126,28 +124,26 @@ pub(super) fn data(check: &DataCheck) -> Markup {
 /// Renders the totals per kind, each with a bar for its differences.
 pub(super) fn kinds(report: &ParityReport) -> Markup {
     let max = report.totals.values().map(differing).max().unwrap_or(0);
-    html! {
-        section #kinds aria-labelledby="kinds-heading" {
-            h2 #kinds-heading { "Compared metadata" }
-            @if report.totals.is_empty() {
-                p { "No metadata was compared." }
-            } @else {
-                table {
-                    thead { tr {
-                        th scope="col" { "Kind" } th scope="col" { "ZooKeeper" } th scope="col" { "KRaft" }
-                        th scope="col" .bar { span .visually-hidden { "Share" } }
-                        th scope="col" { "Missing" } th scope="col" { "Different" } th scope="col" { "Only in KRaft" }
-                        th scope="col" { "Explained" } th scope="col" { "Ignored" }
-                    } }
-                    tbody { @for (&kind, totals) in &report.totals { (kind_row(kind, totals, max)) } }
-                }
-            }
-            @if !report.excluded.is_empty() {
-                p .caption { "Excluded by --only: "
-                    (report.excluded.iter().copied().map(Kind::title).collect::<Vec<_>>().join(", ")) "." }
+    let content = html! {
+        @if report.totals.is_empty() {
+            p { "No metadata was compared." }
+        } @else {
+            table {
+                thead { tr {
+                    th scope="col" { "Kind" } th scope="col" { "ZooKeeper" } th scope="col" { "KRaft" }
+                    th scope="col" .bar { span .visually-hidden { "Share" } }
+                    th scope="col" { "Missing" } th scope="col" { "Different" } th scope="col" { "Only in KRaft" }
+                    th scope="col" { "Explained" } th scope="col" { "Ignored" }
+                } }
+                tbody { @for (&kind, totals) in &report.totals { (kind_row(kind, totals, max)) } }
             }
         }
-    }
+        @if !report.excluded.is_empty() {
+            p .caption { "Excluded by --only: "
+                (report.excluded.iter().copied().map(Kind::title).collect::<Vec<_>>().join(", ")) "." }
+        }
+    };
+    section("Compared metadata", "kinds", content)
 }
 
 fn kind_row(kind: Kind, totals: &Totals, max: u64) -> Markup {
@@ -206,25 +202,23 @@ pub(super) fn explained(report: &ParityReport) -> Markup {
     if report.explained.is_empty() {
         return html! {};
     }
-    html! {
-        section #explained aria-labelledby="explained-heading" {
-            h2 #explained-heading { "Explained" }
-            p { "These differences have a known cause and need no action." }
-            dl .rules {
-                @for (rule, differences) in by_rule(&report.explained) {
-                    div {
-                        dt { code { (Escaped(rule)) } " " @if let Some(rule) = report.rules.get(rule) { span .count { (grouped(rule.differences)) } } }
-                        dd {
-                            @if let Some(rule) = report.rules.get(rule) { p { (Escaped(&rule.text)) } }
-                            @if let Some(example) = differences.first() {
-                                p .caption { "Example: " (Escaped(&example.to_string()).truncated(400)) }
-                            }
+    let content = html! {
+        p { "These differences have a known cause and need no action." }
+        dl .rules {
+            @for (rule, differences) in by_rule(&report.explained) {
+                div {
+                    dt { code { (Escaped(rule)) } " " @if let Some(rule) = report.rules.get(rule) { span .count { (grouped(rule.differences)) } } }
+                    dd {
+                        @if let Some(rule) = report.rules.get(rule) { p { (Escaped(&rule.text)) } }
+                        @if let Some(example) = differences.first() {
+                            p .caption { "Example: " (Escaped(&example.to_string()).truncated(400)) }
                         }
                     }
                 }
             }
         }
-    }
+    };
+    section("Explained", "explained", content)
 }
 
 /// Renders a list of notices under a heading; nothing if there are none.

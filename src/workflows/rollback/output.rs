@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
+use kraft_bridge_health::BrokerMode;
 use kraft_bridge_migration::diff::Difference;
 use kraft_bridge_migration::online::rollback_preview::ZnodeChanges;
 use kraft_bridge_migration::online::status::{MigrationStatus, format_ids};
@@ -55,16 +56,8 @@ pub(crate) struct RehearsedChanges(pub(super) RehearsalOutput);
 #[serde(rename_all = "camelCase")]
 struct Restart {
     broker: NodeId,
+    /// Migration mode before the rollback, or ZooKeeper mode after it.
     mode: BrokerMode,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-enum BrokerMode {
-    /// Migration mode, before the rollback.
-    Migration,
-    /// ZooKeeper mode, after the rollback.
-    Zookeeper,
 }
 
 impl RehearsalOutput {

@@ -69,17 +69,16 @@ pub fn check_offsets(
 
 fn finding(path: PathBuf, end_offset: Offset, expected: &PartitionBaseline) -> Option<Finding> {
     let (committed, isr) = (expected.committed_end_offset, expected.isr_text());
-    let path = path.display().to_string();
     if end_offset < committed {
         let problem = format!(
             "the pre-migration records of this replica end at offset {end_offset}, but {committed} was \
              committed; the ISR at shutdown was {isr}"
         );
-        return Some(Code::ReplicaIncomplete.at(path, problem));
+        return Some(Code::ReplicaIncomplete.at_file(&path, problem));
     }
     expected
         .gap
-        .map(|gap| Code::ReplicaNotChecked.at(path, gap.to_string()))
+        .map(|gap| Code::ReplicaNotChecked.at_file(&path, gap.to_string()))
 }
 
 impl fmt::Display for CheckOffsetsOutput {

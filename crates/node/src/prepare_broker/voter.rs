@@ -28,8 +28,8 @@ pub(super) fn read(config: &KafkaConfig, directories: &mut [LogDir]) -> anyhow::
     let is_listed = voters.directory_id(config.node_id).is_some();
     directory.voters = Some(voters);
     Ok((!is_listed).then(|| {
-        Code::VoterNotChecked.at(
-            directory.path.join(METADATA_PARTITION).display().to_string(),
+        Code::VoterNotChecked.at_file(
+            &directory.path.join(METADATA_PARTITION),
             format!("no metadata log here lists node {} as a voter", config.node_id),
         )
     }))

@@ -89,6 +89,7 @@ pub struct Notes {
 
 impl<T: NodeTask> Request<T> {
     /// Creates a request of `build` with the files that the node needs, and with `capture` as the plan's capture.
+    /// `extra` has further files of the plan.
     ///
     /// # Errors
     ///
@@ -99,9 +100,15 @@ impl<T: NodeTask> Request<T> {
         input: T,
         node: &Node,
         capture: Option<&[u8]>,
+        extra: Vec<PathBuf>,
     ) -> anyhow::Result<Self> {
+        let mut contents = inputs::collect(plan, T::KIND, node, capture)?;
+        for path in extra {
+            let content = fs::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
+            contents.insert(path, content);
+        }
         let mut files = BTreeMap::new();
-        for (path, content) in inputs::collect(plan, T::KIND, node, capture)? {
+        for (path, content) in contents {
             files.insert(
                 path.strip_prefix(&plan.path)?.to_owned(),
                 STANDARD.encode(content),
@@ -117,20 +124,6 @@ impl<T: NodeTask> Request<T> {
             manifest: plan.manifest.clone(),
             files,
         })
-    }
-
-    /// Adds a file of the plan.
-    ///
-    /// # Errors
-    ///
-    /// Fails if it cannot be read.
-    pub fn add_file(&mut self, plan: &Plan, path: &Path) -> anyhow::Result<()> {
-        let content = fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        self.files.insert(
-            path.strip_prefix(&plan.path)?.to_owned(),
-            STANDARD.encode(content),
-        );
-        Ok(())
     }
 }
 

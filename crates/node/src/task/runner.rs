@@ -180,7 +180,7 @@ impl Runner<'_> {
 
     pub(super) fn is_running(&mut self) -> anyhow::Result<bool> {
         let (is_running, text) = process::status(&self.load(Stage::Final)?)?;
-        self.notes.log += &format!("{text}\n");
+        self.log(&format!("{text}\n"));
         Ok(is_running)
     }
 
@@ -190,7 +190,7 @@ impl Runner<'_> {
             return directories::remove_unused_metadata_log(config, &self.plan.manifest.cluster_id);
         }
         for path in directories::set_aside_controller(config, &self.plan.manifest.cluster_id)? {
-            self.notes.log += &format!("moved the controller's files to {}\n", path.display());
+            self.log(&format!("moved the controller's files to {}\n", path.display()));
         }
         Ok(())
     }

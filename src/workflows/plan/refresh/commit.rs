@@ -8,6 +8,7 @@ use kraft_bridge_files::atomic_file::{FileError, if_exists, list_names, rename, 
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_plan::generate::Draft;
 use kraft_bridge_plan::{Plan, alert_rules, removal, runbook};
+use kraft_bridge_site::files::remove;
 
 use crate::workflows::plan::write::{ALERTS, RUNBOOK, write_tree};
 
@@ -38,7 +39,7 @@ pub(super) fn commit(
     if let Some(cluster) = cluster {
         match removal::reassignment(&new.manifest, cluster) {
             Some(text) => derived.push((plan.reassignment(), text)),
-            None => remove_file(&plan.reassignment())?,
+            None => remove(&plan.reassignment())?,
         }
     }
     for (path, text) in derived {
@@ -109,8 +110,8 @@ fn forget_moved_nodes(plan: &Plan, new: &Draft) -> Result<(), FileError> {
     for old in &plan.manifest.nodes {
         let node = new.manifest.node(old.id);
         if node.is_none_or(|node| node.broker != old.broker || node.controller != old.controller) {
-            remove_file(&plan.last_settings(old.id))?;
-            remove_file(&plan.started_with(old.id))?;
+            remove(&plan.last_settings(old.id))?;
+            remove(&plan.started_with(old.id))?;
         }
     }
     Ok(())
@@ -125,10 +126,4 @@ fn alerts(plan: &Plan, new: &Draft) -> String {
         Some(((comment, _), (_, rules))) => [comment, rules].join(RULES),
         None => generated,
     }
-}
-
-fn remove_file(path: &Path) -> Result<(), FileError> {
-    if_exists(fs::remove_file(path))
-        .map(drop)
-        .map_err(FileError::at(path, "remove"))
 }
