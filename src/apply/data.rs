@@ -22,7 +22,7 @@ use kraft_bridge_network::clock::wall;
 use kraft_bridge_node::task::{ListSegments, Recorded};
 use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings, PlanInputs};
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_site::Outputs;
 
 use super::{Driver, files, plain_text, record};
@@ -182,12 +182,7 @@ pub(super) fn store_stopped(
     for (node, recorded) in &brokers {
         replace(&offsets_file(offsets, node.id), recorded.offsets.as_bytes())?;
     }
-    let mut stopped = listing(
-        brokers
-            .into_iter()
-            .map(|(node, it)| (node, it.segments))
-            .collect(),
-    );
+    let mut stopped = listing(brokers.into_iter().map(|(node, it)| (node, it.segments)));
     if stopped.brokers.is_empty() {
         return Ok(());
     }
@@ -219,7 +214,7 @@ pub(super) fn findings(check: &DataCheck, gaps: &[Notice], notices: &[Notice]) -
     listed.chain(gaps).chain(passed).collect()
 }
 
-fn listing(segments: Segments<'_>) -> Listing {
+fn listing<'a>(segments: impl IntoIterator<Item = (&'a Node, Option<BrokerListing>)>) -> Listing {
     let brokers = segments.into_iter().filter_map(|(node, it)| Some((node.id, it?)));
     Listing {
         time: rfc3339(wall()),

@@ -45,12 +45,8 @@ impl fmt::Display for ReportText<'_> {
 }
 
 /// Formats the verdict and the scope of the comparison.
-pub(crate) struct ReportSummary<'a>(pub(crate) &'a ParityReport);
-
-impl fmt::Display for ReportSummary<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", conclusion(self.0), scope(self.0))
-    }
+pub(super) fn short_text(report: &ParityReport) -> String {
+    format!("{}{}", conclusion(report), scope(report))
 }
 
 fn conclusion(report: &ParityReport) -> Diagnostic {

@@ -22,10 +22,7 @@ pub(super) fn store_exported(directory: &Path, responses: &[(&Node, Stamps)]) ->
 /// Stores the state of the brokers' directories after their revert.
 pub(super) fn store_reverted(directory: &Path, responses: &[(&Node, Stamps)]) -> anyhow::Result<()> {
     for (node, response) in responses {
-        store(
-            &file(directory, node, REVERTED),
-            &response.broker.clone().unwrap_or_default(),
-        )?;
+        store(&file(directory, node, REVERTED), response.broker.iter().flatten())?;
     }
     Ok(())
 }
@@ -83,7 +80,7 @@ fn file(directory: &Path, node: &Node, kind: &str) -> PathBuf {
     directory.join(format!("node-{}.{kind}", node.id))
 }
 
-fn store(path: &Path, stamp: &Stamp) -> Result<(), FileError> {
+fn store<'a>(path: &Path, stamp: impl IntoIterator<Item = &'a String>) -> Result<(), FileError> {
     atomic_file::replace(path, itertools::join(stamp, "\n").as_bytes())
 }
 

@@ -6,7 +6,7 @@ use kraft_bridge_migration::parity::ParityReport;
 use serde::Serialize;
 
 use crate::report::migration::MigrationReport;
-use crate::report::text::ReportSummary;
+use crate::report::text::short_text;
 
 /// A report that was read from a file. It is displayed as a summary.
 #[derive(Debug, Serialize)]
@@ -59,7 +59,7 @@ impl<'a> From<&'a MigrationReport> for ReportRef<'a> {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Report::Parity(report) => ReportSummary(report).fmt(f),
+            Report::Parity(report) => f.write_str(&short_text(report)),
             Report::Migration(report) => report.fmt(f),
         }
     }

@@ -8,7 +8,7 @@ use kraft_bridge_health::{ClusterHealth, Phase, Unhealthy};
 use kraft_bridge_plan::Manifest;
 use kraft_bridge_plan::sequencer::{Observation, Scope};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_terminal::{Diagnostic, Terminal};
+use kraft_bridge_terminal::Diagnostic;
 use serde::Serialize;
 
 use super::brokers::restart_warning;
@@ -177,7 +177,7 @@ impl fmt::Display for WaitResult {
             Some(reason) => Diagnostic::error(format!("timed out waiting for {condition}: {reason}")),
         };
         let mut all = self.warnings.iter().map(Diagnostic::warning).chain([result]);
-        all.try_for_each(|diagnostic| f.write_str(&diagnostic.render(Terminal::stdout())))
+        all.try_for_each(|diagnostic| diagnostic.fmt(f))
     }
 }
 
