@@ -6,7 +6,7 @@ use kraft_bridge_files::user::{UserGuard, act_as_owner};
 use kraft_bridge_log_dir::{BrokerNode, LogDir, lock, probe_locks, scan_all};
 
 /// Returns the id and the roles of a broker.
-pub fn broker_node(config: &KafkaConfig) -> BrokerNode {
+pub(crate) fn broker_node(config: &KafkaConfig) -> BrokerNode {
     BrokerNode {
         id: config.node_id,
         is_controller: config.roles.controller,

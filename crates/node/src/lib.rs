@@ -1,6 +1,6 @@
 //! Everything that runs on a node's host and reads or changes its directories.
 
-pub mod broker;
+mod broker;
 pub mod format;
 pub mod kafka;
 pub mod migrate;

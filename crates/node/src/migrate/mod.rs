@@ -131,7 +131,7 @@ pub fn migrate(
 
 /// Like [`migrate`] for one controller of a plan. The other voters' files lack their secrets, so only the plan's
 /// `preflight` checks them.
-pub fn migrate_in_plan(
+pub(crate) fn migrate_in_plan(
     source: &Source,
     config: PathBuf,
     options: &MigrateOptions,

@@ -85,7 +85,11 @@ impl PrepareOutput {
     /// # Errors
     ///
     /// Fails if the broker is running or has run in KRaft mode, or if a file cannot be read.
-    pub fn into_offsets(self, config: &Path, samples: &SegmentSamples) -> anyhow::Result<BrokerOffsets> {
+    pub(crate) fn into_offsets(
+        self,
+        config: &Path,
+        samples: &SegmentSamples,
+    ) -> anyhow::Result<BrokerOffsets> {
         let mut directories = self.scanned;
         let mut steps = self
             .plan

@@ -35,17 +35,17 @@ pub(super) const SUFFIX: &str = ".metadata.json";
 pub struct MetadataExport {
     version: u32,
     /// The cluster id in the controller's `meta.properties`.
-    pub cluster_id: String,
+    pub(crate) cluster_id: String,
     /// The controller whose log was read.
     pub controller: NodeId,
     /// The voters at the end of that log.
-    pub voters: Vec<NodeId>,
+    pub(crate) voters: Vec<NodeId>,
     /// The log end offset (exclusive).
     end_offset: i64,
     /// The epoch of the last record.
     end_epoch: i32,
     /// The time of the export.
-    pub time: Timestamp,
+    pub(crate) time: Timestamp,
     /// The time of the last record; `None` if the log has only a snapshot.
     pub(super) last_record_time: Option<Timestamp>,
     /// True if the controller was running, so that its log may have grown since.

@@ -44,11 +44,11 @@ pub struct RevertOutput {
     cluster_id: String,
     release: ZkRelease,
     /// True if the directories were converted.
-    pub applied: bool,
+    pub(crate) applied: bool,
     /// True if the broker is running, or a controller was during its export.
     cluster_is_running: bool,
     /// The changes to each log directory.
-    pub directories: Vec<DirectorySummary>,
+    pub(crate) directories: Vec<DirectorySummary>,
     /// The findings, including the blockers.
     pub findings: Vec<Finding>,
     /// `None` until the revert is complete.
