@@ -29,6 +29,11 @@ pub fn read(path: &Path) -> Result<Vec<u8>, FileError> {
     fs::read(path).map_err(FileError::at(path, "read"))
 }
 
+/// Reads a file if it exists.
+pub(crate) fn read_optional(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
+    if_exists(fs::read(path)).map_err(FileError::at(path, "read"))
+}
+
 /// Removes a file if it exists.
 pub fn remove(path: &Path) -> Result<(), FileError> {
     if_exists(fs::remove_file(path)).map_err(FileError::at(path, "remove"))?;

@@ -12,11 +12,9 @@ mod manual;
 mod options;
 pub mod process;
 
-use std::fs;
 use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::Finding;
-use kraft_bridge_files::atomic_file::{FileError, if_exists};
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
 
@@ -127,8 +125,7 @@ impl Service<'_> {
     }
 
     fn read_check_output(&self, plan: &Plan) -> anyhow::Result<Option<String>> {
-        let path = self.check_output(plan);
-        let bytes = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+        let bytes = files::read_optional(&self.check_output(plan))?;
         Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 }

@@ -21,7 +21,7 @@ const SIZE_MAX: usize = 1_000_000;
 
 impl Deployment {
     /// Writes the backup.
-    pub fn back_up(&self) -> anyhow::Result<()> {
+    pub(crate) fn back_up(&self) -> anyhow::Result<()> {
         let mut content = self.compress()?;
         if content.len() > SIZE_MAX {
             // The running brokers have these files too.

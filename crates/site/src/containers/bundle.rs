@@ -9,12 +9,12 @@ use std::sync::LazyLock;
 use std::{env, fs, io};
 
 use anyhow::{Context, ensure};
-use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::quoted;
 use sha2::{Digest, Sha256};
 
 use super::exec::{self, Exec};
 use super::transfer::{self, Files};
+use crate::files::read;
 
 /// The name of the script, and of the executable.
 const PROGRAM: &str = "kraft-bridge";
@@ -91,7 +91,7 @@ fn files(name: &str) -> anyhow::Result<Files> {
     );
     let mut files = Files::from([("script".into(), script.into_bytes())]);
     for (name, path) in sources {
-        files.insert(name, fs::read(&path).map_err(FileError::at(&path, "read"))?);
+        files.insert(name, read(&path)?);
     }
     Ok(files)
 }

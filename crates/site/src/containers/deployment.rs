@@ -21,6 +21,7 @@ use kraft_bridge_protocol::NodeId;
 
 use super::inspect::Inspected;
 use super::{Broker, Cluster, Deployment, Location, Platform};
+use crate::files::read;
 
 const DEPLOYMENT: &str = "deployment.json";
 /// The timeout of the commands that have no `--hook-timeout`.
@@ -38,7 +39,7 @@ impl Location {
 
 impl<'a> Cluster<'a> {
     /// Returns the operations of the deployment's platform.
-    pub fn platform(&self) -> &'a dyn Platform {
+    pub(crate) fn platform(&self) -> &'a dyn Platform {
         self.deployment.location.platform()
     }
 }
@@ -50,7 +51,7 @@ impl Deployment {
             return Ok(None);
         }
         let path = plan.containers().join(DEPLOYMENT);
-        let bytes = fs::read(&path).map_err(FileError::at(&path, "read"))?;
+        let bytes = read(&path)?;
         let invalid = || {
             format!(
                 "{} is invalid; use the kraft-bridge build that wrote it",

@@ -65,12 +65,12 @@ impl TaskContainer {
     }
 
     /// Returns true if the container still runs commands.
-    pub fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         run(self.kraft_bridge(["--version"]), &[], PROBE_TIMEOUT).is_ok()
     }
 
     /// Returns the command that runs kraft-bridge in the container.
-    pub fn kraft_bridge(&self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Command {
+    pub(crate) fn kraft_bridge(&self, arguments: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Command {
         let mut command = self.exec.command(bundle::command(&self.bundle));
         command.args(arguments);
         command

@@ -42,33 +42,33 @@ pub struct Broker {
     /// The name of its service or pod.
     pub name: String,
     /// The image in its definition.
-    pub image: String,
+    pub(crate) image: String,
     pub(crate) user: User,
     /// Its `log.dirs`, as paths in the container.
-    pub log_dirs: Vec<PathBuf>,
+    pub(crate) log_dirs: Vec<PathBuf>,
     /// Its JVM options in the variables of Kafka's start script, and the other variables that it may read.
-    pub environment: BTreeMap<String, String>,
+    pub(crate) environment: BTreeMap<String, String>,
     /// The files that its configuration and its options name.
     pub files: BTreeMap<PathBuf, NamedFile>,
     /// The stores that its configuration names, but that it runs without.
-    pub unused_stores: Vec<PathBuf>,
+    pub(crate) unused_stores: Vec<PathBuf>,
     /// The result of its own definition.
-    pub origin: Origin,
+    pub(crate) origin: Origin,
 }
 
 /// The result of starting a broker's own definition.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Origin {
+pub(crate) struct Origin {
     /// The directory that has Kafka's `bin`; `None` if the image has no start script.
-    pub home: Option<PathBuf>,
+    pub(crate) home: Option<PathBuf>,
     /// The version in the name of Kafka's core jar; `None` if that was not found.
-    pub version: Option<String>,
+    pub(crate) version: Option<String>,
     pub(crate) settings: BTreeMap<String, String>,
     /// False if the settings would differ in a new container.
-    pub is_repeatable: bool,
+    pub(crate) is_repeatable: bool,
     /// True if kraft-bridge wrote the definition.
-    pub is_generated: bool,
+    pub(crate) is_generated: bool,
 }
 
 /// A file in a broker's container.
@@ -118,11 +118,11 @@ impl User {
 #[derive(Clone, Copy)]
 pub struct Cluster<'a> {
     /// The plan.
-    pub plan: &'a Plan,
+    pub(crate) plan: &'a Plan,
     /// Its containers.
-    pub deployment: &'a Deployment,
+    pub(crate) deployment: &'a Deployment,
     /// The time that a container has to stop or to be created.
-    pub timeout: Duration,
+    pub(crate) timeout: Duration,
 }
 
 /// The program, image and files of a node's container. It contains secrets.
@@ -132,18 +132,18 @@ pub struct Workload {
     /// False for a dedicated controller, which gets the networks and other mounts of [`Cluster::template`].
     pub(crate) is_broker: bool,
     /// The software to run.
-    pub program: Program,
+    pub(crate) program: Program,
     pub(crate) stage: Stage,
     /// True if the broker's own definition, with its image's entrypoint, would run the same.
     pub(crate) is_original: bool,
     pub(crate) image: String,
     pub(crate) user: User,
     /// The content of its properties file.
-    pub config: Vec<u8>,
+    pub(crate) config: Vec<u8>,
     /// The variables that the program needs, such as `KAFKA_HEAP_OPTS` and `LOG_DIR`.
     pub(crate) environment: BTreeMap<String, String>,
     /// The files that it needs and that are on no volume, such as stores that the old entrypoint copied.
-    pub files: BTreeMap<PathBuf, Vec<u8>>,
+    pub(crate) files: BTreeMap<PathBuf, Vec<u8>>,
 }
 
 fn to_hex<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {

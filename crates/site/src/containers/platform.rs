@@ -15,7 +15,7 @@ use super::{Broker, Cluster, Exec, Workload};
 /// A container that runs, and may be a broker.
 pub struct Candidate {
     /// The name of its service or pod.
-    pub name: String,
+    pub(crate) name: String,
     pub(crate) image: String,
     pub(crate) exec: Exec,
     /// The names of the variables that the user has set, as opposed to the image or its entrypoint.

@@ -86,7 +86,7 @@ impl Cluster<'_> {
     }
 
     /// Reports what endangers a stop in any direction, according to the platform and the running containers.
-    pub fn live_findings(&self) -> anyhow::Result<Vec<Finding>> {
+    pub(crate) fn live_findings(&self) -> anyhow::Result<Vec<Finding>> {
         let is_broker = |name: &str| self.deployment.brokers.values().any(|broker| broker.name == name);
         let mut findings = self.platform().check(self)?;
         findings.extend(

@@ -19,6 +19,7 @@ use super::references::{self, SEPARATORS, ValueSource};
 use super::transfer::{self, Files};
 use super::workload::command_line;
 use super::{Broker, Cluster, Exec, TaskContainer, bundle, check, exec};
+use crate::files::read;
 
 /// Runs the script `run` in the directory `$1`, and terminates it when stdin is closed. The status goes to a file,
 /// because that of `docker` or `kubectl` may be their own.
@@ -137,10 +138,7 @@ fn read_directory(plan: &Path, directory: &Path) -> Result<Files, FileError> {
     for name in list_names(&source).map_err(FileError::at(&source, "list"))? {
         let path = source.join(&name);
         if path.is_file() {
-            files.insert(
-                Path::new("plan").join(directory).join(name),
-                fs::read(&path).map_err(FileError::at(&path, "read"))?,
-            );
+            files.insert(Path::new("plan").join(directory).join(name), read(&path)?);
         }
     }
     Ok(files)

@@ -55,7 +55,7 @@ impl<'a> Cluster<'a> {
     /// # Errors
     ///
     /// Fails if that file cannot be read, or the program has no image.
-    pub fn workload(&self, node: NodeId, program: Program, stage: Stage) -> anyhow::Result<Workload> {
+    pub(crate) fn workload(&self, node: NodeId, program: Program, stage: Stage) -> anyhow::Result<Workload> {
         let read = |path: &Path| fs::read(path).map_err(FileError::at(path, "read"));
         let planned = self
             .plan

@@ -15,13 +15,14 @@ use crate::containers::deployment::create_directories;
 use crate::containers::exec::{COMMAND_TIMEOUT, output};
 use crate::containers::json::entries;
 use crate::containers::yaml;
+use crate::files::read_optional;
 
 /// The subdirectory of the originals that receives the files after each edit.
 const LAST_WRITTEN: &str = "last-written";
 
 /// An edit of the Compose files. Variables and relative paths are not resolved.
 pub(super) struct ComposeFiles<'a> {
-    project: &'a Project,
+    pub(super) project: &'a Project,
     pub(super) texts: Vec<String>,
     unedited: Vec<Value>,
     pub(super) documents: Vec<Value>,
@@ -92,7 +93,7 @@ impl Project {
     /// Returns the documents as they were before `service` became managed or was removed.
     pub(super) fn saved(&self, service: &str) -> anyhow::Result<Option<Vec<Value>>> {
         let path = self.saved_path(service)?;
-        let content = if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?;
+        let content = read_optional(&path)?;
         let documents = content
             .map(|content| serde_json::from_slice(&content))
             .transpose();

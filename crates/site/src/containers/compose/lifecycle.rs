@@ -24,10 +24,10 @@ const STOP_JVM: &str =
 pub(super) fn stop(project: &Project, cluster: &Cluster<'_>, nodes: &[NodeId]) -> anyhow::Result<()> {
     let mut services = service_names(cluster, nodes.iter().copied())?;
     let mut files = project.read()?;
-    pin(project, cluster, &mut files)?;
+    pin(cluster, &mut files)?;
     for (node, service) in nodes.iter().zip(&services) {
         if !files.parts(service).all(definition::is_managed) {
-            manage(project, cluster, &mut files, &cluster.original_workload(*node)?)?;
+            manage(cluster, &mut files, &cluster.original_workload(*node)?)?;
         }
         files.parts_mut(service).for_each(definition::hold);
     }
@@ -80,7 +80,7 @@ fn shut_down(
 pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workload]) -> anyhow::Result<()> {
     let services = service_names(cluster, workloads.iter().map(|workload| workload.node))?;
     let mut files = project.read()?;
-    pin(project, cluster, &mut files)?;
+    pin(cluster, &mut files)?;
     for (workload, service) in workloads.iter().zip(&services) {
         project.engine.image(&workload.image)?;
         if workload.is_original && !files.is_managed(service) {
@@ -92,7 +92,7 @@ pub(super) fn start(project: &Project, cluster: &Cluster<'_>, workloads: &[Workl
                     definition::release(part, own, &workload.image);
                 });
             }
-            _ => manage(project, cluster, &mut files, workload)?,
+            _ => manage(cluster, &mut files, workload)?,
         }
     }
     let controllers = service_names(cluster, cluster.plan.manifest.controllers().map(|node| node.id))?;

@@ -19,13 +19,12 @@ mod text;
 mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Context;
 use kraft_bridge_diagnostics::Finding;
-use kraft_bridge_files::atomic_file::{FileError, if_exists, replace_with_mode};
+use kraft_bridge_files::atomic_file::replace_with_mode;
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_plan::sequencer::{NodeState, NodeStates, Task};
 use kraft_bridge_protocol::NodeId;
@@ -35,6 +34,7 @@ use serde::{Deserialize, Serialize};
 use self::engine::{Container, Engine};
 use super::exec::output;
 use super::{Broker, Candidate, Cluster, Deliverables, Platform, TaskContainer, Workload, backup};
+use crate::files::read_optional;
 
 /// The directory of the secrets and saved definitions, in the project's directory.
 const PRIVATE_DIRECTORY: &str = ".kraft-bridge";
@@ -204,8 +204,7 @@ impl Platform for Project {
     }
 
     fn read_backup(&self) -> anyhow::Result<Option<Vec<u8>>> {
-        let path = self.private_directory()?.join(backup::FILE);
-        Ok(if_exists(fs::read(&path)).map_err(FileError::at(&path, "read"))?)
+        Ok(read_optional(&self.private_directory()?.join(backup::FILE))?)
     }
 
     fn overwritten(&self) -> anyhow::Result<Vec<String>> {

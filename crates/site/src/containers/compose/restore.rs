@@ -25,7 +25,7 @@ pub(super) fn overwritten<'a>(current: &[Value], last: &'a [Value]) -> Vec<&'a s
 pub(super) fn restore(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<()> {
     let (mut files, last) = (project.read()?, project.last_written()?);
     let services = overwritten(&files.documents, &last);
-    pin(project, cluster, &mut files)?;
+    pin(cluster, &mut files)?;
     if let Some(volume) = detached_volume(&files.documents, &last) {
         let copies = project.last_written_paths().into_iter().zip(&project.files);
         let mut commands = copies.map(|(copy, file)| format!("cp {} {}", quoted(&copy), quoted(file)));

@@ -10,18 +10,15 @@ use serde_json::json;
 
 use super::definition::{self, DEPENDENCY_KEYS, Launch};
 use super::files::ComposeFiles;
-use super::{BUNDLE_MOUNT, Project, broker_services, secrets, service_name, temporary, zookeeper};
+use super::{BUNDLE_MOUNT, broker_services, secrets, service_name, temporary, zookeeper};
 use crate::containers::json::{items, push};
 use crate::containers::workload::CONFIG;
 use crate::containers::{Cluster, Workload};
 
 /// Records what a `down` would lose of any broker or ZooKeeper server. A service that would lose nothing is not
 /// edited, because the next `up` would recreate it.
-pub(super) fn pin(
-    project: &Project,
-    cluster: &Cluster<'_>,
-    files: &mut ComposeFiles<'_>,
-) -> anyhow::Result<()> {
+pub(super) fn pin(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>) -> anyhow::Result<()> {
+    let project = files.project;
     let mut services = broker_services(cluster);
     services.extend(project.zookeepers.keys().map(String::as_str));
     services.retain(|service| !files.is_managed(service));
@@ -58,14 +55,14 @@ pub(super) fn pin(
 
 /// Stores a workload's secrets, and edits its service to run it.
 pub(super) fn manage(
-    project: &Project,
     cluster: &Cluster<'_>,
     files: &mut ComposeFiles<'_>,
     workload: &Workload,
 ) -> anyhow::Result<()> {
+    let project = files.project;
     let service = service_name(cluster, workload.node)?;
     if !files.is_managed(service) {
-        take_over(project, cluster, files, workload)?;
+        take_over(cluster, files, workload)?;
     }
     let needs_bundle = workload.program == Program::KraftBridge;
     if needs_bundle {
@@ -91,10 +88,7 @@ pub(super) fn manage(
             definition::copy_keys(part, own, &DEPENDENCY_KEYS);
         });
     }
-    let (brokers, ensemble) = (
-        broker_services(cluster),
-        zookeeper::ensemble(project, cluster, files)?,
-    );
+    let (brokers, ensemble) = (broker_services(cluster), zookeeper::ensemble(cluster, files)?);
     for document in files.defining(service) {
         definition::manage(document, service, &launch);
         let part = &mut document["services"][service];
@@ -110,12 +104,8 @@ pub(super) fn manage(
 }
 
 /// Adds a controller's service, or saves a broker's and writes down what it got from Docker and from its image.
-fn take_over(
-    project: &Project,
-    cluster: &Cluster<'_>,
-    files: &mut ComposeFiles<'_>,
-    workload: &Workload,
-) -> anyhow::Result<()> {
+fn take_over(cluster: &Cluster<'_>, files: &mut ComposeFiles<'_>, workload: &Workload) -> anyhow::Result<()> {
+    let project = files.project;
     let (service, broker) = (
         service_name(cluster, workload.node)?,
         cluster.template(workload.node),

@@ -18,11 +18,8 @@ use crate::containers::json::entries;
 
 /// Returns the ZooKeeper services in the brokers' `zookeeper.connect`, and their peers. Others may serve another
 /// application.
-pub(super) fn ensemble<'a>(
-    project: &'a Project,
-    cluster: &Cluster<'_>,
-    files: &ComposeFiles<'_>,
-) -> anyhow::Result<Vec<&'a str>> {
+pub(super) fn ensemble<'a>(cluster: &Cluster<'_>, files: &ComposeFiles<'a>) -> anyhow::Result<Vec<&'a str>> {
+    let project = files.project;
     let named_in = |text: &str| {
         let servers = project
             .zookeepers
@@ -46,8 +43,8 @@ pub(super) fn ensemble<'a>(
 /// Removes the ensemble from the files. Its containers keep running, because other services may still need them.
 pub(super) fn remove(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<Vec<Finding>> {
     let mut files = project.read()?;
-    pin(project, cluster, &mut files)?;
-    let ensemble = ensemble(project, cluster, &files)?;
+    pin(cluster, &mut files)?;
+    let ensemble = ensemble(cluster, &files)?;
     for service in &ensemble {
         // After an interrupted removal, the files have only a part of the definition.
         if project

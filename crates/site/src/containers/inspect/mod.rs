@@ -39,7 +39,7 @@ pub struct Inspected {
 /// # Errors
 ///
 /// Fails if the container or one of the broker's files cannot be read.
-pub fn inspect(candidate: &Candidate) -> anyhow::Result<Option<Inspected>> {
+pub(crate) fn inspect(candidate: &Candidate) -> anyhow::Result<Option<Inspected>> {
     KafkaProcess::find(&candidate.exec)?.map_or(Ok(None), |process| read_broker(candidate, &process))
 }
 

@@ -72,16 +72,13 @@ pub(super) fn check(project: &Project, cluster: &Cluster<'_>) -> anyhow::Result<
             ));
         }
     }
-    findings.extend(try_edit(project, cluster, files)?);
+    findings.extend(try_edit(cluster, files)?);
     Ok(findings)
 }
 
 /// Edits every broker and removes ZooKeeper, without writing the result.
-fn try_edit(
-    project: &Project,
-    cluster: &Cluster<'_>,
-    mut files: ComposeFiles<'_>,
-) -> anyhow::Result<Vec<Finding>> {
+fn try_edit(cluster: &Cluster<'_>, mut files: ComposeFiles<'_>) -> anyhow::Result<Vec<Finding>> {
+    let project = files.project;
     let mut findings = Vec::new();
     for (path, text) in project.files.iter().zip(&files.texts) {
         let mut words = text
@@ -97,7 +94,7 @@ fn try_edit(
     for service in broker_services(cluster) {
         files.parts_mut(service).for_each(definition::hold);
     }
-    let ensemble = zookeeper::ensemble(project, cluster, &files)?;
+    let ensemble = zookeeper::ensemble(cluster, &files)?;
     files.remove_services(&ensemble);
     if let Err(error) = files.render() {
         let problem = format!("cannot edit the brokers and remove ZooKeeper: {error:#}");
