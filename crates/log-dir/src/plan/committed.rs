@@ -1,16 +1,15 @@
 //! Detects committed records, per the high watermark checkpoint, that the migration would lose.
 
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::Offset;
 
-use super::Findings;
 use crate::ExpectedState;
 use crate::expected::ReplicaSync;
 use crate::replica_name::ReplicaKind;
 use crate::scan::{HIGH_WATERMARKS, LogDir};
 
 /// Compares each replica of a directory with its checkpointed high watermark.
-pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut Findings) {
+pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut Vec<Finding>) {
     let high_watermarks = directory.checkpointed_high_watermarks();
     for replica in directory
         .replicas
@@ -26,15 +25,16 @@ pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut
         let (name, path) = (&replica.name, directory.path.join(&replica.directory));
         let end = replica.segments.end_offset.unwrap_or_default();
         match expected.topics.get(&name.topic) {
-            None if !expected.pending_deletions.contains(&name.topic) => findings.add(
-                Code::TopicNotInSource,
-                &path,
-                format!(
-                    "the broker served this partition up to offset {committed}, but the source has no \
-                     assignment for topic {}",
-                    name.topic
-                ),
-            ),
+            None if !expected.pending_deletions.contains(&name.topic) => {
+                findings.push(Code::TopicNotInSource.at_file(
+                    &path,
+                    format!(
+                        "the broker served this partition up to offset {committed}, but the source has no \
+                         assignment for topic {}",
+                        name.topic
+                    ),
+                ))
+            }
             Some(topic)
                 if end < committed
                     && topic
@@ -42,14 +42,13 @@ pub(super) fn check(expected: &ExpectedState, directory: &LogDir, findings: &mut
                         .get(&name.partition)
                         .is_some_and(|it| it.sync != ReplicaSync::OutOfSync) =>
             {
-                findings.add(
-                    Code::ReplicaTruncated,
+                findings.push(Code::ReplicaTruncated.at_file(
                     &path,
                     format!(
                         "the replica was in sync and ends at offset {end}, but {HIGH_WATERMARKS} shows that \
                      {committed} was committed"
                     ),
-                );
+                ));
             }
             _ => {}
         }

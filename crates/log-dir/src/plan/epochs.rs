@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
-use super::Findings;
 use super::leftovers::aside;
 use crate::expected::ExpectedTopic;
 use crate::scan::{LogDir, ReplicaDir};
@@ -30,7 +29,7 @@ pub(super) fn check_source(
     topic: &ExpectedTopic,
     replica: &ReplicaDir,
     path: &Path,
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) {
     let expected = topic.replicas.get(&replica.name.partition);
     let (Some(found), Some(expected)) = (replica.last_leader_epoch, expected) else {
@@ -39,12 +38,11 @@ pub(super) fn check_source(
     if found <= expected.leader_epoch {
         return;
     }
-    findings.add(
-        Code::SourceOutOfDate,
+    findings.push(Code::SourceOutOfDate.at_file(
         &path.join(LEADER_EPOCHS),
         format!(
             "the replica has leader epoch {found}, but the latest epoch in the source is {}",
             expected.leader_epoch
         ),
-    );
+    ));
 }

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::Uuid;
 use kraft_bridge_raft::storage::file_names::META_PROPERTIES;
 use kraft_bridge_raft::storage::meta_properties::MetaProperties;
 
-use super::Findings;
 use crate::scan::LogDir;
 use crate::step::FileStep;
 use crate::{BrokerNode, ExpectedState, voter_directory_id};
@@ -21,7 +20,7 @@ pub(super) fn steps(
     expected: &ExpectedState,
     node: BrokerNode,
     directories: &[LogDir],
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) -> Vec<Option<FileStep>> {
     let mut by_id: BTreeMap<Uuid, &LogDir> = BTreeMap::new();
     let mut steps = Vec::new();
@@ -29,17 +28,16 @@ pub(super) fn steps(
         let path = directory.path.join(META_PROPERTIES);
         match plan_directory(expected, node, directory) {
             Err((code, problem)) => {
-                findings.add(code, &path, problem);
+                findings.push(code.at_file(&path, problem));
                 steps.push(None);
             }
             Ok((id, step)) => {
                 steps.push(step);
                 if let Some(other) = by_id.insert(id, directory) {
-                    findings.add(
-                        Code::DuplicateDirectoryId,
+                    findings.push(Code::DuplicateDirectoryId.at_file(
                         &path,
                         format!("directory.id {id} is also used by {}", other.path.display()),
-                    );
+                    ));
                 }
             }
         }

@@ -1,9 +1,8 @@
 //! State left by earlier runs: the clean shutdown marker and metadata logs of earlier attempts.
 
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_raft::storage::file_names::{BOOTSTRAP_CHECKPOINT, METADATA_PARTITION};
 
-use super::Findings;
 use crate::BrokerNode;
 use crate::journal::{Journal, aside_name};
 use crate::replica_name::ReplicaKind;
@@ -20,37 +19,31 @@ pub(super) fn steps(
     node: BrokerNode,
     directory: &LogDir,
     restores_strays: bool,
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) -> Vec<FileStep> {
     for name in &directory.other_directories {
-        findings.add(
-            Code::ForeignDirectory,
+        findings.push(Code::ForeignDirectory.at_file(
             &directory.path.join(name),
             "the directory name is not a valid partition name",
-        );
+        ));
     }
     let reset = reset_broker_epoch(directory, findings);
     let mut steps: Vec<FileStep> = reset.filter(|_| !restores_strays).into_iter().collect();
     if ran_in_kraft_mode(directory, node) && !restores_strays {
-        findings.add(
-            Code::RanInKraftMode,
+        findings.push(Code::RanInKraftMode.at_file(
             &directory.path,
             "the broker has run in KRaft mode since the directory was prepared",
-        );
+        ));
     }
     steps.extend(metadata_log(node, directory, findings));
     steps
 }
 
-fn reset_broker_epoch(directory: &LogDir, findings: &mut Findings) -> Option<FileStep> {
+fn reset_broker_epoch(directory: &LogDir, findings: &mut Vec<Finding>) -> Option<FileStep> {
     let path = directory.path.join(CLEAN_SHUTDOWN);
     let Some(content) = directory.clean_shutdown.as_deref() else {
         if !directory.replicas.is_empty() && !directory.in_use {
-            findings.add(
-                Code::UncleanShutdown,
-                &path,
-                "the broker was not shut down cleanly",
-            );
+            findings.push(Code::UncleanShutdown.at_file(&path, "the broker was not shut down cleanly"));
         }
         return None;
     };
@@ -72,29 +65,28 @@ pub(super) fn untrimmed_indexes(directory: &LogDir, replica: &ReplicaDir) -> Vec
         .collect()
 }
 
-fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Findings) -> Vec<FileStep> {
+fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Vec<Finding>) -> Vec<FileStep> {
     let path = directory.path.join(METADATA_PARTITION);
     let may_have_been_migrated = node.is_controller && directory.is_metadata;
     let mut steps = Vec::new();
     match &directory.metadata_partition {
         None => {}
-        Some(partition) if may_have_been_migrated && partition.has_records => findings.add(
-            Code::MetadataLogInUse,
-            &path,
-            "this controller has already run: its log contains more than `migrate` writes",
-        ),
+        Some(partition) if may_have_been_migrated && partition.has_records => {
+            findings.push(Code::MetadataLogInUse.at_file(
+                &path,
+                "this controller has already run: its log contains more than `migrate` writes",
+            ))
+        }
         Some(_) if may_have_been_migrated || unused_metadata_log(directory, node).is_some() => {}
-        Some(partition) if partition.has_subdirectory => findings.add(
-            Code::MalformedMetadataLog,
+        Some(partition) if partition.has_subdirectory => findings.push(Code::MalformedMetadataLog.at_file(
             &path,
             "the metadata log contains a subdirectory, which Kafka never creates",
-        ),
+        )),
         Some(partition) => {
-            findings.add(
-                Code::MetadataLogLeftOver,
+            findings.push(Code::MetadataLogLeftOver.at_file(
                 &path,
                 "the broker has a metadata log from a start in KRaft mode or migration mode",
-            );
+            ));
             steps.extend(set_aside(directory, partition));
         }
     }

@@ -7,7 +7,7 @@ mod leftovers;
 mod replicas;
 mod strays;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 pub(super) use identity::check_owner;
 use kraft_bridge_diagnostics::{Accept, Class, Code, Finding, Severity, count_blockers};
@@ -51,7 +51,7 @@ pub struct DirectoryPlan {
 impl PreparePlan {
     /// Computes the plan that brings the directories of broker `node` to the `expected` state.
     pub fn new(expected: &ExpectedState, node: BrokerNode, directories: &[LogDir]) -> PreparePlan {
-        let mut findings = Findings::default();
+        let mut findings = Vec::new();
         let restorations = Restorations::new(expected, directories, &mut findings);
         let restores_strays = !restorations.is_empty() || directories.iter().any(LogDir::is_restoring);
         let mut metadata_logs = directories
@@ -90,10 +90,11 @@ impl PreparePlan {
                 .any(|directory| ran_in_kraft_mode(directory, node));
         PreparePlan {
             directories: plans,
-            findings: findings.sorted(),
+            findings: Vec::new(),
             ran_in_kraft_mode,
             restores_strays,
         }
+        .with_findings(findings)
     }
 
     /// Downgrades blockers to warnings if they can be overridden and `accepts` returns true for their code.
@@ -107,13 +108,11 @@ impl PreparePlan {
     }
 
     /// Adds findings, such as those about the znodes that the plan depends on.
-    pub fn with_findings(self, more: impl IntoIterator<Item = Finding>) -> PreparePlan {
-        let mut findings = Findings(self.findings);
-        findings.0.extend(more);
-        PreparePlan {
-            findings: findings.sorted(),
-            ..self
-        }
+    pub fn with_findings(mut self, more: impl IntoIterator<Item = Finding>) -> PreparePlan {
+        self.findings.extend(more);
+        self.findings
+            .sort_by(|a, b| b.severity.cmp(&a.severity).then_with(|| a.cmp(b)));
+        self
     }
 
     /// Returns true if any finding is a blocker.
@@ -129,28 +128,11 @@ impl PreparePlan {
     }
 }
 
-fn check_not_running(directory: &LogDir, findings: &mut Findings) {
+fn check_not_running(directory: &LogDir, findings: &mut Vec<Finding>) {
     if directory.in_use {
-        findings.add(
-            Code::BrokerRunning,
+        findings.push(Code::BrokerRunning.at_file(
             &directory.path,
             "the directory is locked by a running Kafka process",
-        );
-    }
-}
-
-/// Collects findings about files.
-#[derive(Debug, Default)]
-struct Findings(Vec<Finding>);
-
-impl Findings {
-    fn add(&mut self, code: Code, path: &Path, problem: impl Into<String>) {
-        self.0.push(code.at_file(path, problem));
-    }
-
-    fn sorted(mut self) -> Vec<Finding> {
-        self.0
-            .sort_by(|a, b| b.severity.cmp(&a.severity).then_with(|| a.cmp(b)));
-        self.0
+        ));
     }
 }

@@ -12,13 +12,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::{PartitionId, Uuid};
 use kraft_bridge_raft::storage::file_names::PARTITION_METADATA;
 use kraft_bridge_raft::storage::log_dir::partition_metadata;
 
 use super::strays::Restorations;
-use super::{Findings, epochs, leftovers};
+use super::{epochs, leftovers};
 use crate::ExpectedState;
 use crate::expected::{ExpectedTopic, ReplicaSync};
 use crate::replica_name::ReplicaKind;
@@ -30,7 +30,7 @@ pub(super) fn steps(
     expected: &ExpectedState,
     directory: &LogDir,
     restorations: &Restorations<'_>,
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) -> Vec<FileStep> {
     let mut steps = Vec::new();
     for replica in served(directory) {
@@ -69,11 +69,11 @@ fn find_topic<'a>(
     expected: &'a ExpectedState,
     replica: &ReplicaDir,
     path: &Path,
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) -> Option<&'a ExpectedTopic> {
     let name = &replica.name;
-    let mut stray = |code, problem: String| {
-        findings.add(code, path, problem);
+    let mut stray = |code: Code, problem: String| {
+        findings.push(code.at_file(path, problem));
         None
     };
     if expected.pending_deletions.contains(&name.topic) {
@@ -99,7 +99,7 @@ fn find_topic<'a>(
 }
 
 /// Compares each replica's leader epoch with the source.
-pub(super) fn check_source(expected: &ExpectedState, directories: &[LogDir], findings: &mut Findings) {
+pub(super) fn check_source(expected: &ExpectedState, directories: &[LogDir], findings: &mut Vec<Finding>) {
     // While the broker runs, leaders may have changed since the source was read.
     for directory in directories.iter().filter(|directory| !directory.in_use) {
         for replica in served(directory) {
@@ -115,28 +115,26 @@ pub(super) fn check_source(expected: &ExpectedState, directories: &[LogDir], fin
 }
 
 /// Returns true if the replica has no topic id yet. An existing id is checked but never changed.
-fn needs_id(topic: &ExpectedTopic, replica: &ReplicaDir, path: &Path, findings: &mut Findings) -> bool {
+fn needs_id(topic: &ExpectedTopic, replica: &ReplicaDir, path: &Path, findings: &mut Vec<Finding>) -> bool {
     let Some(content) = &replica.metadata else {
         return true;
     };
     let path = path.join(PARTITION_METADATA);
     match topic_id(content) {
-        Err(problem) => findings.add(Code::MalformedPartitionMetadata, &path, problem),
+        Err(problem) => findings.push(Code::MalformedPartitionMetadata.at_file(&path, problem)),
         Ok(id) if id == topic.id => {}
-        Ok(id) if topic.is_id_derived => findings.add(
-            Code::TopicIdWithoutSource,
+        Ok(id) if topic.is_id_derived => findings.push(Code::TopicIdWithoutSource.at_file(
             &path,
             format!(
                 "the file has topic id {id}, but the source has no id for the topic, which will be assigned \
                  {}",
                 topic.id
             ),
-        ),
-        Ok(id) => findings.add(
-            Code::TopicIdDiffers,
+        )),
+        Ok(id) => findings.push(Code::TopicIdDiffers.at_file(
             &path,
             format!("the file has topic id {id}, but the source has {}", topic.id),
-        ),
+        )),
     }
     false
 }
@@ -172,7 +170,7 @@ pub(super) fn compare(
     expected: &ExpectedState,
     directories: &[LogDir],
     restorations: &Restorations<'_>,
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) {
     let mut found: BTreeMap<(&str, PartitionId), &LogDir> = BTreeMap::new();
     for directory in directories {
@@ -181,11 +179,10 @@ pub(super) fn compare(
             if replica.name.kind == ReplicaKind::Current
                 && let Some(other) = found.insert(key, directory)
             {
-                findings.add(
-                    Code::DuplicateReplicaDirectory,
+                findings.push(Code::DuplicateReplicaDirectory.at_file(
                     &directory.path.join(&replica.directory),
                     format!("the replica also exists in {}", other.path.display()),
-                );
+                ));
             }
         }
     }
@@ -199,7 +196,7 @@ pub(super) fn compare(
 }
 
 /// Reports a missing replica. An in-sync one could be elected while empty, which would truncate the others.
-fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Findings) {
+fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Vec<Finding>) {
     let (code, problem) = match sync {
         ReplicaSync::OutOfSync => (
             Code::ReplicaMissing,
@@ -214,7 +211,7 @@ fn report_missing(replica: &str, sync: ReplicaSync, findings: &mut Findings) {
             "the replica was in sync but is not in any log directory",
         ),
     };
-    findings.add(code, Path::new(replica), problem);
+    findings.push(code.at(replica, problem));
 }
 
 #[cfg(test)]

@@ -13,13 +13,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::{Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::{ASIDE_PREFIX, METADATA_PARTITION, PARTITION_METADATA};
 use kraft_bridge_raft::storage::log_dir::partition_metadata;
 
 use super::replicas::topic_id;
-use super::{Findings, epochs, leftovers};
+use super::{epochs, leftovers};
 use crate::ExpectedState;
 use crate::expected::{ExpectedTopic, ReplicaSync};
 use crate::replica_name::{NAME_BYTES_MAX, ReplicaKind};
@@ -52,7 +52,7 @@ impl<'a> Restorations<'a> {
     pub(super) fn new(
         expected: &'a ExpectedState,
         directories: &'a [LogDir],
-        findings: &mut Findings,
+        findings: &mut Vec<Finding>,
     ) -> Restorations<'a> {
         let current: BTreeMap<TopicPartition<'_>, LocatedReplica<'_>> =
             located(directories, ReplicaKind::Current)
@@ -65,11 +65,10 @@ impl<'a> Restorations<'a> {
                 .filter(|key| is_same_topic(&expected.topics[key.0], stray, current.get(key), ran));
             match partition {
                 Some(partition) => candidates.entry(partition).or_default().push(stray),
-                None => findings.add(
-                    Code::StrayLeftOver,
+                None => findings.push(Code::StrayLeftOver.at_file(
                     &stray.path(),
                     "an earlier start in KRaft mode did not recognize this replica and renamed it",
-                ),
+                )),
             }
         }
         let mut restorations = BTreeMap::new();
@@ -142,7 +141,7 @@ impl<'a> Restorations<'a> {
 impl Restoration<'_> {
     /// Reports the restoration. The new cluster counted the empty replicas as in sync, so any of them may be
     /// elected.
-    fn report(&self, (name, partition): TopicPartition<'_>, findings: &mut Findings) {
+    fn report(&self, (name, partition): TopicPartition<'_>, findings: &mut Vec<Finding>) {
         let path = self.stray.path();
         epochs::check_source(self.topic, self.stray.replica, &path, findings);
         let problem = format!(
@@ -154,17 +153,15 @@ impl Restoration<'_> {
             ReplicaSync::Sole => {
                 let finding = Code::StrayRestored.at(path.display().to_string(), problem);
                 return findings
-                    .0
                     .push(finding.with_advice("--apply restores it, with the broker stopped", ""));
             }
             ReplicaSync::InSync => "was in sync",
             ReplicaSync::OutOfSync => "was NOT in sync",
         };
-        findings.add(
-            Code::StrayRestored,
+        findings.push(Code::StrayRestored.at_file(
             &path,
             format!("{problem}; this replica {sync_state} when the old cluster stopped"),
-        );
+        ));
     }
 }
 
@@ -244,7 +241,7 @@ fn is_same_topic(
 fn choose<'a>(
     strays: &[LocatedReplica<'a>],
     current: Option<LocatedReplica<'_>>,
-    findings: &mut Findings,
+    findings: &mut Vec<Finding>,
 ) -> Option<LocatedReplica<'a>> {
     let written: Vec<&LocatedReplica<'a>> = strays
         .iter()
@@ -268,7 +265,7 @@ fn choose<'a>(
             "these messages (log end offset {}) cannot be restored: {reason}",
             stray.end_offset()
         );
-        findings.add(Code::StrayNotRestored, &stray.path(), problem);
+        findings.push(Code::StrayNotRestored.at_file(&stray.path(), problem));
     }
     None
 }
