@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
-use kraft_bridge_admin::{QuorumUri, describe_controller, describe_quorum, send_migration_request};
+use kraft_bridge_admin::{QuorumUri, describe_controller, describe_quorum, send_to_leader};
 use kraft_bridge_config::{ClientConfig, View};
 use kraft_bridge_observe::cluster::once::is_open;
 use kraft_bridge_plan::Plan;
@@ -67,7 +67,9 @@ impl Quorum {
             confirmation_token,
             ..Default::default()
         };
-        Ok(send_migration_request(&self.uri, &self.config()?, &request)?)
+        let config = self.config()?;
+        let status = describe_quorum(&self.uri, &config)?;
+        Ok(send_to_leader(&status, &self.uri, &config, &request)?)
     }
 
     /// Queries every voter.

@@ -22,9 +22,8 @@ use kraft_bridge_network::client::{ClientConnection, ConnectionSettings, with_ti
 use kraft_bridge_protocol::PartitionId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumPartition,
-    DescribeQuorumPartitionResponse, DescribeQuorumRequest, DescribeQuorumResponse, DescribeQuorumTopic,
-    ENDPOINT_TYPE_CONTROLLER, ErrorCode, QuorumTopic,
+    DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumPartition, DescribeQuorumRequest,
+    DescribeQuorumResponse, DescribeQuorumTopic, ENDPOINT_TYPE_CONTROLLER, ErrorCode, QuorumTopic,
 };
 use kraft_bridge_raft::observer::{FetchFailure, ObserverError};
 use tokio::task::JoinSet;
@@ -236,7 +235,12 @@ fn interpret(response: &DescribeQuorumResponse, cluster: Option<&DescribeCluster
         Some(partition) => (partition.error_code, &partition.error_message),
     };
     match (error, partition) {
-        (ErrorCode::None, Some(partition)) => leader(partition, response, cluster),
+        (ErrorCode::None, Some(partition)) => {
+            match QuorumStatus::from_responses(partition, &response.nodes, cluster) {
+                Some(status) => QueryResult::Leader(status),
+                None => QueryResult::NotLeader("reports a leader that is not a voter".to_owned(), Vec::new()),
+            }
+        }
         (ErrorCode::ClusterAuthorizationFailed, _) => QueryResult::NotAuthorized,
         (ErrorCode::NotLeaderOrFollower, _) => not_leader(cluster),
         (error, _) => {
@@ -247,17 +251,6 @@ fn interpret(response: &DescribeQuorumResponse, cluster: Option<&DescribeCluster
             )
         }
     }
-}
-
-fn leader(
-    partition: &DescribeQuorumPartitionResponse,
-    response: &DescribeQuorumResponse,
-    cluster: Option<&DescribeClusterResponse>,
-) -> QueryResult {
-    QuorumStatus::from_responses(partition, &response.nodes, cluster).map_or_else(
-        || QueryResult::NotLeader("reports a leader that is not a voter".to_owned(), Vec::new()),
-        QueryResult::Leader,
-    )
 }
 
 fn not_leader(cluster: Option<&DescribeClusterResponse>) -> QueryResult {
@@ -277,7 +270,9 @@ fn not_leader(cluster: Option<&DescribeClusterResponse>) -> QueryResult {
 #[cfg(test)]
 mod tests {
     use kraft_bridge_protocol::NodeId;
-    use kraft_bridge_protocol::rpc::{DescribeQuorumTopicResponse, DescribedNode};
+    use kraft_bridge_protocol::rpc::{
+        DescribeQuorumPartitionResponse, DescribeQuorumTopicResponse, DescribedNode,
+    };
 
     use super::*;
 

@@ -17,7 +17,7 @@ pub use describe_quorum::{QueryResult, SERVERS_MAX, describe_quorum, query_conne
 pub use error::{AclPrincipal, QuorumError};
 pub use features::upgrade_features;
 pub use log_reader::{LiveQuorum, ReadOutcome};
-pub use migration::{MigrationRequestError, describe_controller, send_migration_request, send_to_leader};
+pub use migration::{MigrationRequestError, describe_controller, send_to_leader};
 pub use quorum_status::{QuorumStatus, ReplicaEndpoint, ReplicaRole, ReplicaStatus};
 pub use unregister::unregister_brokers;
 pub use uri::{QuorumUri, QuorumUriError, SCHEME, reported_endpoint};

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_network::ConnectionError;
 use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::rpc::{FetchResponse, FetchSnapshotResponse};
+use kraft_bridge_protocol::rpc::Request;
 use kraft_bridge_raft::observer::{
     Observer, ObserverError, ObserverOptions, ObserverRequest, ObserverStep, ReadProgress, RestartReason,
 };
@@ -115,18 +114,14 @@ impl<E> From<ObserverError> for ReadError<E> {
     }
 }
 
-/// The response to an [`ObserverRequest`].
-enum ObserverResponse {
-    Fetch(FetchResponse),
-    FetchSnapshot(FetchSnapshotResponse),
-}
-
 impl LiveQuorum {
     /// Performs the observer's steps until it is done.
     async fn poll_observer<E>(
         &mut self,
         on_entry: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
     ) -> Result<ReadOutcome, ReadError<E>> {
+        let mut on_entry =
+            |position, entry: Entry<'_>| on_entry(position, entry).map_err(ReadError::Callback);
         self.observer.begin(self.now());
         loop {
             let now = self.now();
@@ -134,9 +129,21 @@ impl LiveQuorum {
                 ObserverStep::Done(up_to) => return Ok(ReadOutcome::UpTo(up_to)),
                 ObserverStep::Restart(reason) => return Ok(ReadOutcome::StartOver(reason)),
                 ObserverStep::Pause(backoff) => sleep(backoff).await,
-                ObserverStep::Send(server, request) => {
-                    let response = self.send(&server, &request).await;
-                    self.handle_response(&server, response, on_entry)?;
+                ObserverStep::Send(server, ObserverRequest::Fetch(request)) => {
+                    if let Some(response) = self.send(&server, &request).await {
+                        self.observer
+                            .handle_fetch_response(self.now(), &server, &response, &mut on_entry)?;
+                    }
+                }
+                ObserverStep::Send(server, ObserverRequest::FetchSnapshot(request)) => {
+                    if let Some(response) = self.send(&server, &request).await {
+                        self.observer.handle_snapshot_response(
+                            self.now(),
+                            &server,
+                            &response,
+                            &mut on_entry,
+                        )?;
+                    }
                 }
             }
         }
@@ -146,46 +153,19 @@ impl LiveQuorum {
         self.start.elapsed()
     }
 
-    fn handle_response<E>(
-        &mut self,
-        server: &Endpoint,
-        result: Result<ObserverResponse, ConnectionError>,
-        on_entry: &mut impl FnMut(RecordLocation, Entry<'_>) -> Result<(), E>,
-    ) -> Result<(), ReadError<E>> {
-        let now = self.now();
-        let on_entry = |position, entry: Entry<'_>| on_entry(position, entry).map_err(ReadError::Callback);
+    /// Sends a request, reusing the open connection if it is to the same server. A failure goes to the observer.
+    async fn send<R: Request>(&mut self, server: &Endpoint, request: &R) -> Option<R::Response> {
+        self.connection.take_if(|connection| connection.server != *server);
+        let new = || Connection::new(server, &self.settings);
+        let result = self.connection.get_or_insert_with(new).send(request).await;
         self.lacks_credentials = result
             .as_ref()
             .is_err_and(|error| self.lacks_credentials || error.lacks_credentials());
-        match result {
-            Ok(ObserverResponse::Fetch(response)) => self
-                .observer
-                .handle_fetch_response(now, server, &response, on_entry),
-            Ok(ObserverResponse::FetchSnapshot(response)) => self
-                .observer
-                .handle_snapshot_response(now, server, &response, on_entry),
-            Err(error) => {
-                tracing::debug!(%server, %error, "Request failed");
-                self.observer.handle_failure(now, server, connection_loss(&error));
-                Ok(())
-            }
+        if let Err(error) = &result {
+            tracing::debug!(%server, %error, "Request failed");
+            self.observer
+                .handle_failure(self.now(), server, connection_loss(error));
         }
-    }
-
-    /// Sends a request, reusing the open connection if it is to the same server.
-    async fn send(
-        &mut self,
-        server: &Endpoint,
-        query: &ObserverRequest,
-    ) -> Result<ObserverResponse, ConnectionError> {
-        self.connection.take_if(|connection| connection.server != *server);
-        let new = || Connection::new(server, &self.settings);
-        let connection = self.connection.get_or_insert_with(new);
-        Ok(match query {
-            ObserverRequest::Fetch(request) => ObserverResponse::Fetch(connection.send(request).await?),
-            ObserverRequest::FetchSnapshot(request) => {
-                ObserverResponse::FetchSnapshot(connection.send(request).await?)
-            }
-        })
+        result.ok()
     }
 }

@@ -6,7 +6,6 @@ use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{ErrorCode, OnlineMigrationRequest, OnlineMigrationResponse, Request};
 
-use super::describe_quorum::describe_quorum;
 use super::error::AclPrincipal;
 use super::quorum_status::QuorumStatus;
 use super::uri::QuorumUri;
@@ -49,26 +48,13 @@ impl MigrationRequestError {
     }
 }
 
-/// Finds the quorum leader and sends it the request.
+/// Sends the request to the leader in `status`.
 ///
 /// Must not be called from an async runtime.
 ///
 /// # Errors
 ///
-/// [`MigrationRequestError`] if the leader is not found or the request fails.
-pub fn send_migration_request(
-    uri: &QuorumUri,
-    config: &ClientConfig,
-    request: &OnlineMigrationRequest,
-) -> Result<OnlineMigrationResponse, MigrationRequestError> {
-    send_to_leader(&describe_quorum(uri, config)?, uri, config, request)
-}
-
-/// Like [`send_migration_request`], but takes the leader from `status`.
-///
-/// # Errors
-///
-/// Same as [`send_migration_request`].
+/// [`MigrationRequestError`] if the request fails.
 pub fn send_to_leader(
     status: &QuorumStatus,
     uri: &QuorumUri,
