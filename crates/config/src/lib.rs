@@ -66,7 +66,7 @@ pub use client::{
     ClientConfig, PasswordCredentials, SaslCredentials, UNSUPPORTED_CLIENT_KEYS, UnknownPrincipalError,
 };
 pub use controller_listener::{
-    ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, TlsVersion, UNSUPPORTED_LISTENER_KEYS,
+    ClientAuth, ListenerConfig, ListenerLimits, SaslConfig, ServerTls, UNSUPPORTED_LISTENER_KEYS,
 };
 pub use error::ConfigError;
 pub use inter_broker::{InterBrokerListener, inter_broker_name, legacy_control_listener};

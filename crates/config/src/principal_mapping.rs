@@ -48,12 +48,6 @@ impl Case {
     }
 }
 
-impl Default for PrincipalMapper {
-    fn default() -> PrincipalMapper {
-        PrincipalMapper(vec![Rule::Default])
-    }
-}
-
 impl PrincipalMapper {
     /// Parses the rules.
     ///

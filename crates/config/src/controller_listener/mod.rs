@@ -20,7 +20,7 @@ use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::Secret;
 pub use security::UNSUPPORTED_LISTENER_KEYS;
 use security::{reject_unsupported_keys, sasl, tls};
-use tokio_rustls::rustls::SupportedCipherSuite;
+use tokio_rustls::rustls::{SupportedCipherSuite, SupportedProtocolVersion};
 
 use crate::kerberos::KerberosListener;
 use crate::keystore::KeyMaterial;
@@ -56,7 +56,7 @@ pub struct ServerTls {
     /// `ssl.client.auth`
     pub client_auth: ClientAuth,
     /// `ssl.enabled.protocols`
-    pub versions: BTreeSet<TlsVersion>,
+    pub versions: Vec<&'static SupportedProtocolVersion>,
     /// `ssl.cipher.suites`
     pub cipher_suites: Vec<SupportedCipherSuite>,
     /// `ssl.principal.mapping.rules`, for clients that authenticate by certificate only.
@@ -72,15 +72,6 @@ pub enum ClientAuth {
     Requested,
     /// A certificate is mandatory.
     Required,
-}
-
-/// A TLS protocol version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TlsVersion {
-    /// TLS 1.2.
-    V1_2,
-    /// TLS 1.3.
-    V1_3,
 }
 
 /// A listener's `sasl.*` settings.

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kraft_bridge_protocol::Secret;
-use tokio_rustls::rustls::SupportedCipherSuite;
 use tokio_rustls::rustls::crypto::aws_lc_rs::ALL_CIPHER_SUITES;
+use tokio_rustls::rustls::version::{TLS12, TLS13};
+use tokio_rustls::rustls::{SupportedCipherSuite, SupportedProtocolVersion};
 
-use super::{ClientAuth, SaslConfig, ServerTls, TlsVersion};
+use super::{ClientAuth, SaslConfig, ServerTls};
 use crate::jaas::parse_login_module;
 use crate::keys::{SASL_ENABLED_MECHANISMS, SASL_JAAS_CONFIG, SSL_CLIENT_AUTH, SSL_KEYSTORE_LOCATION};
 use crate::keystore::UNSUPPORTED_STORE_KEYS;
@@ -113,9 +114,8 @@ fn cipher_suites(properties: &Properties) -> Result<Vec<SupportedCipherSuite>, C
 
 fn principal_mapper(properties: &Properties) -> Result<PrincipalMapper, ConfigError> {
     let key = "ssl.principal.mapping.rules";
-    let rules = properties.string(key)?.map(PrincipalMapper::decode).transpose();
-    let rules = rules.map_err(|problem| properties.invalid(key, problem))?;
-    Ok(rules.unwrap_or_default())
+    let rules = properties.string(key)?.unwrap_or("DEFAULT");
+    PrincipalMapper::decode(rules).map_err(|problem| properties.invalid(key, problem))
 }
 
 /// Parses `ssl.client.auth`. As in Kafka, a SASL listener honors only the listener-prefixed key.
@@ -135,16 +135,16 @@ fn client_auth(properties: &Properties, is_sasl: bool) -> Result<ClientAuth, Con
     }
 }
 
-fn tls_versions(properties: &Properties) -> Result<BTreeSet<TlsVersion>, ConfigError> {
+fn tls_versions(properties: &Properties) -> Result<Vec<&'static SupportedProtocolVersion>, ConfigError> {
     let key = "ssl.enabled.protocols";
     let versions = properties.list(key)?.into_iter().filter_map(|name| match name {
-        "TLSv1.2" => Some(TlsVersion::V1_2),
-        "TLSv1.3" => Some(TlsVersion::V1_3),
+        "TLSv1.2" => Some(&TLS12),
+        "TLSv1.3" => Some(&TLS13),
         _ => None,
     });
-    let versions: BTreeSet<TlsVersion> = versions.collect();
+    let versions: Vec<_> = versions.collect();
     match properties.string(key)? {
-        None => Ok(BTreeSet::from([TlsVersion::V1_2, TlsVersion::V1_3])),
+        None => Ok(vec![&TLS12, &TLS13]),
         Some(_) if versions.is_empty() => Err(properties.invalid(
             key,
             "none of these protocols is supported; add TLSv1.2 or TLSv1.3",
@@ -204,14 +204,14 @@ fn mechanisms(properties: &Properties) -> Result<BTreeSet<SaslMechanism>, Config
     if names.is_empty() {
         return Err(properties.missing(SASL_ENABLED_MECHANISMS, hint));
     }
-    let known = |name: &&str| SaslMechanism::from_name(name);
-    match names.iter().find(|name| known(name).is_none()) {
-        Some(name) => Err(properties.invalid(
+    let unsupported = |name| {
+        properties.invalid(
             SASL_ENABLED_MECHANISMS,
             format!("{name} is not supported; {hint}"),
-        )),
-        None => Ok(names.iter().filter_map(known).collect()),
-    }
+        )
+    };
+    let known = |name| SaslMechanism::from_name(name).ok_or_else(|| unsupported(name));
+    names.into_iter().map(known).collect()
 }
 
 /// Returns the users that the PLAIN login module defines with options such as `user_alice="…"`.

@@ -108,7 +108,6 @@ mod tests {
     };
 
     use super::*;
-    use crate::listener::request_context::Authorization;
 
     /// Returns a client that an ACL allows to perform `operation` on the cluster.
     fn client_with(operation: AclOperation) -> RequestContext {
@@ -125,7 +124,7 @@ mod tests {
         };
         let acls = AclIndex::from_iter([(pattern, acl)]);
         let authorizer = Authorizer::new(AuthorizerMode::Kraft, Default::default(), false, acls);
-        RequestContext::for_test("User:alice", Authorization::Acls(Arc::new(authorizer)))
+        RequestContext::for_test("User:alice", Some(Arc::new(authorizer)))
     }
 
     /// Returns which of four requests a client with this permission may send.

@@ -31,4 +31,4 @@ pub use acceptor::SocketServer;
 pub use authorization::deny_unauthorized;
 pub use error::ListenerError;
 pub use handler::{FeatureInfo, RequestHandler, TokenCredential};
-pub use request_context::{Authorization, RequestContext};
+pub use request_context::RequestContext;

@@ -1,6 +1,5 @@
 //! The identity and permissions of the client that sent a request.
 
-use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -16,7 +15,7 @@ use super::sasl::ProvisionalCredential;
 pub(super) const ANONYMOUS: &str = "User:ANONYMOUS";
 
 /// The client and connection that a request came from.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct RequestContext {
     /// Name of the listener that received the request.
     pub listener: String,
@@ -30,8 +29,8 @@ pub struct RequestContext {
     pub is_authenticated: bool,
     /// Whether a broker forwarded the request in an envelope.
     pub is_forwarded: bool,
-    /// The authorizer for this request, if any.
-    pub(crate) authorization: Authorization,
+    /// The authorizer for this request. Without one, every operation is allowed.
+    pub(crate) authorizer: Option<Arc<Authorizer>>,
     /// The log for denied operations.
     pub(crate) log: Arc<ListenerLog>,
 }
@@ -76,16 +75,6 @@ impl ClientIdentity {
     }
 }
 
-/// The authorization mode for requests.
-#[derive(Clone, Default)]
-pub enum Authorization {
-    /// No authorizer is configured, so everything is allowed.
-    #[default]
-    AllowAll,
-    /// An authorizer enforces ACLs.
-    Acls(Arc<Authorizer>),
-}
-
 impl Requester for RequestContext {
     fn authorize(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
         let is_allowed = self.authorize_silently(operation, resource_type, name);
@@ -96,19 +85,16 @@ impl Requester for RequestContext {
     }
 
     fn authorize_silently(&self, operation: AclOperation, resource_type: ResourceType, name: &str) -> bool {
-        match &self.authorization {
-            Authorization::AllowAll => true,
-            Authorization::Acls(authorizer) => {
-                let request = AccessRequest {
-                    principal: self.principal.as_str().into(),
-                    host: self.host().into(),
-                    operation,
-                    resource_type,
-                    resource_name: name.into(),
-                };
-                authorizer.authorize(&request).allowed
-            }
-        }
+        self.authorizer.as_ref().is_none_or(|authorizer| {
+            let request = AccessRequest {
+                principal: self.principal.as_str().into(),
+                host: self.host().into(),
+                operation,
+                resource_type,
+                resource_name: name.into(),
+            };
+            authorizer.authorize(&request).allowed
+        })
     }
 
     fn principal(&self) -> &str {
@@ -131,7 +117,7 @@ impl Requester for RequestContext {
 impl RequestContext {
     /// Creates the context of a test client on the `CONTROLLER` listener.
     #[cfg(any(test, feature = "testing"))]
-    pub fn for_test(principal: &str, authorization: Authorization) -> RequestContext {
+    pub fn for_test(principal: &str, authorizer: Option<Arc<Authorizer>>) -> RequestContext {
         RequestContext {
             listener: "CONTROLLER".to_owned(),
             address: ([127, 0, 0, 1], 1).into(),
@@ -139,7 +125,7 @@ impl RequestContext {
             client_id: None,
             is_authenticated: principal != ANONYMOUS,
             is_forwarded: false,
-            authorization,
+            authorizer,
             log: Arc::new(ListenerLog::new("CONTROLLER")),
         }
     }
@@ -147,16 +133,6 @@ impl RequestContext {
     /// Returns the client's IP address in Java's format, which ACL hosts are compared with.
     pub(super) fn host(&self) -> String {
         host_text(self.address.ip())
-    }
-}
-
-/// Omits the ACLs, which may be numerous.
-impl fmt::Debug for Authorization {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Authorization::AllowAll => "AllowAll",
-            Authorization::Acls(_) => "Acls",
-        })
     }
 }
 
@@ -174,7 +150,7 @@ mod tests {
         ] {
             let context = RequestContext {
                 address: address.parse().unwrap(),
-                ..RequestContext::for_test(ANONYMOUS, Authorization::AllowAll)
+                ..RequestContext::for_test(ANONYMOUS, None)
             };
             assert_eq!(context.host(), host);
         }

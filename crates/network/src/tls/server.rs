@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use kraft_bridge_config::{ClientAuth, ServerTls, TlsVersion};
+use kraft_bridge_config::{ClientAuth, ServerTls};
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::server::danger::ClientCertVerifier;
-use tokio_rustls::rustls::version::{TLS12, TLS13};
-use tokio_rustls::rustls::{ServerConfig, SupportedProtocolVersion};
 
 use super::client::TlsIdentity;
 use super::error::TlsError;
@@ -37,17 +36,12 @@ pub(crate) fn reloading_acceptor(
 }
 
 fn acceptor(tls: &ServerTls, identity: &TlsIdentity) -> Result<TlsAcceptor, TlsError> {
-    let versions = tls.versions.iter().map(|version| match version {
-        TlsVersion::V1_2 => &TLS12,
-        TlsVersion::V1_3 => &TLS13,
-    });
-    let versions: Vec<&SupportedProtocolVersion> = versions.collect();
     let provider = CryptoProvider {
         cipher_suites: tls.cipher_suites.clone(),
         ..aws_lc_rs::default_provider()
     };
     let config = ServerConfig::builder_with_provider(Arc::new(provider))
-        .with_protocol_versions(&versions)
+        .with_protocol_versions(&tls.versions)
         .map_err(|error| identity.store_error(&error))?
         .with_client_cert_verifier(verifier(tls)?)
         .with_cert_resolver(identity.resolver()?);

@@ -127,12 +127,11 @@ fn authorized_operations(context: &RequestContext) -> i32 {
 mod tests {
     use kraft_bridge_metadata::image::METADATA_VERSION;
     use kraft_bridge_metadata::records::ListenerRecord;
-    use kraft_bridge_network::listener::Authorization;
 
     use super::*;
 
     fn context() -> RequestContext {
-        RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll)
+        RequestContext::for_test("User:ANONYMOUS", None)
     }
 
     fn image(metadata_version: i16) -> MetadataImage {

@@ -113,7 +113,6 @@ fn address(bytes: &[u8]) -> Option<SocketAddr> {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::messages::Message;
     use kraft_bridge_protocol::rpc::{
         AddRaftVoterRequest, RemoveRaftVoterRequest, UnregisterBrokerRequest, UnregisterControllerRequest,
@@ -123,7 +122,7 @@ mod tests {
     use super::*;
 
     fn broker() -> RequestContext {
-        RequestContext::for_test("User:broker", Authorization::AllowAll)
+        RequestContext::for_test("User:broker", None)
     }
 
     /// Builds the envelope that a broker sends for `User:alice`.

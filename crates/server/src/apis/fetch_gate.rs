@@ -178,7 +178,7 @@ fn withhold(mut response: FetchResponse) -> FetchResponse {
 #[cfg(test)]
 mod tests {
     use kraft_bridge_controller::QuorumMembers;
-    use kraft_bridge_network::listener::{Authorization, RequestHandler};
+    use kraft_bridge_network::listener::RequestHandler;
     use kraft_bridge_protocol::rpc::{FetchTopicResponse, QuorumTopic};
     use tokio::sync::{mpsc, watch};
 
@@ -216,7 +216,7 @@ mod tests {
         events: &mut mpsc::Receiver<RaftEvent>,
         replica: i32,
     ) -> FetchPartitionResponse {
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:ANONYMOUS", None);
         let request = FetchRequest {
             replica_id: Some(NodeId(replica)),
             ..Default::default()

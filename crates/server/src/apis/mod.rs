@@ -317,7 +317,6 @@ mod tests {
     use std::time::Duration;
 
     use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
-    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::Offset;
     use kraft_bridge_protocol::rpc::{
         CreatableTopic, CreateTopicsRequest, DescribeConfigsRequest, DescribeConfigsResource,
@@ -331,7 +330,7 @@ mod tests {
     #[tokio::test]
     async fn oversized_request_is_rejected_before_the_controller() {
         let (apis, ..) = test_apis(watch::channel(status(Some(LEADER))).1);
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:ANONYMOUS", None);
         let topic = |number: usize| CreatableTopic {
             name: number.to_string(),
             ..Default::default()
@@ -360,7 +359,7 @@ mod tests {
     async fn server_apis_are_handled_outside_the_state_machines() {
         let (apis, ..) = test_apis(watch::channel(status(Some(LEADER))).1);
         replay(&apis.image);
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:ANONYMOUS", None);
         let requests = AnyRequest::defaults().into_iter();
         for request in requests.filter(|request| request.api().handler == Some(Handler::Server)) {
             let api = request.api();
@@ -374,7 +373,7 @@ mod tests {
     #[tokio::test]
     async fn follower_reports_the_zero_timeouts_that_it_counted() {
         let (apis, ..) = test_apis(watch::channel(status(Some(LEADER))).1);
-        let context = RequestContext::for_test("User:alice", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:alice", None);
         let request = AnyRequest::CreateTopics(CreateTopicsRequest {
             timeout_ms: 0,
             ..Default::default()
@@ -395,7 +394,7 @@ mod tests {
         let replayed = watch::Sender::new(None);
         apis.replayed = replayed.subscribe();
         replay(&apis.image);
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:ANONYMOUS", None);
         let request = AnyRequest::DescribeConfigs(DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
                 resource_type: ConfigResource::Broker.code(),
@@ -427,7 +426,7 @@ mod tests {
     async fn describe_cluster_waits_for_a_leader() {
         let (status_tx, status_rx) = watch::channel(status(None));
         let (apis, ..) = test_apis(status_rx);
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:ANONYMOUS", None);
         let request = AnyRequest::DescribeCluster(DescribeClusterRequest {
             endpoint_type: ENDPOINT_TYPE_CONTROLLER,
             ..Default::default()

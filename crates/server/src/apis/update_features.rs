@@ -201,7 +201,6 @@ mod tests {
         FeatureLevelRecord, FeatureRangeRecord, RegisterBrokerRecord, ZkMigrationState,
         ZkMigrationStateRecord,
     };
-    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::OffsetAndEpoch;
     use kraft_bridge_raft::quorum::LeaderAndEpoch;
     use tokio::sync::{mpsc, watch};
@@ -276,7 +275,7 @@ mod tests {
     }
 
     async fn send(apis: &ControllerApis, updates: &[(&str, i16)]) -> ErrorCode {
-        let context = RequestContext::for_test("User:ANONYMOUS", Authorization::AllowAll);
+        let context = RequestContext::for_test("User:ANONYMOUS", None);
         let updates = updates.iter().map(|(feature, level)| FeatureUpdate {
             feature: (*feature).to_owned(),
             max_version_level: *level,

@@ -100,7 +100,6 @@ impl ZeroTimeouts {
 
 #[cfg(test)]
 mod tests {
-    use kraft_bridge_network::listener::Authorization;
     use kraft_bridge_protocol::rpc::{CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest};
 
     use super::*;
@@ -108,7 +107,7 @@ mod tests {
     #[test]
     fn only_timeouts_below_one_are_counted_in_bounded_memory() {
         let counts = ZeroTimeouts::default();
-        let mut context = RequestContext::for_test("User:alice", Authorization::AllowAll);
+        let mut context = RequestContext::for_test("User:alice", None);
         for (client, timeout_ms) in (0..600).zip([-1, 0, 1].into_iter().cycle()) {
             context.client_id = Some(client.to_string());
             for request in [

@@ -134,9 +134,8 @@ impl PeerPool {
     ///
     /// [`ConnectionError`] if any step fails or the setup times out.
     pub async fn test_connection(&self, peer: &Endpoint) -> Result<(), ConnectionError> {
-        let opened = timeout(SETUP_TIMEOUT, ClientConnection::open(peer, &self.settings)).await;
-        opened
-            .map_err(|_| ConnectionError::SetupTimeout(SETUP_TIMEOUT))?
+        with_setup_timeout(ClientConnection::open(peer, &self.settings))
+            .await
             .map(drop)
     }
 
@@ -146,12 +145,7 @@ impl PeerPool {
     ///
     /// [`ConnectionError`] if the broker does not respond in time.
     pub async fn probe_api_versions(&self, peer: &Endpoint) -> Result<ApiVersionsResponse, ConnectionError> {
-        let probed = timeout(
-            SETUP_TIMEOUT,
-            ClientConnection::probe_api_versions(peer, &self.settings),
-        )
-        .await;
-        probed.map_err(|_| ConnectionError::SetupTimeout(SETUP_TIMEOUT))?
+        with_setup_timeout(ClientConnection::probe_api_versions(peer, &self.settings)).await
     }
 
     fn worker(&self, peer: &Endpoint, lane: Lane) -> mpsc::Sender<Call> {
@@ -236,9 +230,7 @@ impl PeerWorker {
     async fn open(&mut self) -> Result<&mut ClientConnection, ConnectionError> {
         let connection = match self.connection.take() {
             Some(connection) if !connection.is_expiring() => connection,
-            _ => timeout(SETUP_TIMEOUT, ClientConnection::open(&self.peer, &self.settings))
-                .await
-                .unwrap_or(Err(ConnectionError::SetupTimeout(SETUP_TIMEOUT)))?,
+            _ => with_setup_timeout(ClientConnection::open(&self.peer, &self.settings)).await?,
         };
         Ok(self.connection.insert(connection))
     }
@@ -260,6 +252,13 @@ impl PeerWorker {
             drop(self.disconnects.try_send(lost));
         }
     }
+}
+
+async fn with_setup_timeout<T>(
+    work: impl Future<Output = Result<T, ConnectionError>>,
+) -> Result<T, ConnectionError> {
+    let result = timeout(SETUP_TIMEOUT, work).await;
+    result.unwrap_or(Err(ConnectionError::SetupTimeout(SETUP_TIMEOUT)))
 }
 
 /// Waits until an idle connection closes or times out. Never completes without a connection.

@@ -25,7 +25,7 @@ use super::error::CloseReason;
 use super::frames::{FramedStream, RequestFrame};
 use super::log::ListenerLog;
 use super::memory_pool::MemoryPool;
-use super::request_context::{ANONYMOUS, Authorization, ClientIdentity};
+use super::request_context::{ANONYMOUS, ClientIdentity};
 use super::{RequestContext, RequestHandler, versions};
 use crate::clock::wall;
 use crate::oauth::TokenValidator;
@@ -190,9 +190,7 @@ impl<H: RequestHandler> ServerConnection<'_, H> {
             is_forwarded: false,
             principal: identity.principal,
             client_id: header.client_id.clone(),
-            authorization: handler
-                .authorizer()
-                .map_or(Authorization::AllowAll, Authorization::Acls),
+            authorizer: handler.authorizer(),
             log: Arc::clone(&self.shared.log),
         };
         if let Some(rejection) = deny_unauthorized(&context, &request) {
