@@ -295,12 +295,9 @@ pub(super) fn parse_protocol(name: &str) -> Option<SecurityProtocol> {
 /// name.
 pub fn protocol_for_listener_name(name: &str) -> Option<&'static str> {
     match name.to_uppercase().as_str() {
-        "PLAINTEXT" => Some("PLAINTEXT"),
-        "SSL" => Some("SSL"),
-        "SASL_SSL" => Some("SASL_SSL"),
-        // Hortonworks Data Platform uses the second name.
-        "SASL_PLAINTEXT" | "PLAINTEXTSASL" => Some("SASL_PLAINTEXT"),
-        _ => None,
+        // Hortonworks Data Platform uses this name.
+        "PLAINTEXTSASL" => Some("SASL_PLAINTEXT"),
+        name => parse_protocol(name).map(protocol_name),
     }
 }
 

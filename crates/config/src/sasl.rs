@@ -51,6 +51,11 @@ impl SaslMechanism {
     /// The default of every key that selects a mechanism.
     pub const DEFAULT: SaslMechanism = SaslMechanism::Gssapi;
 
+    /// Returns true for SCRAM with either digest.
+    pub fn is_scram(self) -> bool {
+        matches!(self, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512)
+    }
+
     /// Looks up a mechanism by its case-sensitive name.
     pub(crate) fn from_name(name: &str) -> Option<SaslMechanism> {
         SaslMechanism::ALL.into_iter().find(|known| known.name() == name)

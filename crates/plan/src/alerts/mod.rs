@@ -8,6 +8,7 @@ use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
+use crate::sequencer::step::included;
 use crate::{Manifest, Method, Node};
 
 /// The runbook's section about the metrics that KRaft mode removes or moves to the controllers.
@@ -62,11 +63,7 @@ pub fn alert_rules(manifest: &Manifest, ports: &BTreeMap<NodeId, u16>) -> String
         (is_online, include_str!("migration.yml")),
         (ends_on_kafka, include_str!("kafka.yml")),
     ];
-    let text: String = parts
-        .iter()
-        .filter(|(applies, _)| *applies)
-        .map(|(_, part)| *part)
-        .collect();
+    let text = included(parts).concat();
     text.replace("UNLESS_ZOOKEEPER", if is_online { UNLESS_ZOOKEEPER } else { "" })
         .replace("CONTROLLER_JOB", &format!("kafka-controllers-{cluster}"))
         .replace("BROKER_JOB", &format!("kafka-brokers-{cluster}"))

@@ -3,7 +3,6 @@
 use kraft_bridge_config::keys::SASL_MECHANISM_CONTROLLER_PROTOCOL;
 use kraft_bridge_config::{KafkaConfig, SaslMechanism, listener_prefix};
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_metadata::records::SecurityProtocol::{SaslPlaintext, SaslSsl};
 
 use super::config_finding;
 
@@ -11,7 +10,6 @@ use super::config_finding;
 /// come from the mechanism's `sasl.jaas.config`, or else from the JAAS file, which `KAFKA_OPTS` may name.
 pub(super) fn finding(config: &KafkaConfig) -> Option<Finding> {
     let listener = config.listeners.controller_names.first()?;
-    let uses_sasl = matches!(config.listeners.security.get(listener)?, SaslPlaintext | SaslSsl);
     let prefix = listener_prefix(listener);
     let keys = config.properties.with_prefix(&prefix);
     let configured: Vec<String> = keys
@@ -19,7 +17,7 @@ pub(super) fn finding(config: &KafkaConfig) -> Option<Finding> {
         .collect();
     let explicit = config.properties.get(SASL_MECHANISM_CONTROLLER_PROTOCOL);
     let selected = explicit.unwrap_or(SaslMechanism::DEFAULT.name());
-    if !uses_sasl || configured.contains(&selected.to_uppercase()) {
+    if !config.listeners.uses_sasl(listener) || configured.contains(&selected.to_uppercase()) {
         return None;
     }
     let cause = match config.jaas_file_login(listener, selected) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use kraft_bridge_config::{KafkaConfig, SaslMechanism};
+use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::{LegacyCluster, collect_brokers};
 use kraft_bridge_protocol::NodeId;
@@ -31,10 +31,7 @@ pub(super) fn findings(config: &KafkaConfig, cluster: &LegacyCluster) -> Vec<Fin
         add(Code::LogDirsMissing, &error.to_string());
     }
     let credentials = config.quorum_client().ok().and_then(|peers| peers.credentials);
-    let uses_scram = credentials.is_some_and(|credentials| match credentials.mechanism() {
-        SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512 => true,
-        SaslMechanism::Plain | SaslMechanism::Gssapi | SaslMechanism::OAuthBearer => false,
-    });
+    let uses_scram = credentials.is_some_and(|credentials| credentials.mechanism().is_scram());
     if uses_scram && config.quorum.has_peers() {
         let problem = "controllers authenticate to each other with SCRAM";
         add(Code::ControllerScramAuthentication, problem);

@@ -21,6 +21,7 @@ use super::context::Context;
 use super::definitions::{self, Key, LAST_SOURCE};
 use super::file::File;
 use super::keys::entry;
+use crate::sequencer::step::included;
 use crate::{Form, Manifest, Node, Stage, Upgrade};
 
 /// Beginnings of the keys that may differ between controllers.
@@ -98,12 +99,7 @@ fn identity(file: &File<'_>) -> Option<Problem> {
         return Some((key, format!("this is a file of node {id}, but {key} is not {id}")));
     }
     let roles = file.config.as_ref()?.roles;
-    let expected = [(file.is_broker, "broker"), (file.is_controller, "controller")];
-    let expected = expected
-        .iter()
-        .filter(|(is_set, _)| *is_set)
-        .map(|(_, role)| role)
-        .join(",");
+    let expected = included([(file.is_broker, "broker"), (file.is_controller, "controller")]).join(",");
     ((roles.broker, roles.controller) != (file.is_broker, file.is_controller))
         .then(|| must_be(PROCESS_ROLES, &expected))
 }

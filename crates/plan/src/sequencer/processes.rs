@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_protocol::NodeId;
 
-use super::gates::{Gate, Wait, named, none_are};
+use super::gates::{Gate, Wait, named, none_are, select};
 use super::situation::Situation;
 use super::step::{Group, Step};
 
@@ -74,8 +74,7 @@ impl Situation<'_> {
     }
 
     fn have_exited(&self, nodes: &[NodeId], wait: impl FnOnce(String) -> Wait) -> Gate {
-        let mut nodes = nodes.to_vec();
-        nodes.retain(|&node| !self.has_exited(node));
+        let mut nodes = select(nodes, |node| !self.has_exited(node));
         if nodes.is_empty() {
             return Ok(());
         }

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use kraft_bridge_config::keys::{SASL_ENABLED_MECHANISMS, SSL_KEYSTORE_LOCATION};
-use kraft_bridge_config::{
-    ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, SaslMechanism, View,
-};
+use kraft_bridge_config::{ClientConfig, ClientTls, ConfigError, KafkaConfig, SaslCredentials, View};
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_network::ConnectionError;
 use kraft_bridge_protocol::NodeId;
@@ -171,8 +169,7 @@ pub(super) fn client_for(config: &KafkaConfig, listener: &str) -> Result<ClientC
         .and_then(|(_, client)| client.credentials);
     let credentials = credentials.filter(|credentials| {
         let mechanism = credentials.mechanism();
-        let is_scram = matches!(mechanism, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512);
-        config.listeners.uses_sasl(listener) && is_scram && enabled.contains(mechanism.name())
+        config.listeners.uses_sasl(listener) && mechanism.is_scram() && enabled.contains(mechanism.name())
     });
     let is_tls = matches!(
         config.listeners.security[listener],

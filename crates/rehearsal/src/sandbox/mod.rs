@@ -25,6 +25,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
+use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{NodeId, Secret};
@@ -42,8 +43,6 @@ pub(super) const BROKER_ADMIN: &str = "REHEARSAL_BROKER";
 pub(super) const CONTROLLER_ADMIN: &str = "REHEARSAL_CONTROLLER";
 
 const DIRECTORY_KEYS: [&str; 4] = ["log.dirs", "log.dir", "metadata.log.dir", "cordoned.log.dirs"];
-/// Kafka's default `listeners`.
-const DEFAULT_LISTENERS: &str = "PLAINTEXT://:9092";
 
 /// The addresses and directories of a rehearsal, and those of production.
 pub(super) struct Sandbox {
@@ -162,7 +161,7 @@ pub(super) fn advertised_host(node: &PlannedNode, listener: &str) -> String {
 fn endpoints(node: &PlannedNode) -> Vec<(String, Endpoint)> {
     let file = &node.config.properties;
     let dynamic = |key| node.dynamic.get(key).map(String::as_str);
-    let bound = file.non_empty(LISTENERS).or(Some(DEFAULT_LISTENERS));
+    let bound = file.non_empty(LISTENERS).or(Some(DEFAULT_LISTENER));
     let values = [
         bound,
         dynamic(LISTENERS),

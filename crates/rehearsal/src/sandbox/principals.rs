@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use kraft_bridge_config::keys::{LISTENERS, PRINCIPAL_BUILDER_CLASS};
+use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_config::listener_prefix;
 
 use super::addresses::listeners;
-use super::{BROKER_ADMIN, DEFAULT_LISTENERS, SandboxNode};
+use super::{BROKER_ADMIN, SandboxNode};
 use crate::nodes::{PlannedNode, Settings};
 
 pub(super) const DEFAULT_BUILDER: &str =
@@ -59,7 +60,7 @@ impl SandboxNode<'_> {
 pub(crate) fn principal_builders(node: &PlannedNode) -> Vec<PrincipalBuilder> {
     let (settings, mut classes) = (node.effective(), BTreeMap::<String, Vec<String>>::new());
     let bound = settings.get(LISTENERS).filter(|value| !value.is_empty());
-    for (name, _) in listeners(bound.map_or(DEFAULT_LISTENERS, String::as_str)) {
+    for (name, _) in listeners(bound.map_or(DEFAULT_LISTENER, String::as_str)) {
         if !node.config.listeners.is_controller_listener(&name) {
             classes.entry(class(&settings, &name)).or_default().push(name);
         }

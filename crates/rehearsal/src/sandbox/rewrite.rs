@@ -8,13 +8,14 @@ use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, CONTROLLER_QUORUM_BOOTSTRAP_SERVERS, CONTROLLER_QUORUM_VOTERS,
     KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS,
 };
+use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::addresses::{LOOPBACK, NO_CONTROLLER, is_literal, listeners, redirect};
 use super::security::{added_listeners, added_protocols};
-use super::{CONTROLLER_ADMIN, DEFAULT_LISTENERS, DIRECTORY_KEYS, Sandbox, SandboxNode};
+use super::{CONTROLLER_ADMIN, DIRECTORY_KEYS, Sandbox, SandboxNode};
 use crate::nodes::{PlannedNode, Settings, is_store, settings};
 
 /// Keys that are removed, and why. Their defaults disable the feature.
@@ -68,7 +69,7 @@ impl Sandbox {
         let nodes = started.iter().map(|planned| {
             let mut settings = settings(&planned.config.properties);
             if settings.get(LISTENERS).is_none_or(String::is_empty) {
-                settings.insert(LISTENERS.to_owned(), DEFAULT_LISTENERS.to_owned());
+                settings.insert(LISTENERS.to_owned(), DEFAULT_LISTENER.to_owned());
             }
             let log_dirs = planned
                 .config

@@ -317,11 +317,10 @@ impl<'a> Connections<'a> {
 
     fn missing_scram_user(&self, user: &str, mechanism: SaslMechanism) -> Option<String> {
         let mut credentials = self.context.cluster.scram.keys();
-        let is_scram = matches!(mechanism, SaslMechanism::ScramSha256 | SaslMechanism::ScramSha512);
         let digest = |name: &str| name.ends_with("512");
         let is_known = credentials
             .any(|(name, stored)| name == user && digest(stored.name()) == digest(mechanism.name()));
-        (is_scram && !is_known && self.context.scope == Scope::Plan)
+        (mechanism.is_scram() && !is_known && self.context.scope == Scope::Plan)
             .then(|| format!("the cluster has no {} credential for {user}", mechanism.name()))
     }
 }
