@@ -61,7 +61,11 @@ impl<'a> Driver<'a> {
             Task::CheckKraft => self.send(nodes, |_| task::CheckKraft).map(drop),
             Task::Format => self.send(nodes, |_| task::Format).map(drop),
             Task::Undo => self.send(nodes, |_| task::Undo).map(drop),
-            _ => bail!("internal error: {task:?} is not a step"),
+            Task::ReadCoordinators
+            | Task::ReadProducers
+            | Task::ListSegments
+            | Task::FindProcess
+            | Task::ReadSettings => bail!("internal error: {task:?} is not a step"),
         }
     }
 

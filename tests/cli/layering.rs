@@ -121,3 +121,13 @@ fn only_the_command_line_uses_clap() {
         assert!(file.starts_with("cli/") || !code.contains("clap::"), "{file}");
     }
 }
+
+#[test]
+fn driver_and_workflows_do_not_check_for_containers() {
+    for (file, code) in ["src/apply", "src/workflows"].into_iter().flat_map(product_code) {
+        assert!(
+            !code.contains("has_containers"),
+            "{file}: add a method to `Site` instead"
+        );
+    }
+}

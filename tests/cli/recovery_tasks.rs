@@ -188,3 +188,15 @@ fn segments_are_listed_or_reported_as_not_checked() {
         json!([7, 0])
     );
 }
+
+#[test]
+fn blockers_of_a_task_are_returned_as_findings() {
+    let host = Host::new(1);
+    host.write("meta.properties", "version=0\nbroker.id=1\ncluster.id=other\n");
+
+    let response = run_task(&host.request("prepare"));
+
+    assert_eq!(response["result"]["Err"], kraft_bridge_node::task::BLOCKED);
+    let mut findings = response["notes"]["findings"].as_array().unwrap().iter();
+    assert!(findings.any(|it| it["severity"] == "blocker"), "{response:#}");
+}

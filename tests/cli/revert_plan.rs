@@ -198,3 +198,20 @@ fn only_apply_saves_an_accepted_blocker() {
         assert_eq!(manifest.contains(options[1]), is_saved);
     }
 }
+
+#[test]
+fn each_node_has_its_own_result() {
+    let dir = tempfile::tempdir().unwrap();
+    let (plan, hook) = (offline_plan(dir.path()), dir.path().join("hook"));
+    pass_point_of_no_return(&plan);
+    let script = "#!/bin/sh\n[ $1 != 2 ] || { echo no route >&2; exit 255; }\n";
+    kraft_bridge_harness::hooked::write_script(&hook, script).unwrap();
+
+    let line = format!(
+        "rollback --hook /bin/true --node-hook {} --timeout 1s",
+        hook.display()
+    );
+
+    assert_run(&plan, &line, 1, "node-2.log no route node 3 on");
+    assert_run(&plan, &line, 1, "the output is not the response");
+}
