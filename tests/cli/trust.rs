@@ -6,7 +6,7 @@ use std::process::Command;
 
 use crate::apply::{offline_plan, run};
 use crate::plan::{CAPTURE, plan};
-use crate::support::{capture, kraft_bridge};
+use crate::support::{capture, kraft_bridge, tree};
 
 #[test]
 fn plan_with_an_invalid_host_is_not_loaded() {
@@ -114,4 +114,27 @@ fn control_characters_reach_neither_output_nor_logs() {
     fs::create_dir(plan.join(".gitignore.kraft-bridge-tmp")).unwrap();
     let (_, text) = run("rollback", &plan, &[]);
     assert!(text.contains("from Git") && !text.contains('\x07'), "{text:?}");
+}
+
+#[test]
+fn every_row_of_the_trust_table_names_existing_tests() {
+    let roots = ["crates", "migration", "src", "tests/cli", "tests/kafka"];
+    let files = roots
+        .into_iter()
+        .flat_map(|root| tree(Path::new(root)).into_values());
+    let sources: String = files.filter_map(|bytes| String::from_utf8(bytes).ok()).collect();
+    let lines = include_str!("../../SECURITY.md").lines();
+    let rows = Vec::from_iter(lines.filter(|line| line.starts_with('|')).skip(2));
+
+    assert!(!rows.is_empty());
+    for name in rows
+        .iter()
+        .flat_map(|row| row.rsplit('|').nth(1).unwrap().split(','))
+    {
+        let name = name.trim_matches([' ', '`']);
+        assert!(
+            sources.contains(&format!("fn {name}() {{")),
+            "there is no test {name:?}"
+        );
+    }
 }
