@@ -69,6 +69,7 @@ impl Cluster<'_> {
         self.platform()
             .states(self)
             .map_err(|error| error_message(&error))
+            .inspect_err(|error| tracing::warn!(error, "Could not read the states of the containers"))
     }
 
     /// Delivers a request, to another container if the first one vanishes.

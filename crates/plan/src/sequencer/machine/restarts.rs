@@ -13,7 +13,7 @@ use super::waits::RETRY_INTERVAL;
 use crate::sequencer::gates::named;
 use crate::sequencer::history::Process;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{Effect, Input, NodeState, NodeStates, Observation, Scope};
+use crate::sequencer::{Check, Effect, Input, NodeState, NodeStates, Observation, Scope};
 
 /// The longest time that a check waits for a node.
 const RETURN_TIMEOUT: Duration = Duration::from_mins(3);
@@ -25,6 +25,8 @@ const ATTEMPTS_MAX: usize = 6;
 #[derive(Debug, Default)]
 pub(super) struct Watch {
     states: NodeStates,
+    /// True if any observation had states.
+    has_states: bool,
     /// The nodes that were up in this run. One that failed earlier is repaired instead of awaited.
     were_up: BTreeSet<NodeId>,
     /// The time at which each node that was ready went missing.
@@ -37,18 +39,24 @@ pub(super) struct Watch {
 struct OpenCheck {
     effect: Effect,
     attempts: usize,
-    /// The result of the last attempt, unless a missing node may have caused it.
+    /// The result of the last attempt.
     failure: Option<Input>,
+    /// True if a missing node may have caused that failure.
+    is_doubtful: bool,
 }
 
 impl Sequencer {
     /// Returns an effect that changes nothing, as soon as no node is restarting.
     pub(super) fn begin_check(&mut self, effect: Effect) {
-        let (attempts, failure) = (0, None);
+        if matches!(effect, Effect::Check(Check::Started(_))) {
+            // Its failure is urgent: a broker with a shorter retention soon deletes messages.
+            return self.effects.push(effect);
+        }
         self.continue_check(OpenCheck {
             effect,
-            attempts,
-            failure,
+            attempts: 0,
+            failure: None,
+            is_doubtful: false,
         });
     }
 
@@ -77,23 +85,25 @@ impl Sequencer {
     fn continue_check(&mut self, mut check: OpenCheck) -> Option<Input> {
         let awaited = self.returning_nodes(check.attempts > 0);
         // A platform can replace a node within the duration of one check.
-        let is_doubtful = check.attempts == 1 && !self.watch.states.is_empty();
+        check.is_doubtful |= check.attempts == 1 && self.watch.has_states;
         if !awaited.is_empty() && !self.pacer.is_interrupted {
+            check.is_doubtful = true;
             self.report_wait(format!("{} may be restarting", named("node", &awaited)));
             self.effects.push(Effect::Sleep(RETRY_INTERVAL));
-        } else if check.failure.is_some() && (!is_doubtful || self.pacer.is_interrupted) {
+        } else if check.failure.is_some() && (!check.is_doubtful || self.pacer.is_interrupted) {
             return check.failure;
         } else {
             check.attempts += 1;
+            check.is_doubtful = false;
             self.effects.push(check.effect.clone());
         }
-        check.failure = None;
         self.watch.check = Some(check);
         None
     }
 
     fn find_missing(&mut self, seen: &Observation) {
         self.watch.states.clone_from(&seen.states);
+        self.watch.has_states |= !seen.states.is_empty();
         for node in &self.manifest.nodes {
             // Waiting does not help a rejected broker. A repair restarts it.
             let has_started = node.broker.is_none()

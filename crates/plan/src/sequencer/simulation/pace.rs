@@ -182,6 +182,7 @@ fn wait_names_the_reassignment_and_its_throttle() {
     }
 }
 
+/// The questions are answered, as with `--yes`. Otherwise, an offline migration pauses at its question.
 #[test]
 fn closed_terminal_leaves_no_broker_down_in_any_direction() {
     let mut pauses = 0;
