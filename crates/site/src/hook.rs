@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::{Node, Plan};
 
@@ -65,11 +65,11 @@ impl Site for Hook<'_> {
 }
 
 impl Hosts<'_> {
-    /// Runs the tasks through the node hook, or else on this host. Calls `elsewhere` for a node that is not here.
+    /// Runs the tasks through the node hook, or else on this host. First calls `elsewhere` for each node that is not here.
     pub(crate) fn run(
         &self,
         exchanges: &[Exchange<'_>],
-        elsewhere: impl Fn(&Exchange<'_>) -> anyhow::Result<()> + Sync,
+        mut elsewhere: impl FnMut(&Exchange<'_>) -> anyhow::Result<()>,
     ) -> anyhow::Result<PerNode<()>> {
         if let Some(script) = self.node_hook {
             return Ok(concurrently(exchanges, |exchange| {
@@ -79,12 +79,27 @@ impl Hosts<'_> {
             }));
         }
         let local = local::nodes(self.plan)?;
-        Ok(concurrently(exchanges, |exchange| {
-            if !local.contains(&exchange.node.id) {
-                return elsewhere(exchange);
-            }
-            self.run_task("", Command::new(std::env::current_exe()?), exchange)
-        }))
+        let is_local = |it: &Exchange<'_>| local.contains(&it.node.id);
+        let results = Vec::from_iter(
+            exchanges
+                .iter()
+                .map(|it| if is_local(it) { Ok(()) } else { elsewhere(it) }),
+        );
+        // A change must not run on only some of its nodes.
+        let may_run = results.iter().all(Result::is_ok) || exchanges.iter().all(|it| it.task.row().is_check);
+        let run = |it: &Exchange<'_>| {
+            ensure!(
+                may_run,
+                "the task did not run, because other nodes cannot be reached"
+            );
+            self.run_task("", Command::new(std::env::current_exe()?), it)
+        };
+        let own = concurrently(exchanges, |it| if is_local(it) { run(it) } else { Ok(()) });
+        Ok(results
+            .into_iter()
+            .zip(own)
+            .map(|(other, own)| other.and(own))
+            .collect())
     }
 
     /// Runs a task with a `command` that starts kraft-bridge. Its title in the log begins with `prefix`.

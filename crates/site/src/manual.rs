@@ -60,14 +60,18 @@ impl Site for Manual<'_> {
     }
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
-        self.hosts.run(exchanges, |exchange| {
-            (self.instruct)(task_instruction(exchange))?;
-            // A response that cannot be read yet is still being written.
-            while exchange.read_response().is_err() {
-                pause(Duration::from_millis(200));
-            }
-            Ok(())
-        })
+        let mut delegated = Vec::new();
+        let results = self.hosts.run(exchanges, |it| {
+            (self.instruct)(task_instruction(it)).map(|()| delegated.push(it.node.id))
+        })?;
+        // A response that cannot be read yet is still being written.
+        while exchanges
+            .iter()
+            .any(|it| delegated.contains(&it.node.id) && it.read_response().is_err())
+        {
+            pause(Duration::from_millis(200));
+        }
+        Ok(results)
     }
 
     fn is_manual(&self) -> bool {
