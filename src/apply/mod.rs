@@ -260,7 +260,7 @@ impl<'a> Driver<'a> {
         self.wait_for_orphans()?;
         self.restore_definitions()?;
         if matches!(goal, Goal::Revert(_)) {
-            self.warn(self.site.restore_zookeeper(self.dry_run.is_some())?);
+            self.restore_zookeeper()?;
         }
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());

@@ -54,7 +54,7 @@ pub trait Site {
         Ok(None)
     }
 
-    /// Starts ZooKeeper for a revert if [`Site::finish`] has removed it, and then returns a warning.
+    /// Starts ZooKeeper for a revert if [`Site::finish`] has removed it. If it was down, returns how to start it by hand.
     fn restore_zookeeper(&self, _is_dry_run: bool) -> anyhow::Result<Option<String>> {
         Ok(None)
     }

@@ -14,14 +14,18 @@ mod stamps;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use anyhow::ensure;
 use kraft_bridge_files::atomic_file::{self, sync_parent};
 use kraft_bridge_migration::revert::ZkRelease;
+use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_node::revert::{CommittedMetadata, export_file, receipt_file};
 use kraft_bridge_node::task;
 use kraft_bridge_node::task::revert::{DirectoryChanges, RevertInput, exports};
+use kraft_bridge_observe::cluster::once::is_zookeeper_open;
 use kraft_bridge_observe::data_check::{check_reverted, reverted_topics};
-use kraft_bridge_plan::sequencer::{Entry, RevertOperation, RevertTask, Task, position};
+use kraft_bridge_plan::sequencer::{Entry, Progress, RevertOperation, RevertTask, Task, position};
 use kraft_bridge_plan::{Node, Plan, Stage};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::{counted, short_list};
@@ -30,8 +34,10 @@ use kraft_bridge_terminal::Terminal;
 use serde::Serialize;
 
 use super::console::Console;
-use super::{Driver, data, files, in_revert};
+use super::{Driver, data, files, in_revert, interrupt};
 use crate::workflows::revert::{MetadataOutput, MetadataRevert, Mode, TreeSummary, revert_metadata};
+
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// One run of a plan's revert or its undo.
 pub(super) struct Revert<'a> {
@@ -176,6 +182,25 @@ impl<'a> Revert<'a> {
 }
 
 impl<'a> Driver<'a> {
+    /// Waits for ZooKeeper if the site has to start it.
+    pub(super) fn restore_zookeeper(&mut self) -> anyhow::Result<()> {
+        let Some(fix) = self.site.restore_zookeeper(self.dry_run.is_some())? else {
+            return Ok(());
+        };
+        self.report(Progress::Waiting("ZooKeeper is not accepting connections".into()));
+        let clock = Clock::start();
+        while !is_zookeeper_open(self.plan)? {
+            ensure!(
+                clock.elapsed() < ZOOKEEPER_TIMEOUT && !interrupt::is_requested(),
+                "a revert needs ZooKeeper, which is not accepting connections; {fix}"
+            );
+            pause(Duration::from_secs(1));
+        }
+        let warning = "ZooKeeper was down; it is defined and running again for the revert";
+        self.report(Progress::Warning(warning.to_owned()));
+        Ok(())
+    }
+
     /// Runs a task of a revert, and stores its results.
     pub(super) fn run_revert_task(&mut self, task: RevertTask, nodes: &[&'a Node]) -> anyhow::Result<()> {
         let (plan, revert) = (self.plan, in_revert(&mut self.revert)?);

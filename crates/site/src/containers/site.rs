@@ -3,7 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, bail};
 use itertools::Itertools;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::znode::rfc3339;
@@ -23,7 +23,6 @@ const ATTEMPTS_MAX: usize = 4;
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// The time for which states are reused. An outage is polled ten times per second.
 const STATES_AGE_MAX: Duration = Duration::from_secs(3);
-const ZOOKEEPER_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The containers of a plan.
 pub(crate) struct Containers<'a> {
@@ -191,16 +190,7 @@ impl Site for Containers<'_> {
             };
             bail!("the revert was not checked, because ZooKeeper is not accepting connections\n{fix}");
         }
-        let clock = Clock::start();
-        while !is_zookeeper_open(plan)? {
-            ensure!(
-                clock.elapsed() < ZOOKEEPER_TIMEOUT,
-                "a revert needs ZooKeeper, which is not accepting connections; {manual_start}"
-            );
-            pause(RETRY_INTERVAL);
-        }
-        Ok((!was_open)
-            .then(|| "ZooKeeper was down; it is defined and running again for the revert".to_owned()))
+        Ok((!was_open).then_some(manual_start))
     }
 
     fn finish(&self, uses_zookeeper: bool) -> anyhow::Result<Option<Deliverables>> {
