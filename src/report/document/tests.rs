@@ -56,7 +56,7 @@ fn non_report_json_is_rejected() {
         "[]",
         "{}",
         "{\"report\": {}}",
-        "{\"schemaVersion\": 1}",
+        "{\"schemaVersion\": 2}",
         "nonsense",
     ] {
         let error = ParsedReport::from_json(json).unwrap_err().to_string();
