@@ -64,6 +64,15 @@ mod soak {
 
     #[test]
     #[ignore = "needs root"]
+    fn group_of_kafkas_files_grants_no_access_through_a_link() {
+        let output = run(&format!(
+            "{BROKER}; mkdir -m 770 other; ln -s ../../other a/log/t-1; chown -hR 4711:0 ?/log; record"
+        ));
+        assert!(output.contains("on the link"), "{output}");
+    }
+
+    #[test]
+    #[ignore = "needs root"]
     fn broker_that_runs_as_root_may_use_another_users_directory() {
         assert_eq!(
             run(&format!("umask 077; {BROKER}; chown 4711 ?/log; record")),

@@ -16,7 +16,7 @@ use rustix::fs::{
     AtFlags, CWD, Mode, PROC_SUPER_MAGIC, fstatfs, mkdirat, openat, readlinkat, renameat, unlinkat,
 };
 use rustix::io::Errno;
-use rustix::process::{geteuid, getuid};
+use rustix::process::getuid;
 
 use super::atomic_file::parent;
 
@@ -122,10 +122,9 @@ fn follow(directory: &File, name: &OsStr, link: &File, links: &mut u32) -> io::R
         OsStr::from_bytes(text.as_bytes()).as_ref(),
         links,
     )?;
+    // This also applies after a change to that user, whose group may have been taken from its files.
     let user = link.metadata()?.uid();
-    if [0, geteuid().as_raw(), target.metadata()?.uid()].contains(&user)
-        || only_root_writes(&directory.metadata()?)
-    {
+    if [0, target.metadata()?.uid()].contains(&user) || only_root_writes(&directory.metadata()?) {
         return Ok(target);
     }
     Err(io::Error::other(format!(
