@@ -174,3 +174,14 @@ fn process_is_a_node_only_with_access_to_its_files() {
         );
     }
 }
+
+#[test]
+fn left_over_metadata_log_that_is_a_link_blocks_before_any_change() {
+    let host = BrokerHost::new();
+    host.write("elsewhere/quorum-state", "");
+    symlink(host.path("elsewhere"), host.path("a/__cluster_metadata-0")).unwrap();
+    for arguments in [&[][..], &["--apply"]] {
+        assert!(printed(host.prepare(arguments), 1).0.contains("remove the link"));
+    }
+    assert!(host.path("elsewhere/quorum-state").exists());
+}

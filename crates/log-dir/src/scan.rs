@@ -93,6 +93,8 @@ pub struct MetadataPartition {
     pub files: Vec<String>,
     /// True if it has a subdirectory, which Kafka never creates.
     pub has_subdirectory: bool,
+    /// True if the directory is a symbolic link.
+    pub is_link: bool,
     /// True if a segment contains records, so a node has run on it. `migrate` writes only a snapshot and an
     /// empty segment.
     pub has_records: bool,
@@ -336,7 +338,10 @@ impl MetadataPartition {
     }
 
     fn scan(path: &Path) -> Result<MetadataPartition, ScanError> {
-        let mut partition = MetadataPartition::default();
+        let mut partition = MetadataPartition {
+            is_link: path.is_symlink(),
+            ..Default::default()
+        };
         for (name, is_directory) in entries(path)? {
             let file = path.join(&name);
             partition.has_subdirectory |= is_directory;

@@ -79,7 +79,7 @@ macro_rules! log_dirs { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "if brokers have run with it, it is the cluster's metadata: leave it in place. Move it away on \
             every controller and migrate again only if no broker has, or if the old cluster has run since";
     MalformedMetadataLog = "malformed-metadata-log", Blocker(INVALID_DIRECTORY),
-        summary: "the metadata log contains a subdirectory",
+        summary: "the metadata log is a link, or contains a subdirectory",
         impact: "the log cannot be moved aside",
         fix: "move the subdirectory elsewhere";
     MetadataLogLeftOver = "metadata-log-left-over", Info,

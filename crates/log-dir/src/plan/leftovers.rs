@@ -78,6 +78,10 @@ fn metadata_log(node: BrokerNode, directory: &LogDir, findings: &mut Vec<Finding
             ))
         }
         Some(_) if may_have_been_migrated || unused_metadata_log(directory, node).is_some() => {}
+        Some(partition) if partition.is_link => {
+            let finding = Code::MalformedMetadataLog.at_file(&path, "the metadata log is a symbolic link");
+            findings.push(finding.with_fix("remove the link; metadata.log.dir selects another disk"));
+        }
         Some(partition) if partition.has_subdirectory => findings.push(Code::MalformedMetadataLog.at_file(
             &path,
             "the metadata log contains a subdirectory, which Kafka never creates",
