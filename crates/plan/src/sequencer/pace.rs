@@ -85,8 +85,13 @@ impl Pacer {
             && situation.restarts_in_step() != Some(0);
         let is_at_step = self.until.is_some_and(|index| history.procedure().next >= index);
         let mut brokers = situation.manifest.brokers();
-        let is_abandoned =
-            self.is_unattended && brokers.all(|node| history.process(node.id) == Process::Ready);
+        // The data check must follow an outage before clients and retention change the logs.
+        let ends_outage = |step: Step| {
+            matches!(step, Step::StartBrokers(_)) || history.is_past_rollback() && step.is_check()
+        };
+        let is_abandoned = self.is_unattended
+            && !history.step().is_some_and(ends_outage)
+            && brokers.all(|node| history.process(node.id) == Process::Ready);
         (self.is_interrupted || is_abandoned || is_at_limit || is_at_step) && !situation.is_restarting()
     }
 

@@ -197,3 +197,14 @@ fn closed_terminal_leaves_no_broker_down_in_any_direction() {
     });
     assert!(pauses > 0);
 }
+
+#[test]
+fn closed_terminal_does_not_separate_an_outage_from_its_data_check() {
+    let whole = migrated(&Scenario::standard(Method::Offline));
+    let mut driver = Driver::standard(Method::Offline);
+    driver.hangup_after = whole
+        .effects
+        .iter()
+        .position(|it| matches!(it, Effect::Execute(Action::Stop(_))));
+    driver.assert_migrates();
+}
