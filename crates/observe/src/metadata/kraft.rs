@@ -120,7 +120,7 @@ impl KraftMetadata {
         KraftMetadata::open(LogSource::Live(Box::new(quorum)), log)
     }
 
-    /// Reads the whole log at `path`; see [`LogFiles::from_path`].
+    /// Reads the whole log at `path`, which can also be a configuration file.
     ///
     /// # Errors
     ///
