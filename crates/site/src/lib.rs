@@ -39,7 +39,7 @@ pub trait Site {
     /// Passes each request to `kraft-bridge run-task` on its node's host, and waits until the responses are written.
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>>;
 
-    /// Returns the known states of the nodes. For [`Scope::Nodes`], they may be some seconds old.
+    /// Returns the known states of the nodes. They may be some seconds old, but [`Scope::Partitions`] misses no replacement.
     fn states(&self, _: Scope) -> Result<NodeStates, String> {
         Ok(NodeStates::new())
     }

@@ -143,7 +143,10 @@ impl Site for Containers<'_> {
 
     fn states(&self, scope: Scope) -> Result<NodeStates, String> {
         let mut last = self.states.borrow_mut();
-        last.take_if(|(_, age)| scope == Scope::Partitions || age.elapsed() >= STATES_AGE_MAX);
+        // The gate of a stop must see every terminating pod. Compose replaces no container by itself.
+        let is_gate =
+            scope == Scope::Partitions && matches!(self.deployment.location, Location::StatefulSet(_));
+        last.take_if(|(_, age)| is_gate || age.elapsed() >= STATES_AGE_MAX);
         let (states, _) = last.get_or_insert_with(|| (self.cluster().states(), Clock::start()));
         states.clone()
     }
