@@ -80,8 +80,10 @@ impl Cluster {
 impl Driver {
     /// Begins the restart if it is due. Returns the failure of a check that runs while the node is down.
     pub(super) fn disturb(&mut self, effect: &Effect) -> Option<Input> {
-        let is_check = match effect {
+        let needs_nodes = match effect {
             Effect::Execute(action) if action.is_check() => true,
+            // It reports a node that does not respond as not checked.
+            Effect::Check(Check::Started(_)) => false,
             Effect::Check(_) => true,
             Effect::Sleep(_) => false,
             _ => return None,
@@ -107,7 +109,7 @@ impl Driver {
             cluster.advance(0);
         }
         let node = self.cluster.restarts.current?.launch.node;
-        (is_check && !self.cluster.is_listening(node))
+        (needs_nodes && !self.cluster.is_listening(node))
             .then(|| Input::Executed(Err(format!("node {node} is down"))))
     }
 }
