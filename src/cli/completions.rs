@@ -1,7 +1,5 @@
 //! `kraft-bridge tool completions`
 
-use std::fmt;
-
 use clap::Args;
 use clap_complete::Shell;
 use kraft_bridge_terminal::Output;
@@ -16,7 +14,7 @@ pub(crate) struct Completions {
     shell: Shell,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 struct CompletionsOutput {
     script: String,
 }
@@ -28,11 +26,5 @@ impl Completions {
         let script = String::from_utf8(script)?;
         out.print(&CompletionsOutput { script })?;
         Ok(Outcome::Done)
-    }
-}
-
-impl fmt::Display for CompletionsOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.script)
     }
 }

@@ -1,7 +1,5 @@
 //! Arguments and output shared by `finalize` and `rollback`.
 
-use std::fmt;
-
 use clap::Args;
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::online::status::MigrationStatus;
@@ -24,7 +22,8 @@ pub(super) struct MigrationArgs {
 }
 
 /// Output of `finalize` and `rollback`.
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
+#[display("{}", self.render(Terminal::stdout()))]
 pub(super) struct ActionOutput {
     /// Success message if the cluster is in the command's target phase; otherwise `None`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -89,12 +88,6 @@ impl ActionOutput {
         let success = self.result.unwrap_or(&possible);
         terminal.fields(assessment::status_fields(&self.status))
             + &assessment::render(terminal, &self.status.assessment, success, &failure)
-    }
-}
-
-impl fmt::Display for ActionOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.render(Terminal::stdout()))
     }
 }
 

@@ -1,6 +1,5 @@
 //! The arguments that specify a plan, and the blockers that it accepts.
 
-use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -31,18 +30,11 @@ pub(super) struct AcceptArgs {
 }
 
 /// A plan whose containers, if it has any, are reachable until this value is dropped.
-#[derive(Debug)]
+#[derive(Debug, derive_more::Deref)]
 pub(super) struct OpenPlan {
+    #[deref]
     plan: Plan,
     _gateway: Gateway,
-}
-
-impl Deref for OpenPlan {
-    type Target = Plan;
-
-    fn deref(&self) -> &Plan {
-        &self.plan
-    }
 }
 
 /// Loads and attaches a plan. Every command opens its plan this way.

@@ -1,7 +1,5 @@
 //! `kraft-bridge tool random-uuid`
 
-use std::fmt;
-
 use clap::Args;
 use kraft_bridge_node::format::random_uuid;
 use kraft_bridge_protocol::Uuid;
@@ -14,15 +12,10 @@ use super::Outcome;
 #[derive(Debug, Args)]
 pub(crate) struct RandomUuid {}
 
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
+#[display("{uuid}\n")]
 struct RandomUuidOutput {
     uuid: Uuid,
-}
-
-impl fmt::Display for RandomUuidOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}", self.uuid)
-    }
 }
 
 impl RandomUuid {

@@ -1,6 +1,5 @@
 //! `kraft-bridge status`
 
-use std::fmt;
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 
@@ -102,15 +101,10 @@ impl Status {
 }
 
 /// One status of `--watch`.
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
+#[display("{time}\n{status}")]
 struct Frame {
     time: String,
     #[serde(flatten)]
     status: ClusterStatus,
-}
-
-impl fmt::Display for Frame {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\n{}", self.time, self.status)
-    }
 }

@@ -1,7 +1,5 @@
 //! Deletes a migrated cluster's znodes.
 
-use std::fmt;
-
 use anyhow::{Context, bail};
 use kraft_bridge_diagnostics::{Acceptance, Blocker, BlockerCode, accept};
 use kraft_bridge_metadata::image::MetadataImage;
@@ -29,8 +27,9 @@ const NO_CLUSTER: &str =
     "--from contains no Kafka znodes; check the chroot, unless an earlier cleanup has already deleted them";
 
 /// Output of `cleanup`.
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Default, Serialize, derive_more::Display)]
 #[serde(rename_all = "camelCase")]
+#[display("{}", self.render(Terminal::stdout()))]
 pub(crate) struct CleanupOutput {
     /// `None` if ZooKeeper has no cluster id and none can be derived.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -222,12 +221,6 @@ impl CleanupOutput {
         };
         terminal.fields(head.into_iter().chain(kept))
             + &assessment::render(terminal, &self.assessment, &success, "no znodes were deleted")
-    }
-}
-
-impl fmt::Display for CleanupOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.render(Terminal::stdout()))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Checks the signature of a report, or adds one.
 
+use std::fs;
 use std::path::Path;
-use std::{fmt, fs};
 
 use anyhow::{Context, ensure};
 use kraft_bridge_terminal::Diagnostic;
@@ -41,8 +41,9 @@ enum PageStatus {
 }
 
 /// The result of [`verify_report`].
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(rename_all = "camelCase")]
+#[display("{report}{}", self.conclusion())]
 pub(crate) struct VerifyReportOutput<'a> {
     file: &'a Path,
     signature: SignatureStatus,
@@ -203,12 +204,6 @@ impl VerifyReportOutput<'_> {
             ),
         });
         conclusion.lines("page", page)
-    }
-}
-
-impl fmt::Display for VerifyReportOutput<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.report, self.conclusion())
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::pause;
 use kraft_bridge_metadata::records::MetadataRecord;
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
+use kraft_bridge_migration::testing::write_synthetic;
 use kraft_bridge_raft::storage::batch_reader::{BatchFile, Entry, ReadError};
 
 use crate::support::{PROGRAM, controller, names};

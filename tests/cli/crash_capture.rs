@@ -6,9 +6,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use kraft_bridge_harness::pause;
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
 use kraft_bridge_migration::capture::{Capture, CaptureFile};
 use kraft_bridge_migration::legacy::Decoder;
+use kraft_bridge_migration::testing::write_synthetic;
 
 use crate::support::{PROGRAM, names};
 

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
+use kraft_bridge_migration::testing::write_synthetic;
 
 use crate::support::{PROGRAM, controller, names};
 

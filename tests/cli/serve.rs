@@ -322,7 +322,7 @@ fn bootstrap_records_of_kafka_4_4_are_written_to_the_log() {
         let image = wait_for_registration(&data);
         assert_eq!(image.metadata_version().name(), "4.0-IV3", "{fixture}");
         assert_eq!(image.features.levels["transaction.version"], 2, "{fixture}");
-        let users: Vec<_> = image.scram.0.keys().map(|(user, _)| user).collect();
+        let users: Vec<_> = image.scram.keys().map(|(user, _)| user).collect();
         assert_eq!(users, ["carol"], "{fixture}");
     }
 }
@@ -336,5 +336,5 @@ fn joining_controller_ignores_its_own_bootstrap_records() {
     let _nodes = [serve(&formatted(dir.path(), voter), &[]), serve(&config, &[])];
 
     let image = wait_for_registration(&data);
-    assert!(image.scram.0.is_empty(), "{image:?}");
+    assert!(image.scram.is_empty(), "{image:?}");
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
+use kraft_bridge_migration::testing::write_synthetic;
 
 use crate::support::PROGRAM;
 

@@ -103,15 +103,11 @@ impl LiveQuorum {
 }
 
 /// The reason a read was aborted.
+#[derive(derive_more::From)]
 enum ReadError<E> {
+    #[from]
     Observer(ObserverError),
     Callback(E),
-}
-
-impl<E> From<ObserverError> for ReadError<E> {
-    fn from(error: ObserverError) -> Self {
-        ReadError::Observer(error)
-    }
 }
 
 impl LiveQuorum {

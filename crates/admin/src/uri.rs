@@ -1,6 +1,5 @@
 //! Quorum URIs, which list controller listeners: `kafka://host1:9093,host2:9093`.
 
-use std::fmt;
 use std::str::FromStr;
 
 use itertools::Itertools;
@@ -10,7 +9,8 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 pub const SCHEME: &str = "kafka://";
 
 /// The addresses of some or all controllers of a quorum, parsed from `kafka://host1:9093,host2:9093`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{SCHEME}{}", servers.iter().join(","))]
 pub struct QuorumUri {
     /// At least one address, in the order given.
     pub servers: Vec<Endpoint>,
@@ -51,12 +51,6 @@ impl FromStr for QuorumUri {
                 problem: "each server must be host:port",
             }),
         }
-    }
-}
-
-impl fmt::Display for QuorumUri {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{SCHEME}{}", self.servers.iter().join(","))
     }
 }
 

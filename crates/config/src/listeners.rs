@@ -1,7 +1,6 @@
 //! Listener settings: bound and advertised addresses, security protocols and controller listener names.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use kraft_bridge_metadata::records::SecurityProtocol;
 use kraft_bridge_protocol::control::VoterEndpoint;
@@ -13,7 +12,8 @@ use crate::keys::{
 use crate::{ConfigError, Properties};
 
 /// One listener, `NAME://host:port`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
+#[display("{name}://{}", Endpoint { host: host.clone().unwrap_or_default(), port: *port })]
 pub struct Listener {
     /// Listener name, normalized to upper case as in Kafka.
     pub name: String,
@@ -144,13 +144,6 @@ impl Listeners {
             }
         }
         Ok(())
-    }
-}
-
-impl fmt::Display for Listener {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (host, port) = (self.host.clone().unwrap_or_default(), self.port);
-        write!(f, "{}://{}", self.name, Endpoint { host, port })
     }
 }
 

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use itertools::Itertools;
 use kraft_bridge_metadata::image::{ClientQuotas, QuotaEntity};
 use kraft_bridge_metadata::zookeeper::is_dot_segment;
 use kraft_bridge_protocol::rpc::{
@@ -103,8 +104,8 @@ fn to_entity(parts: &[QuotaEntityName]) -> QuotaEntity {
 fn duplicate(entity: &QuotaEntity) -> String {
     let parts = entity
         .iter()
-        .map(|(kind, name)| format!("{kind}={}", name.as_deref().unwrap_or("null")));
-    let parts = parts.collect::<Vec<_>>().join(", ");
+        .map(|(kind, name)| format!("{kind}={}", name.as_deref().unwrap_or("null")))
+        .join(", ");
     format!("Ignoring duplicate entity ClientQuotaEntity(entries={{{parts}}})")
 }
 

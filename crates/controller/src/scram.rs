@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use hmac::digest::Digest;
 use hmac::digest::core_api::BlockSizeUser;
 use hmac::{Mac, SimpleHmac};
+use itertools::Itertools;
 use kraft_bridge_metadata::records::{
     MetadataRecord, RemoveUserScramCredentialRecord, ScramMechanism, UserScramCredentialRecord,
 };
@@ -43,12 +44,9 @@ pub(crate) fn alter(
         .iter()
         .map(|entry| (&entry.name, upsert(draft, entry)));
     let mut plans: Vec<(&String, Result<MetadataRecord, ApiError>)> = deletions.chain(upsertions).collect();
+    let duplicates: BTreeSet<&String> = plans.iter().map(|(user, _)| *user).duplicates().collect();
     let mut seen = BTreeSet::new();
-    let duplicates: BTreeSet<&String> = plans
-        .iter()
-        .filter_map(|(user, _)| (!seen.insert(*user)).then_some(*user))
-        .collect();
-    plans.retain(|(user, _)| seen.remove(user));
+    plans.retain(|(user, _)| seen.insert(*user));
     for (_, plan) in plans
         .iter_mut()
         .filter(|(user, plan)| plan.is_ok() && duplicates.contains(user))
@@ -94,7 +92,6 @@ fn delete(draft: &Draft<'_>, deletion: &ScramDeletion) -> Result<MetadataRecord,
     if !draft
         .image
         .scram
-        .0
         .contains_key(&(deletion.name.clone(), mechanism))
     {
         return Err(ApiError::new(

@@ -1,7 +1,6 @@
 //! Static controller configuration. The active controller's values apply to the whole cluster.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
 
 use hmac::{Hmac, Mac};
@@ -89,7 +88,8 @@ impl ControllerSettings {
 }
 
 /// The key from which delegation token HMACs are derived. Prints as `[redacted]`.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, PartialEq, derive_more::Debug)]
+#[debug("[redacted]")]
 pub struct TokenSecret(String);
 
 impl TokenSecret {
@@ -113,11 +113,5 @@ impl TokenSecret {
             .expect("HMAC accepts keys of any length");
         mac.update(token_id.as_bytes());
         mac
-    }
-}
-
-impl fmt::Debug for TokenSecret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("[redacted]")
     }
 }

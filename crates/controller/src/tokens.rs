@@ -285,11 +285,8 @@ fn find(
     let token = token_id
         .and_then(|token_id| draft.image.tokens.get(token_id))
         .ok_or(ErrorCode::DelegationTokenNotFound)?;
-    let requester_principal = requester.principal();
-    let renewers = token.renewers.iter().map(String::as_str);
-    let may_change = renewers
-        .chain([token.owner.as_str()])
-        .any(|principal| principal == requester_principal);
+    let mut principals = token.renewers.iter().chain([&token.owner]);
+    let may_change = principals.any(|principal| principal == requester.principal());
     Ok((token.clone(), may_change))
 }
 

@@ -8,15 +8,9 @@ use std::fmt;
 use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationBlocker;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 
 use super::BlockerCode;
-
-impl Serialize for BlockerCode {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.name())
-    }
-}
 
 /// A condition that must be resolved first. `Display` writes the message and the fix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

@@ -14,7 +14,6 @@ mod testing;
 mod tests;
 
 use std::borrow::Cow;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -41,8 +40,9 @@ pub enum Severity {
 }
 
 /// A problem with its location, impact and fix. Created by [`Code::at`] and serialized as a [`Notice`].
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
 #[serde(into = "Notice", try_from = "Notice")]
+#[display("{path} [{code}] {problem}; {}", self.action())]
 pub struct Finding {
     /// Severity of the finding.
     pub severity: Severity,
@@ -96,19 +96,6 @@ impl Finding {
         } else {
             format!("{}{FIX_SEPARATOR}{}", self.impact, self.fix)
         }
-    }
-}
-
-impl fmt::Display for Finding {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{} [{}] {}; {}",
-            self.path,
-            self.code,
-            self.problem,
-            self.action()
-        )
     }
 }
 

@@ -1,7 +1,6 @@
 //! The brokers that can restart together. Racks only group the candidates: the replica assignment decides.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::num::NonZeroUsize;
 use std::str::FromStr;
 
@@ -10,9 +9,10 @@ use kraft_bridge_protocol::NodeId;
 use super::{ClusterHealth, PartitionHealth};
 
 /// The brokers that a rolling restart may stop together. The default is one broker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Parallel {
     /// Brokers of one rack. A broker without a rack restarts alone.
+    #[display("rack")]
     Rack,
     /// At most this number of brokers.
     Count(NonZeroUsize),
@@ -34,15 +34,6 @@ impl FromStr for Parallel {
                 .parse()
                 .map(Parallel::Count)
                 .or(Err("expected `rack` or a positive number")),
-        }
-    }
-}
-
-impl fmt::Display for Parallel {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Parallel::Rack => f.write_str("rack"),
-            Parallel::Count(count) => count.fmt(f),
         }
     }
 }

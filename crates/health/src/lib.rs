@@ -10,9 +10,9 @@ mod transactions;
 pub mod version;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 pub use batches::Parallel;
+use derive_more::Display;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::rpc::MigrationPhase;
 pub use restart::{ReplicaCounts, RestartRisk, Unhealthy};
@@ -21,8 +21,9 @@ pub use sources::{BrokerDefaults, StaticConfig};
 pub use transactions::{BrokerLogs, ReplicaLog, TRANSACTIONS_TOPIC, Transaction};
 
 /// The phase of a migration. All output uses these names.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
+#[display(rename_all = "kebab-case")]
 pub enum Phase {
     /// ZooKeeper is the source of truth, and no controller has a copy.
     Zookeeper,
@@ -39,8 +40,9 @@ pub enum Phase {
 }
 
 /// The source of a broker's metadata, in the order of a migration.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
+#[display(rename_all = "kebab-case")]
 pub enum BrokerMode {
     /// ZooKeeper only.
     #[default]
@@ -138,28 +140,5 @@ impl ClusterHealth {
             .iter()
             .filter(|id| self.brokers.contains_key(id))
             .count()
-    }
-}
-
-impl fmt::Display for Phase {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Phase::Zookeeper => "zookeeper",
-            Phase::Shadow => "shadow",
-            Phase::DualWrite => "dual-write",
-            Phase::RollingBack => "rolling-back",
-            Phase::RolledBack => "rolled-back",
-            Phase::Finalized => "finalized",
-        })
-    }
-}
-
-impl fmt::Display for BrokerMode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            BrokerMode::Zookeeper => "zookeeper",
-            BrokerMode::Migration => "migration",
-            BrokerMode::Kraft => "kraft",
-        })
     }
 }

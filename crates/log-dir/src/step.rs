@@ -1,18 +1,18 @@
 //! A single atomic, reversible change to one file.
 
-use std::fmt;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
 /// File content, stored in JSON as text if possible.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
 #[serde(untagged)]
 pub enum FileContent {
     /// UTF-8.
+    #[display("{}", _0.trim_end().replace('\n', ", "))]
     Text(String),
     /// Binary content.
+    #[display("{} characters of base64", base64.len())]
     Bytes {
         /// Standard alphabet, padded.
         base64: String,
@@ -36,16 +36,6 @@ impl From<&[u8]> for FileContent {
             Err(_) => FileContent::Bytes {
                 base64: STANDARD.encode(bytes),
             },
-        }
-    }
-}
-
-impl fmt::Display for FileContent {
-    /// Formats the content on one line.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            FileContent::Text(text) => f.write_str(&text.trim_end().replace('\n', ", ")),
-            FileContent::Bytes { base64 } => write!(f, "{} characters of base64", base64.len()),
         }
     }
 }

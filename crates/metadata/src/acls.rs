@@ -1,8 +1,5 @@
 //! ACL entries and resource patterns, independent of their source: a znode, a record or a request.
 
-use std::fmt;
-use std::ops::Deref;
-
 use crate::cidr::CidrRange;
 use crate::records::{AclOperation, AclPermission, PatternType, ResourceType};
 
@@ -16,7 +13,9 @@ pub const ANY_PRINCIPAL: &str = "User:*";
 pub const CLUSTER_NAME: &str = "kafka-cluster";
 
 /// The resources an ACL applies to. Ordered by type, then pattern type, then name.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+/// Formats like Kafka's authorizer log: `Topic:PREFIXED:ord`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, derive_more::Display)]
+#[display("{}:{}:{name}", resource_type.name(), pattern_type.name().to_uppercase())]
 pub struct ResourcePattern {
     /// Kind of resource.
     pub resource_type: ResourceType,
@@ -26,16 +25,10 @@ pub struct ResourcePattern {
     pub name: String,
 }
 
-/// Formats like Kafka's authorizer log: `Topic:PREFIXED:ord`.
-impl fmt::Display for ResourcePattern {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let pattern_type = self.pattern_type.name().to_uppercase();
-        write!(f, "{}:{pattern_type}:{}", self.resource_type.name(), self.name)
-    }
-}
-
 /// One entry of a resource's access control list.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+/// Formats as `ALLOW User:alice Read from *`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, derive_more::Display)]
+#[display("{} {principal} {} from {host}", permission.name().to_uppercase(), operation.name())]
 pub struct Acl {
     /// `User:alice`.
     pub principal: String,
@@ -54,23 +47,12 @@ impl Acl {
     }
 }
 
-/// `ALLOW User:alice Read from *`.
-impl fmt::Display for Acl {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let permission = self.permission.name().to_uppercase();
-        let operation = self.operation.name();
-        write!(
-            f,
-            "{permission} {} {operation} from {}",
-            self.principal, self.host
-        )
-    }
-}
-
 /// The ACLs of one resource, sorted and without duplicates.
 ///
 /// Most resources have one or two ACLs, for which a `BTreeSet` would allocate 600 bytes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, derive_more::Deref, derive_more::IntoIterator)]
+#[deref(forward)]
+#[into_iterator(ref)]
 pub struct AclSet(Vec<Acl>);
 
 impl AclSet {
@@ -97,14 +79,6 @@ impl AclSet {
     }
 }
 
-impl Deref for AclSet {
-    type Target = [Acl];
-
-    fn deref(&self) -> &[Acl] {
-        &self.0
-    }
-}
-
 impl FromIterator<Acl> for AclSet {
     fn from_iter<I: IntoIterator<Item = Acl>>(acls: I) -> AclSet {
         let mut acls: Vec<Acl> = acls.into_iter().collect();
@@ -112,15 +86,6 @@ impl FromIterator<Acl> for AclSet {
         acls.dedup();
         acls.shrink_to_fit();
         AclSet(acls)
-    }
-}
-
-impl<'a> IntoIterator for &'a AclSet {
-    type Item = &'a Acl;
-    type IntoIter = std::slice::Iter<'a, Acl>;
-
-    fn into_iter(self) -> Self::IntoIter {
-        self.iter()
     }
 }
 

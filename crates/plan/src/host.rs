@@ -1,11 +1,10 @@
 //! The host of a node. It comes from ZooKeeper, and is passed to hooks, Ansible and `ssh`.
 
-use std::fmt;
-use std::ops::Deref;
 use std::str::FromStr;
 
 /// A host name, or an IP address without brackets. No shell, template or option parser interprets it.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Deref, derive_more::Display)]
+#[deref(forward)]
 pub struct Host(String);
 
 /// Error for a string that is not a [`Host`].
@@ -23,20 +22,6 @@ impl FromStr for Host {
             return Err(ParseHostError(text.to_owned()));
         }
         Ok(Host(text.to_owned()))
-    }
-}
-
-impl Deref for Host {
-    type Target = str;
-
-    fn deref(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Display for Host {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self)
     }
 }
 

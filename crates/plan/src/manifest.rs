@@ -1,9 +1,9 @@
 //! `plan.json`: the cluster's nodes and the choices that were passed to `plan`. It contains no secrets.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::PathBuf;
 
+use derive_more::Display;
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::revert::ZkRelease;
@@ -57,8 +57,9 @@ pub struct Manifest {
 }
 
 /// A migration method.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
+#[display(rename_all = "kebab-case")]
 pub enum Method {
     /// One full shutdown.
     Offline,
@@ -133,8 +134,10 @@ pub enum Stage {
 }
 
 /// The software that a node runs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// It is displayed as the value of `KRAFT_BRIDGE_PROGRAM`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
+#[display(rename_all = "kebab-case")]
 pub enum Program {
     /// The Kafka release that the brokers run before the migration.
     KafkaOld,
@@ -145,6 +148,7 @@ pub enum Program {
     /// `kraft-bridge serve`.
     KraftBridge,
     /// The release of a revert, if it is none of the others.
+    #[display("kafka-revert")]
     KafkaRevert(ZkRelease),
 }
 
@@ -273,27 +277,5 @@ impl Program {
             Program::KafkaRevert(release) => Some(release),
             _ => None,
         }
-    }
-}
-
-impl fmt::Display for Method {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Method::Offline => "offline",
-            Method::Online => "online",
-        })
-    }
-}
-
-impl fmt::Display for Program {
-    /// Writes the value of `KRAFT_BRIDGE_PROGRAM`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Program::KafkaOld => "kafka-old",
-            Program::KafkaBridge => "kafka-bridge",
-            Program::KafkaNew => "kafka-new",
-            Program::KraftBridge => "kraft-bridge",
-            Program::KafkaRevert(_) => "kafka-revert",
-        })
     }
 }

@@ -1,7 +1,7 @@
 //! The values that `plan --refresh` has replaced. A node runs with them until its next restart.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::{fmt, fs, io};
+use std::{fs, io};
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
@@ -29,7 +29,9 @@ const LOCATIONS: [&str; 6] = [
 ];
 
 /// For each key that a refresh has changed in a node's files, its old and new values. `None` is an absent key.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
+// Prints only the keys, since values may be secrets.
+#[debug("{:?}", _0.keys())]
 pub struct Replaced(BTreeMap<String, BTreeSet<Option<String>>>);
 
 /// Returns the keys whose text differs between two files.
@@ -99,13 +101,6 @@ fn is_harmless(key: &str, old: Option<&str>, new: Option<&str>) -> bool {
         new.is_some()
     } else {
         !is_critical(key) && !LOCATIONS.iter().any(|end| key.ends_with(end))
-    }
-}
-
-/// Prints only the keys, since values may be secrets.
-impl fmt::Debug for Replaced {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.0.keys()).finish()
     }
 }
 

@@ -26,8 +26,10 @@ const IDS: [&str; 2] = [BROKER_ID, NODE_ID];
 type Settings = BTreeMap<String, String>;
 
 /// The settings of a running node. It can contain secrets.
-#[derive(Clone, Default, Serialize, Deserialize)]
+#[derive(Clone, Default, Serialize, Deserialize, derive_more::Debug)]
 #[serde(rename_all = "camelCase")]
+// Prints only the keys, since values may be secrets.
+#[debug("{:?}", statics.keys())]
 pub struct RunningConfig {
     /// The keys that the node was started with.
     statics: Settings,
@@ -322,13 +324,6 @@ impl RunningConfig {
             }
         }
         self.differences(Code::RunningValueUsed, id, &file)
-    }
-}
-
-/// Prints only the keys, since values may be secrets.
-impl std::fmt::Debug for RunningConfig {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_list().entries(self.statics.keys()).finish()
     }
 }
 

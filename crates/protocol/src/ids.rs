@@ -7,15 +7,10 @@ macro_rules! ids {
         $(#[$doc])*
         #[derive(
             Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+            derive_more::Display,
         )]
         #[serde(transparent)]
         pub struct $name(pub $int);
-
-        impl std::fmt::Display for $name {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                self.0.fmt(f)
-            }
-        }
 
         impl std::str::FromStr for $name {
             type Err = std::num::ParseIntError;

@@ -1,13 +1,6 @@
 //! A wrapper for values that must never appear in logs, reports or error messages.
 
-use std::fmt;
-
 /// A value that is formatted as `[redacted]`.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, derive_more::Debug)]
+#[debug("[redacted]")]
 pub struct Secret<T>(pub T);
-
-impl<T> fmt::Debug for Secret<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("[redacted]")
-    }
-}

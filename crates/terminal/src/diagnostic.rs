@@ -7,7 +7,7 @@
 //!   fix:    kafka-configs.sh --alter --topic audit --add-config segment.bytes=1048576
 //! ```
 
-use std::fmt::{self, Display};
+use std::fmt::Display;
 
 use anstyle::{AnsiColor, Style};
 use kraft_bridge_diagnostics::Severity;
@@ -50,7 +50,8 @@ impl From<Severity> for Level {
 }
 
 /// A headline with labelled lines. All text is escaped. `Display` renders it for stdout.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Display)]
+#[display("{}", self.render(Terminal::stdout()))]
 pub struct Diagnostic {
     level: Level,
     /// The text before the colon.
@@ -138,11 +139,5 @@ impl Diagnostic {
             text.push('\n');
         }
         text
-    }
-}
-
-impl Display for Diagnostic {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.render(Terminal::stdout()))
     }
 }

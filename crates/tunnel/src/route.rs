@@ -1,11 +1,11 @@
 //! The path of a cluster's connections and name lookups.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::process::Command;
 use std::sync::Arc;
 use std::time::Duration;
-use std::{fmt, io};
 
 use crate::client::Client;
 use crate::{DialError, Target, background, direct};
@@ -13,7 +13,8 @@ use crate::{DialError, Target, background, direct};
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// This host's network, or a tunnel. Clones share the tunnel.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, derive_more::Debug)]
+#[debug("{}", if self.is_direct() { "direct" } else { "tunnel" })]
 pub struct Route(Option<Arc<Client>>);
 
 impl Route {
@@ -136,11 +137,5 @@ impl Route {
             Some(failure) => Err(io::Error::other(format!("{failure}; run the command again"))),
             None => Ok(()),
         }
-    }
-}
-
-impl fmt::Debug for Route {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.is_direct() { "direct" } else { "tunnel" })
     }
 }

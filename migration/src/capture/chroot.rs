@@ -51,7 +51,7 @@ impl ChrootFinder {
                 several.join(" and ")
             ),
         };
-        Err(CaptureError::Chroot { problem })
+        Err(CaptureError::Chroot(problem))
     }
 }
 

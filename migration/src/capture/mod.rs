@@ -131,11 +131,8 @@ pub enum CaptureError {
         problem: String,
     },
     /// No chroot was given, and the source does not contain exactly one Kafka cluster.
-    #[error("{problem}")]
-    Chroot {
-        /// The clusters that were found and how to select one.
-        problem: String,
-    },
+    #[error("{0}")]
+    Chroot(String),
     /// The ensemble was unreachable, rejected the client, or disconnected during the read.
     #[error("{servers}: {problem}")]
     Ensemble {

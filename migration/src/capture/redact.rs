@@ -6,7 +6,7 @@
 
 use std::borrow::Cow;
 
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use crate::legacy::is_foreign;
 use crate::secrets::{is_redacted_broker_config, is_shown};
@@ -45,7 +45,14 @@ pub fn replace_secrets<'a>(
     match object.get_mut("config") {
         None | Some(Value::Null) => Cow::Borrowed(data),
         Some(Value::Object(config)) => {
-            if replace_values(config, is_secret, substitute) {
+            let mut has_secrets = false;
+            for (key, value) in config {
+                if is_secret(key, value.as_str().unwrap_or_default()) {
+                    *value = substitute.into();
+                    has_secrets = true;
+                }
+            }
+            if has_secrets {
                 Cow::Owned(Value::Object(object).to_string().into_bytes())
             } else {
                 Cow::Borrowed(data)
@@ -53,22 +60,6 @@ pub fn replace_secrets<'a>(
         }
         Some(_) => Cow::Owned(substitute.as_bytes().to_owned()),
     }
-}
-
-/// Replaces the secret values and returns whether there were any.
-fn replace_values(
-    config: &mut Map<String, Value>,
-    is_secret: fn(&str, &str) -> bool,
-    substitute: &str,
-) -> bool {
-    let mut found = false;
-    for (key, value) in config {
-        if is_secret(key, value.as_str().unwrap_or_default()) {
-            *value = Value::String(substitute.to_owned());
-            found = true;
-        }
-    }
-    found
 }
 
 #[cfg(test)]

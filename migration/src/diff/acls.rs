@@ -1,5 +1,6 @@
 //! Diffs access control entries. ACL ids exist only in KRaft and are ignored.
 
+use itertools::Itertools;
 use kraft_bridge_metadata::acls::{Acl, AclSet, ResourcePattern};
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 
@@ -32,12 +33,9 @@ fn diff_resource(
     for acl in zookeeper.difference(kraft) {
         let entity = Entity::Acl(pattern.clone(), acl.clone());
         let changed = only_in_kraft
-            .iter()
-            .position(|other| changed_field(acl, other).is_some());
-        let item = match changed
-            .map(|index| only_in_kraft.remove(index))
-            .and_then(|other| changed_field(acl, other))
-        {
+            .extract_if(.., |other| changed_field(acl, other).is_some())
+            .next();
+        let item = match changed.and_then(|other| changed_field(acl, other)) {
             Some((field, old, new)) => DiffItem::plain(entity, field, old, new),
             None => DiffItem::missing(entity, DiffValue::plain(acl)),
         };
@@ -58,6 +56,5 @@ fn changed_field<'a>(a: &'a Acl, b: &'a Acl) -> Option<(&'static str, &'a str, &
         ("operation", a.operation.name(), b.operation.name()),
         ("permission", a.permission.name(), b.permission.name()),
     ];
-    let mut different = fields.into_iter().filter(|(_, a, b)| a != b);
-    different.next().filter(|_| different.next().is_none())
+    fields.into_iter().filter(|(_, a, b)| a != b).exactly_one().ok()
 }

@@ -7,8 +7,11 @@ use serde::{Deserialize, Serialize};
 use super::kind::Kind;
 
 /// Type of a difference, ordered from most to least severe.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display,
+)]
 #[serde(rename_all = "kebab-case")]
+#[display("{}", self.name())]
 pub enum DifferenceKind {
     /// The entity exists only in ZooKeeper.
     MissingInKraft,
@@ -26,12 +29,6 @@ impl DifferenceKind {
             DifferenceKind::Different => "different",
             DifferenceKind::OnlyInKraft => "only-in-kraft",
         }
-    }
-}
-
-impl fmt::Display for DifferenceKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
     }
 }
 

@@ -6,11 +6,12 @@ use super::difference::{Difference, DifferenceKind};
 use super::{Entity, Rule};
 
 /// A field's value in ZooKeeper or KRaft. Secrets are kept only as digests.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum DiffValue {
     /// A non-secret value, as text.
     Plain(String),
     /// The salted SHA-256 of a secret. Comparable only within one run.
+    #[display("[redacted]")]
     Secret([u8; 32]),
 }
 
@@ -18,15 +19,6 @@ impl DiffValue {
     /// Creates a non-secret value.
     pub fn plain(value: impl fmt::Display) -> DiffValue {
         DiffValue::Plain(value.to_string())
-    }
-}
-
-impl fmt::Display for DiffValue {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DiffValue::Plain(text) => f.write_str(text),
-            DiffValue::Secret(_) => f.write_str("[redacted]"),
-        }
     }
 }
 

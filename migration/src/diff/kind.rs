@@ -78,19 +78,14 @@ impl fmt::Display for Kind {
 
 /// Error for an unknown kind name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("unknown kind {text:?}; expected one of {}", Kind::ALL.iter().join(", "))]
-pub struct ParseKindError {
-    /// The invalid input.
-    pub text: String,
-}
+#[error("unknown kind {0:?}; expected one of {kinds}", kinds = Kind::ALL.iter().join(", "))]
+pub struct ParseKindError(String);
 
 impl FromStr for Kind {
     type Err = ParseKindError;
 
     fn from_str(text: &str) -> Result<Kind, ParseKindError> {
         let found = Kind::ALL.iter().copied().find(|kind| kind.name() == text);
-        found.ok_or_else(|| ParseKindError {
-            text: text.to_owned(),
-        })
+        found.ok_or_else(|| ParseKindError(text.to_owned()))
     }
 }

@@ -10,7 +10,7 @@ use crate::znode::is_valid_path;
 
 impl Diff<'_> {
     pub(super) fn scram(&self, sink: &mut dyn DiffSink) {
-        let (observed, wanted) = (&self.observed.scram, &self.wanted.image.scram.0);
+        let (observed, wanted) = (&self.observed.scram, &self.wanted.image.scram);
         sink.count(Kind::Scram, count(observed.len()), count(wanted.len()));
         for (key, zookeeper, kraft) in outer_join(observed.iter(), wanted.iter()) {
             let entity = || Entity::Scram(key.0.clone(), key.1);

@@ -68,6 +68,6 @@ pub(super) fn long_or_text(value: &Value) -> Option<i64> {
 }
 
 /// Parses a payload that is a bare decimal number.
-pub(super) fn number_text<T: std::str::FromStr>(data: &[u8]) -> Option<T> {
+pub(crate) fn number_text<T: std::str::FromStr>(data: &[u8]) -> Option<T> {
     std::str::from_utf8(data).ok()?.trim().parse().ok()
 }

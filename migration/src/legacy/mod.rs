@@ -14,7 +14,7 @@ mod entity_znodes;
 mod finding_sink;
 mod foreign;
 mod health;
-mod json;
+pub(crate) mod json;
 mod origin;
 pub(crate) mod producer_ids;
 pub(crate) mod quotas;
@@ -33,7 +33,7 @@ pub use cluster::{ControllerZnode, LegacyCluster, MigrationZnode, PendingReassig
 pub use configs::ConfigMap;
 pub use consumers::ConsumerOffset;
 pub use decoder::Decoder;
-pub(crate) use decoder::is_foreign;
+pub(crate) use decoder::{is_foreign, put};
 pub use deletions::DeleteTopicEnable;
 pub use origin::Origin;
 pub use producer_ids::ProducerIdBlock;

@@ -21,16 +21,20 @@ pub enum QuotaName {
 }
 
 /// The entity that a quota applies to.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, derive_more::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum QuotaEntity {
     /// `/config/users/<u>`
+    #[display("user {_0}")]
     User(QuotaName),
     /// `/config/clients/<c>`
+    #[display("client-id {_0}")]
     Client(QuotaName),
     /// `/config/users/<u>/clients/<c>`
+    #[display("user {_0}, client-id {_1}")]
     UserClient(QuotaName, QuotaName),
     /// `/config/ips/<ip>`
+    #[display("ip {_0}")]
     Ip(QuotaName),
 }
 
@@ -41,18 +45,6 @@ impl fmt::Display for QuotaName {
             // Distinguish an entity that is literally named `<default>`.
             QuotaName::Named(name) if name == DEFAULT_ENTITY => write!(f, "'{name}'"),
             QuotaName::Named(name) => f.write_str(name),
-        }
-    }
-}
-
-/// Formats as `user alice, client-id <default>`.
-impl fmt::Display for QuotaEntity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            QuotaEntity::User(user) => write!(f, "user {user}"),
-            QuotaEntity::Client(client) => write!(f, "client-id {client}"),
-            QuotaEntity::UserClient(user, client) => write!(f, "user {user}, client-id {client}"),
-            QuotaEntity::Ip(ip) => write!(f, "ip {ip}"),
         }
     }
 }

@@ -38,7 +38,7 @@ pub struct Partition {
 }
 
 /// The leader and ISR of a partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PartitionState {
     /// Leader, `None` for −1.
     pub leader: Option<NodeId>,
@@ -115,9 +115,7 @@ impl Partition {
 
     /// Returns the sole in-sync replica, without which only an unclean election can produce a leader.
     pub fn sole_in_sync(&self) -> Option<NodeId> {
-        let mut in_sync = self.in_sync();
-        let only = in_sync.next()?;
-        (in_sync.next().is_none() && self.state.is_some()).then_some(only)
+        self.in_sync().exactly_one().ok().filter(|_| self.state.is_some())
     }
 }
 

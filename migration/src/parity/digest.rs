@@ -9,14 +9,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_metadata::image;
-use kraft_bridge_metadata::records::LeaderRecovery;
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
+use kraft_bridge_metadata::image::Reassignment;
+use kraft_bridge_protocol::{NodeId, NodeIds, PartitionId, Uuid};
 use sha2::{Digest, Sha256};
 
 use crate::legacy::acls::Acls;
 use crate::legacy::paths::quota_path;
-use crate::legacy::{ConfigMap, DelegationToken, LegacyCluster, Partition, QuotaEntity};
+use crate::legacy::{ConfigMap, DelegationToken, LegacyCluster, PartitionState, QuotaEntity};
 use crate::secrets::{is_redacted_broker_config, is_secret_config};
 use crate::translate::ids;
 use crate::translate::project::{self, Projection};
@@ -31,7 +30,12 @@ pub fn for_zookeeper(cluster: &LegacyCluster) -> String {
     for (name, topic) in cluster.live_topics() {
         canonical.topic(name, topic.id);
         for (id, partition) in topic.partitions.scan() {
-            canonical.partition(&Row::from_zookeeper(id, &partition));
+            let state = partition.state.unwrap_or_else(|| PartitionState {
+                isr: partition.replicas.clone(),
+                ..PartitionState::default()
+            });
+            let reassignment = partition.reassignment.as_deref();
+            canonical.partition(id, &partition.replicas, reassignment, &state, &[]);
         }
         canonical.configs(cluster.topic_configs.get(name), is_secret_config);
     }
@@ -60,7 +64,14 @@ pub fn for_kraft(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
     for (name, topic) in image.topics.iter() {
         canonical.topic(name, Some(topic.id));
         for (id, partition) in topic.partitions.scan() {
-            canonical.partition(&Row::from_kraft(id, &partition));
+            // The projection replaces an empty ISR with the ELR, but the digest distinguishes them.
+            let state = PartitionState {
+                isr: partition.isr.clone(),
+                ..project::state(&partition)
+            };
+            let reassignment = partition.reassignment.as_deref();
+            let eligible = partition.eligible_leader_replicas();
+            canonical.partition(id, &partition.replicas, reassignment, &state, eligible);
         }
         canonical.configs(wanted.topic_configs(name), is_secret_config);
     }
@@ -70,7 +81,7 @@ pub fn for_kraft(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
     for (entity, quotas) in wanted.quotas() {
         canonical.quotas(&entity, quotas);
     }
-    for ((user, mechanism), credential) in image.scram.0.iter() {
+    for ((user, mechanism), credential) in image.scram.iter() {
         canonical.credential(user, mechanism.name(), credential.iterations);
     }
     canonical.acls(wanted.acls());
@@ -82,56 +93,6 @@ pub fn for_kraft(wanted: &Projection<'_>, cluster_id: Option<&str>) -> String {
         .as_ref()
         .map_or(-1, |record| record.next_producer_id.0)]);
     canonical.finish()
-}
-
-/// A partition in the canonical form.
-struct Row<'a> {
-    id: PartitionId,
-    replicas: &'a [NodeId],
-    adding: &'a [NodeId],
-    removing: &'a [NodeId],
-    isr: &'a [NodeId],
-    /// Eligible leader replicas; always empty for ZooKeeper.
-    eligible: &'a [NodeId],
-    leader: Option<NodeId>,
-    leader_epoch: LeaderEpoch,
-    partition_epoch: PartitionEpoch,
-    recovering: bool,
-}
-
-impl<'a> Row<'a> {
-    fn from_zookeeper(id: PartitionId, partition: &'a Partition) -> Row<'a> {
-        let state = partition.state.as_ref();
-        let reassigned = partition.reassignment.as_deref();
-        Row {
-            id,
-            replicas: &partition.replicas,
-            adding: reassigned.map_or(&[], |lists| &lists.adding),
-            removing: reassigned.map_or(&[], |lists| &lists.removing),
-            isr: state.map_or(&partition.replicas, |state| &state.isr),
-            eligible: &[],
-            leader: state.and_then(|state| state.leader),
-            leader_epoch: state.map_or(LeaderEpoch(0), |state| state.leader_epoch),
-            partition_epoch: state.map_or(PartitionEpoch(0), |state| state.partition_epoch),
-            recovering: state.is_some_and(|state| state.recovering),
-        }
-    }
-
-    fn from_kraft(id: PartitionId, partition: &'a image::Partition) -> Row<'a> {
-        let reassignment = partition.reassignment.as_deref();
-        Row {
-            id,
-            replicas: &partition.replicas,
-            adding: reassignment.map_or(&[], |lists| &lists.adding),
-            removing: reassignment.map_or(&[], |lists| &lists.removing),
-            isr: &partition.isr,
-            eligible: partition.eligible_leader_replicas(),
-            leader: partition.leader,
-            leader_epoch: partition.leader_epoch,
-            partition_epoch: partition.partition_epoch,
-            recovering: partition.recovery == LeaderRecovery::Recovering,
-        }
-    }
 }
 
 /// Tag that precedes each entity, so that the end of a list is unambiguous.
@@ -188,24 +149,27 @@ impl CanonicalHasher {
         self.part(&id.unwrap_or(Uuid::ZERO).0);
     }
 
-    fn partition(&mut self, row: &Row<'_>) {
+    /// Adds a partition. `eligible` is its ELR, which is always empty for ZooKeeper.
+    fn partition(
+        &mut self,
+        id: PartitionId,
+        replicas: &[NodeId],
+        reassignment: Option<&Reassignment>,
+        state: &PartitionState,
+        eligible: &[NodeId],
+    ) {
         self.entity(Tag::Partition, &[]);
-        self.ids(
-            [
-                row.id.0,
-                row.leader.map_or(-1, |id| id.0),
-                row.leader_epoch.0,
-                row.partition_epoch.0,
-            ]
-            .into_iter(),
-        );
-        self.ids(row.replicas.iter().map(|id| id.0));
-        for set in [row.adding, row.removing, row.isr, row.eligible] {
+        let leader = state.leader.map_or(-1, |id| id.0);
+        self.ids([id.0, leader, state.leader_epoch.0, state.partition_epoch.0].into_iter());
+        self.ids(replicas.iter().map(|id| id.0));
+        let adding = reassignment.map_or(&[][..], |lists| &lists.adding);
+        let removing = reassignment.map_or(&[][..], |lists| &lists.removing);
+        for set in [adding, removing, &state.isr, eligible] {
             let mut sorted: NodeIds = set.iter().copied().collect();
             sorted.sort_unstable();
             self.ids(sorted.iter().map(|id| id.0));
         }
-        self.buffer.push(row.recovering.into());
+        self.buffer.push(state.recovering.into());
         self.flush_if_full();
     }
 

@@ -56,25 +56,12 @@ struct Line {
 
 /// Error while reading an ignore file.
 #[derive(Debug, thiserror::Error)]
-pub enum IgnoreError {
-    /// A line does not start with a valid kind.
-    #[error("{}, line {line}: {error}; for the data check: messages, groups", path.display())]
-    Kind {
-        /// The file.
-        path: PathBuf,
-        /// Line number, starting at 1.
-        line: usize,
-        /// The parse error.
-        error: ParseKindError,
-    },
-    /// A line has no pattern.
-    #[error("{}, line {line}: missing pattern after the kind; use * to match every entity", path.display())]
-    Pattern {
-        /// The file.
-        path: PathBuf,
-        /// Line number, starting at 1.
-        line: usize,
-    },
+#[error("{path}, line {line}: {problem}")]
+pub struct IgnoreError {
+    path: PathBuf,
+    /// Line number, starting at 1.
+    line: usize,
+    problem: String,
 }
 
 impl IgnoreList {
@@ -90,19 +77,19 @@ impl IgnoreList {
             if text.is_empty() || text.starts_with('#') {
                 continue;
             }
-            let path = || path.to_owned();
-            let (kind, pattern) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
-            let subject = kind.parse().map_err(|error| IgnoreError::Kind {
-                path: path(),
+            let invalid = |problem| IgnoreError {
+                path: path.to_owned(),
                 line: number,
-                error,
-            })?;
+                problem,
+            };
+            let (kind, pattern) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+            let subject = kind
+                .parse()
+                .map_err(|error| invalid(format!("{error}; for the data check: messages, groups")))?;
             let pattern = pattern.trim();
             if pattern.is_empty() {
-                return Err(IgnoreError::Pattern {
-                    path: path(),
-                    line: number,
-                });
+                let problem = "missing pattern after the kind; use * to match every entity";
+                return Err(invalid(problem.to_owned()));
             }
             lines.push(Line {
                 subject,

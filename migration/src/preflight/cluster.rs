@@ -27,23 +27,15 @@ pub fn missing_cluster_id(cluster: &LegacyCluster) -> Option<Finding> {
     if cluster.cluster_id.is_some() {
         return None;
     }
-    Some(
-        match (ids::cluster_id(cluster), cluster.origin.newer_znodes.first()) {
-            (Some(id), _) => {
-                let problem =
-                    format!("the cluster is older than Kafka 0.10.1 and has no id; it gets the id {id}");
-                Code::ClusterIdDerived.at(CLUSTER_ID, problem)
-            }
-            (None, Some(newer)) => {
-                let problem = format!("the cluster has no id, although {newer} shows that it had one");
-                Code::NoClusterId.at(CLUSTER_ID, problem)
-            }
-            (None, None) => {
-                let problem = "the source has no cluster id, and no topics or no /controller_epoch";
-                Code::NoClusterId.at(CLUSTER_ID, problem)
-            }
-        },
-    )
+    if let Some(id) = ids::cluster_id(cluster) {
+        let problem = format!("the cluster is older than Kafka 0.10.1 and has no id; it gets the id {id}");
+        return Some(Code::ClusterIdDerived.at(CLUSTER_ID, problem));
+    }
+    let problem = match cluster.origin.newer_znodes.first() {
+        Some(newer) => format!("the cluster has no id, although {newer} shows that it had one"),
+        None => "the source has no cluster id, and no topics or no /controller_epoch".to_owned(),
+    };
+    Some(Code::NoClusterId.at(CLUSTER_ID, problem))
 }
 
 fn running(preflight: &Preflight<'_>, findings: &mut Findings) {

@@ -93,7 +93,7 @@ impl Revert<'_> {
             .and_then(|text| text.parse().ok())
             .unwrap_or(RESERVED_BROKER_IDS);
         let version = chroot.stat(SEQUENCE_ID).map_or(0, |stat| stat.version);
-        let write = |_| vec![set(SEQUENCE_ID, b"")];
+        let write = |_| vec![ZnodeOp::set(SEQUENCE_ID, b"")];
         (version..highest.0.saturating_sub(reserved)).map(write).collect()
     }
 }
@@ -120,7 +120,7 @@ pub async fn restore_tree(
     let restore = |path: &str| {
         let data = data(path).unwrap_or_default();
         vec![if kept.contains(path) {
-            set(path, data)
+            ZnodeOp::set(path, data)
         } else {
             ZnodeOp::create(path, data.to_vec())
         }]
@@ -139,7 +139,7 @@ pub async fn restore_tree(
     };
     let unused = parents.filter(|path| data(path).is_none() && !has_children(path));
     let control = CONTROL.into_iter().filter_map(|path| match data(path) {
-        Some(data) => Some(set(path, data)),
+        Some(data) => Some(ZnodeOp::set(path, data)),
         None => (!has_children(path)).then(|| ZnodeOp::delete(path)),
     });
     session
@@ -175,9 +175,4 @@ fn is_frame(path: &str) -> bool {
 /// The offsets of old consumers were never migrated, so those in ZooKeeper are still the current ones.
 fn is_replaced(path: &str) -> bool {
     !is_frame(path) && !path.starts_with("/consumers/")
-}
-
-fn set(path: &str, data: &[u8]) -> ZnodeOp {
-    let (path, data) = (path.to_owned(), data.to_vec());
-    ZnodeOp::Set { path, data }
 }

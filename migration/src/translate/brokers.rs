@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use kraft_bridge_metadata::records::{MetadataRecord, RegisterBrokerRecord};
-use kraft_bridge_protocol::{BrokerEpoch, NodeId};
+use kraft_bridge_protocol::BrokerEpoch;
 
 use super::{Translation, ids};
 use crate::legacy::collect_brokers;
@@ -19,7 +19,8 @@ const NO_BROKER_EPOCH: BrokerEpoch = BrokerEpoch(-1);
 
 pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Item = MetadataRecord> + 'a {
     let brokers = if translation.target.eligible_leader_replicas() {
-        in_sync(translation)
+        let topics = translation.topics().map(|(_, topic)| topic);
+        collect_brokers(topics, |partition| partition.in_sync().collect())
     } else {
         BTreeSet::new()
     };
@@ -33,10 +34,4 @@ pub(super) fn records<'a>(translation: &'a Translation<'_>) -> impl Iterator<Ite
         }
         .into()
     })
-}
-
-/// Returns the brokers that are in the ISR of at least one partition.
-fn in_sync(translation: &Translation<'_>) -> BTreeSet<NodeId> {
-    let topics = translation.topics().map(|(_, topic)| topic);
-    collect_brokers(topics, |partition| partition.in_sync().collect())
 }

@@ -67,11 +67,12 @@ pub(super) async fn connect(options: &ConnectOptions, connector: &Connector) -> 
         match connected {
             Ok(client) => {
                 sessions().insert(0, (client.session_id().0, client.state_watcher()));
-                return client
-                    .chroot(options.chroot.as_str())
-                    .map_err(|_| CaptureError::Chroot {
-                        problem: format!("{}: {:?} is not a valid chroot", options.servers, options.chroot),
-                    });
+                return client.chroot(options.chroot.as_str()).map_err(|_| {
+                    CaptureError::Chroot(format!(
+                        "{}: {:?} is not a valid chroot",
+                        options.servers, options.chroot
+                    ))
+                });
             }
             Err(Error::AuthFailed) => {
                 return Err(ensemble_error(

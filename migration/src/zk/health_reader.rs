@@ -7,12 +7,10 @@ use super::walk::ReadResult;
 use crate::capture::CaptureError;
 use crate::legacy::paths::{state_path, topic_config_path};
 use crate::legacy::{Decoder, Origin};
-use crate::znode::{Znode, ZnodeSink};
 
 /// A session for polling a cluster's health. The reads are current, but not atomic. Every method is cancel safe.
 pub struct HealthReader {
     session: Session,
-    options: ConnectOptions,
 }
 
 impl HealthReader {
@@ -22,8 +20,8 @@ impl HealthReader {
     ///
     /// [`CaptureError`] if no server is reachable within the connection timeout, or authentication fails.
     pub async fn open(options: ConnectOptions) -> Result<HealthReader, CaptureError> {
-        let session = Session::open(options.clone()).await?;
-        Ok(HealthReader { session, options })
+        let session = Session::open(options).await?;
+        Ok(HealthReader { session })
     }
 
     /// Reads the cluster id, the controller, `/migration` and the brokers' registrations.
@@ -80,11 +78,7 @@ impl HealthReader {
     async fn read(&mut self, paths: &[String], decoder: &mut Decoder) -> Result<(), CaptureError> {
         for (path, result) in paths.iter().zip(self.session.read(paths).await?) {
             match result {
-                ReadResult::Read { data, stat, .. } => decoder.znode(&Znode {
-                    path,
-                    data: &data,
-                    stat,
-                })?,
+                ReadResult::Read { .. } => result.deliver(path, decoder)?,
                 ReadResult::Missing => {}
                 ReadResult::Unreadable(reason) => return Err(self.unreadable(path, reason)),
             }
@@ -93,6 +87,6 @@ impl HealthReader {
     }
 
     fn unreadable(&self, path: &str, reason: impl std::fmt::Display) -> CaptureError {
-        ensemble_error(&self.options, format!("cannot read {path}: {reason}"))
+        ensemble_error(&self.session.options, format!("cannot read {path}: {reason}"))
     }
 }

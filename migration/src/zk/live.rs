@@ -48,7 +48,7 @@ impl Capture for LiveEnsemble {
         let runtime = runtime(&self.options)?;
         runtime.block_on(async {
             let mut session = Session::open(self.options.clone()).await?;
-            let summary = capture(&mut session, &self.options, sink).await;
+            let summary = capture(&mut session, sink).await;
             session.close().await;
             summary
         })
@@ -64,11 +64,7 @@ pub(super) fn runtime(options: &ConnectOptions) -> Result<tokio::runtime::Runtim
         .map_err(|error| ensemble_error(options, format!("cannot start a thread: {error}")))
 }
 
-async fn capture(
-    session: &mut Session,
-    options: &ConnectOptions,
-    sink: &mut dyn ZnodeSink,
-) -> Result<CaptureSummary, CaptureError> {
+async fn capture(session: &mut Session, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
     let mut passes = Passes::default();
     // Only the first pass delivers everything.
     let mut estimate = Some(SizeEstimator::default());
@@ -80,8 +76,8 @@ async fn capture(
         // The cut would be consistent anyway, but it would miss a broker that started during the pass.
         let is_quiescent = top_level_zxid(session).await? == before;
         let committed = before.filter(|_| is_quiescent);
-        let source = format!("zk://{}", options.servers);
-        if let Some(summary) = passes.end_pass(&source, &options.chroot, committed, sink)? {
+        let source = format!("zk://{}", session.options.servers);
+        if let Some(summary) = passes.end_pass(&source, &session.options.chroot, committed, sink)? {
             return Ok(summary);
         }
     }

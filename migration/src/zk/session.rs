@@ -45,7 +45,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The current session and its reads in flight.
 pub(super) struct Session {
-    options: ConnectOptions,
+    pub(super) options: ConnectOptions,
     connector: Connector,
     client: Client,
     /// Whether the servers support multi-reads; `None` until that is known.
@@ -125,13 +125,11 @@ impl Session {
     }
 
     fn no_chroot(&self) -> CaptureError {
-        CaptureError::Chroot {
-            problem: format!(
-                "{}: the chroot {} does not exist; use the path that follows the servers in the brokers' \
+        CaptureError::Chroot(format!(
+            "{}: the chroot {} does not exist; use the path that follows the servers in the brokers' \
                  zookeeper.connect",
-                self.options.servers, self.options.chroot
-            ),
-        }
+            self.options.servers, self.options.chroot
+        ))
     }
 
     fn unreadable_chroot(&self, reason: &str) -> CaptureError {

@@ -8,29 +8,25 @@ pub mod sanitizer;
 mod sink;
 mod time;
 
-use std::fmt;
 use std::ops::Range;
 
 use kraft_bridge_metadata::zookeeper::is_znode_name;
 pub use operation::{ZkTransaction, ZnodeOp};
+pub(crate) use pipe::ZnodeBatch;
 pub use pipe::{SpawnError, piped};
 pub use sink::{SinkError, ZnodeSink};
 pub use time::rfc3339;
 
 /// ZooKeeper transaction id. Totally orders all changes in an ensemble.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
+#[display("{_0:#x}")]
+#[derive(serde::Serialize, serde::Deserialize, bincode::Encode, bincode::Decode)]
 pub struct Zxid(pub i64);
 
-impl fmt::Display for Zxid {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "0x{:x}", self.0)
-    }
-}
-
 /// Metadata that ZooKeeper stores for each znode (jute `StatPersisted`).
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
+///
+/// The fields and their order are part of the capture file format.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, bincode::Encode, bincode::Decode)]
 #[serde(rename_all = "camelCase")]
 pub struct Stat {
     /// Transaction that created the znode. Used as the broker epoch in ZooKeeper mode.

@@ -3,9 +3,12 @@
 use std::fmt;
 
 /// A write to one znode. Paths are relative to Kafka's chroot.
-#[derive(Clone, PartialEq, Eq)]
+///
+/// `Display` and `Debug` omit the data, which may contain secrets.
+#[derive(Clone, PartialEq, Eq, derive_more::Display)]
 pub enum ZnodeOp {
     /// Creates a persistent znode. The parent must exist and the znode must not.
+    #[display("create {path}")]
     Create {
         /// The znode's path.
         path: String,
@@ -13,6 +16,7 @@ pub enum ZnodeOp {
         data: Vec<u8>,
     },
     /// Replaces the data of an existing znode.
+    #[display("set {path}")]
     Set {
         /// The znode's path.
         path: String,
@@ -20,11 +24,13 @@ pub enum ZnodeOp {
         data: Vec<u8>,
     },
     /// Deletes an existing znode that has no children.
+    #[display("delete {path}")]
     Delete {
         /// The znode's path.
         path: String,
     },
     /// Creates a persistent sequential znode, which notifies the brokers that watch its parent.
+    #[display("notify {prefix}")]
     Notify {
         /// The path without the sequence number, such as `/config/changes/config_change_`.
         prefix: String,
@@ -41,6 +47,12 @@ impl ZnodeOp {
     pub fn create(path: impl Into<String>, data: Vec<u8>) -> ZnodeOp {
         let path = path.into();
         ZnodeOp::Create { path, data }
+    }
+
+    /// Returns an operation that replaces the data of a znode.
+    pub fn set(path: impl Into<String>, data: impl Into<Vec<u8>>) -> ZnodeOp {
+        let (path, data) = (path.into(), data.into());
+        ZnodeOp::Set { path, data }
     }
 
     /// Returns the operation that deletes a znode.
@@ -62,19 +74,6 @@ impl ZnodeOp {
             ZnodeOp::Create { data, .. } | ZnodeOp::Set { data, .. } | ZnodeOp::Notify { data, .. } => data,
             ZnodeOp::Delete { .. } => b"",
         }
-    }
-}
-
-/// Omits the data, which may contain secrets.
-impl fmt::Display for ZnodeOp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verb = match self {
-            ZnodeOp::Create { .. } => "create",
-            ZnodeOp::Set { .. } => "set",
-            ZnodeOp::Delete { .. } => "delete",
-            ZnodeOp::Notify { .. } => "notify",
-        };
-        write!(f, "{verb} {}", self.path())
     }
 }
 

@@ -1,5 +1,6 @@
 //! Runs a sink on a second thread, so that znodes are decoded while the next ones are read.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
@@ -26,13 +27,13 @@ pub fn piped<T, E: From<SinkError>>(
     sink: &mut (dyn ZnodeSink + Send),
     read: impl FnOnce(&mut dyn ZnodeSink) -> Result<T, E>,
 ) -> Result<T, E> {
-    let (sender, receiver) = sync_channel::<Batch>(BATCHES_MAX);
+    let (sender, receiver) = sync_channel::<ZnodeBatch>(BATCHES_MAX);
     std::thread::scope(|scope| {
         let deliver = move || receiver.into_iter().try_for_each(|batch| batch.deliver(sink));
         let consumer = std::thread::Builder::new().spawn_scoped(scope, deliver);
         let consumer = consumer.map_err(|error| SinkError(SpawnError(error).into()))?;
         let mut pipe = Pipe {
-            batch: Batch::default(),
+            batch: ZnodeBatch::default(),
             sender,
         };
         let result = read(&mut pipe);
@@ -47,13 +48,13 @@ pub fn piped<T, E: From<SinkError>>(
 }
 
 struct Pipe {
-    batch: Batch,
-    sender: SyncSender<Batch>,
+    batch: ZnodeBatch,
+    sender: SyncSender<ZnodeBatch>,
 }
 
 /// Consecutive calls of a sink. Paths and payloads share one buffer each, to avoid an allocation per znode.
 #[derive(Default)]
-struct Batch {
+pub(crate) struct ZnodeBatch {
     paths: String,
     payloads: Vec<u8>,
     events: Vec<(Range<usize>, Event)>,
@@ -66,14 +67,21 @@ enum Event {
     SizeHint(u64),
 }
 
-impl Batch {
+impl ZnodeBatch {
     fn push(&mut self, path: &str, event: Event) {
         let start = self.paths.len();
         self.paths.push_str(path);
         self.events.push((start..self.paths.len(), event));
     }
 
-    fn deliver(self, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
+    /// Removes the calls for `paths`. Returns the paths that had any.
+    pub(crate) fn remove(&mut self, paths: &BTreeSet<&str>) -> BTreeSet<String> {
+        let path = |range: &Range<usize>| &self.paths[range.clone()];
+        let removed = self.events.extract_if(.., |(at, _)| paths.contains(path(at)));
+        removed.map(|(at, _)| path(&at).to_owned()).collect()
+    }
+
+    pub(crate) fn deliver(self, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
         for (path, event) in self.events {
             let path = &self.paths[path];
             match event {
@@ -90,9 +98,27 @@ impl Batch {
     }
 }
 
+impl ZnodeSink for ZnodeBatch {
+    fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
+        let start = self.payloads.len();
+        self.payloads.extend_from_slice(znode.data);
+        self.push(znode.path, Event::Znode(start..self.payloads.len(), znode.stat));
+        Ok(())
+    }
+
+    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
+        self.push(path, Event::Deleted);
+        Ok(())
+    }
+
+    fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
+        self.push(path, Event::Unreadable(reason.to_owned()));
+        Ok(())
+    }
+}
+
 impl Pipe {
-    fn push(&mut self, path: &str, event: Event) -> Result<(), SinkError> {
-        self.batch.push(path, event);
+    fn flush_if_full(&mut self) -> Result<(), SinkError> {
         if self.batch.paths.len() + self.batch.payloads.len() < BATCH_BYTES {
             return Ok(());
         }
@@ -100,7 +126,7 @@ impl Pipe {
     }
 
     fn flush(&mut self) -> Result<(), SinkError> {
-        let next = Batch {
+        let next = ZnodeBatch {
             paths: String::with_capacity(self.batch.paths.capacity()),
             payloads: Vec::with_capacity(BATCH_BYTES),
             events: Vec::with_capacity(self.batch.events.capacity()),
@@ -113,16 +139,13 @@ impl Pipe {
 
 impl ZnodeSink for Pipe {
     fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        let start = self.batch.payloads.len();
-        self.batch.payloads.extend_from_slice(znode.data);
-        self.push(
-            znode.path,
-            Event::Znode(start..self.batch.payloads.len(), znode.stat),
-        )
+        self.batch.znode(znode)?;
+        self.flush_if_full()
     }
 
     fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
-        self.push(path, Event::Deleted)
+        self.batch.deleted(path)?;
+        self.flush_if_full()
     }
 
     fn size_hint(&mut self, znodes: u64) {
@@ -130,7 +153,8 @@ impl ZnodeSink for Pipe {
     }
 
     fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        self.push(path, Event::Unreadable(reason.to_owned()))
+        self.batch.unreadable(path, reason)?;
+        self.flush_if_full()
     }
 }
 

@@ -1,7 +1,5 @@
 //! The kinds of report that a document can contain.
 
-use std::fmt;
-
 use kraft_bridge_migration::parity::ParityReport;
 use serde::Serialize;
 
@@ -9,15 +7,16 @@ use crate::report::migration::MigrationReport;
 use crate::report::text::short_text;
 
 /// A report that was read from a file. It is displayed as a summary.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, derive_more::Display)]
 #[serde(untagged)]
 pub(crate) enum Report {
+    #[display("{}", short_text(_0))]
     Parity(Box<ParityReport>),
     Migration(Box<MigrationReport>),
 }
 
 /// A borrowed report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, derive_more::From)]
 #[serde(untagged)]
 pub(crate) enum ReportRef<'a> {
     Parity(&'a ParityReport),
@@ -40,27 +39,6 @@ impl<'a> ReportRef<'a> {
         match self {
             ReportRef::Parity(report) => &report.tool_version,
             ReportRef::Migration(report) => &report.tool_version,
-        }
-    }
-}
-
-impl<'a> From<&'a ParityReport> for ReportRef<'a> {
-    fn from(report: &'a ParityReport) -> ReportRef<'a> {
-        ReportRef::Parity(report)
-    }
-}
-
-impl<'a> From<&'a MigrationReport> for ReportRef<'a> {
-    fn from(report: &'a MigrationReport) -> ReportRef<'a> {
-        ReportRef::Migration(report)
-    }
-}
-
-impl fmt::Display for Report {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Report::Parity(report) => f.write_str(&short_text(report)),
-            Report::Migration(report) => report.fmt(f),
         }
     }
 }

@@ -1,7 +1,6 @@
 //! The result of each check. A check passes only if it has left a record of that.
 
-use std::fmt;
-
+use derive_more::Display;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Notice, Severity};
 use kraft_bridge_migration::parity::{ParityReport, Totals, summary};
@@ -27,14 +26,18 @@ const APPLICATIONS: [(&str, &str, &str); 4] = [
 ];
 
 /// The status of a check, from best to worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
+#[display(rename_all = "lowercase")]
 pub(crate) enum Status {
     Passed,
     /// The check found no problem, but a part of it did not run.
+    #[display("partly checked")]
     Partial,
+    #[display("not checked")]
     NotChecked,
     /// The check found a warning or an accepted blocker.
+    #[display("needs review")]
     Review,
     Failed,
 }
@@ -47,18 +50,6 @@ pub(crate) struct Check {
     pub(crate) text: String,
     /// `None` if the time is not recorded.
     pub(crate) time: Option<Timestamp>,
-}
-
-impl fmt::Display for Status {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Status::Passed => "passed",
-            Status::Partial => "partly checked",
-            Status::NotChecked => "not checked",
-            Status::Review => "needs review",
-            Status::Failed => "failed",
-        })
-    }
 }
 
 impl MigrationReport {

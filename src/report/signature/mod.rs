@@ -49,13 +49,9 @@ pub(crate) enum SignatureError {
 }
 
 /// An Ed25519 signing key.
+#[derive(derive_more::Debug)]
+#[debug("PrivateKey([redacted])")]
 pub(crate) struct PrivateKey(SigningKey);
-
-impl std::fmt::Debug for PrivateKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("PrivateKey([redacted])")
-    }
-}
 
 impl PrivateKey {
     /// Returns the key that verifies this key's signatures.

@@ -53,36 +53,20 @@ impl ZnodeSink for Printer<'_> {
     }
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(tag = "kind", rename_all = "camelCase")]
 enum StatusLine<'a> {
+    #[display("{path} deleted, with its children")]
     Gone { path: &'a str },
+    #[display("{path} unreadable: {reason}")]
     Unreadable { path: &'a str, reason: &'a str },
 }
 
-impl fmt::Display for StatusLine<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            StatusLine::Gone { path } => write!(f, "{path} deleted, with its children"),
-            StatusLine::Unreadable { path, reason } => write!(f, "{path} unreadable: {reason}"),
-        }
-    }
-}
-
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(tag = "kind", rename = "summary", rename_all = "camelCase")]
+#[display("{}{}", summary_text(summary), if *lacks_secrets { "; secrets were redacted" } else { "" })]
 struct SummaryLine {
     lacks_secrets: bool,
     #[serde(flatten)]
     summary: CaptureSummary,
-}
-
-impl fmt::Display for SummaryLine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&summary_text(&self.summary))?;
-        if self.lacks_secrets {
-            f.write_str("; secrets were redacted")?;
-        }
-        Ok(())
-    }
 }

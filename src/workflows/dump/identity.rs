@@ -78,24 +78,17 @@ impl fmt::Display for QuorumStateLine {
     }
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(tag = "kind", rename = "metaProperties", rename_all = "camelCase")]
+#[display(
+    "meta.properties version {version}: node {}, cluster {}, directory {}",
+    or_none(node_id.as_ref()),
+    or_none(cluster_id.as_ref()),
+    or_none(directory_id.as_ref())
+)]
 struct MetaPropertiesLine {
     version: i32,
     node_id: Option<NodeId>,
     cluster_id: Option<String>,
     directory_id: Option<Uuid>,
-}
-
-impl fmt::Display for MetaPropertiesLine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "meta.properties version {}: node {}, cluster {}, directory {}",
-            self.version,
-            or_none(self.node_id.as_ref()),
-            or_none(self.cluster_id.as_ref()),
-            or_none(self.directory_id.as_ref()),
-        )
-    }
 }

@@ -84,7 +84,7 @@ impl TreeSummary {
                 .map(|(_, configs)| configs.len())
                 .sum(),
             acls: wanted.acls.values().count(),
-            credentials: wanted.scram.0.iter().count(),
+            credentials: wanted.scram.iter().count(),
             quotas: wanted.client_quotas.0.values().map(|quotas| quotas.len()).sum(),
             tokens: wanted.tokens.len(),
         }

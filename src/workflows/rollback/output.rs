@@ -1,7 +1,6 @@
 //! Output of a rehearsed rollback, as text and JSON.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
 use kraft_bridge_health::BrokerMode;
@@ -29,8 +28,9 @@ pub(super) struct SimulatedRollback {
 }
 
 /// Output of a rehearsed rollback.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, derive_more::Display)]
 #[serde(rename_all = "camelCase")]
+#[display("{}", self.render(Terminal::stdout()))]
 pub(crate) struct RehearsalOutput {
     /// The changes that the controllers would make in ZooKeeper.
     znodes: ZnodeChanges,
@@ -48,7 +48,8 @@ pub(crate) struct RehearsalOutput {
 }
 
 /// A rehearsal whose text leaves out the steps, because a plan has its own.
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
+#[display("{}", Terminal::stdout().fields(_0.changes()))]
 pub(crate) struct RehearsedChanges(pub(super) RehearsalOutput);
 
 /// A restart of a broker in another mode.
@@ -170,18 +171,6 @@ impl RehearsalOutput {
             success,
             "not ready to roll back",
         )
-    }
-}
-
-impl fmt::Display for RehearsalOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.render(Terminal::stdout()))
-    }
-}
-
-impl fmt::Display for RehearsedChanges {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&Terminal::stdout().fields(self.0.changes()))
     }
 }
 

@@ -1,7 +1,6 @@
 //! The output of `status PLAN` and `status --watch`.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use kraft_bridge_health::Phase;
 use kraft_bridge_observe::cluster::NO_LEADER;
@@ -23,8 +22,9 @@ const CONTROLLERS: [Column; 4] = [
 ];
 
 /// The status of a whole cluster.
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(rename_all = "camelCase")]
+#[display("{}", self.render(Terminal::stdout()))]
 pub(crate) struct ClusterStatus {
     cluster_id: Option<String>,
     pub(crate) phase: Option<Phase>,
@@ -163,12 +163,6 @@ impl ControllerStatus {
             or_dash(program.map(|is_bridge| if is_bridge { "kraft-bridge" } else { "Apache Kafka" })),
             state.to_owned(),
         ]
-    }
-}
-
-impl fmt::Display for ClusterStatus {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.render(Terminal::stdout()))
     }
 }
 

@@ -14,13 +14,17 @@ use serde::Serialize;
 use super::brokers::restart_warning;
 
 /// A state of the cluster to wait for. The help of `--wait` defines each.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, derive_more::Display)]
+#[display(rename_all = "kebab-case")]
 pub(crate) enum Condition {
     Phase(Phase),
     Quorum,
     InSync,
+    #[display("broker={_0}")]
     Broker(NodeId),
+    #[display("fenced={_0}")]
     Fenced(NodeId),
+    #[display("safe-to-restart={_0}")]
     SafeToRestart(NodeId),
     Parity,
 }
@@ -124,20 +128,6 @@ impl FromStr for Condition {
                 plain.format(", ")
             )
         })
-    }
-}
-
-impl fmt::Display for Condition {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Condition::Phase(phase) => phase.fmt(f),
-            Condition::Quorum => f.write_str("quorum"),
-            Condition::InSync => f.write_str("in-sync"),
-            Condition::Broker(id) => write!(f, "broker={id}"),
-            Condition::Fenced(id) => write!(f, "fenced={id}"),
-            Condition::SafeToRestart(id) => write!(f, "safe-to-restart={id}"),
-            Condition::Parity => f.write_str("parity"),
-        }
     }
 }
 

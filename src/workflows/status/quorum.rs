@@ -1,7 +1,5 @@
 //! The output of `status QUORUM`.
 
-use std::fmt;
-
 use kraft_bridge_admin::{
     MigrationRequestError, QuorumStatus, QuorumUri, ReplicaEndpoint, ReplicaRole, ReplicaStatus,
 };
@@ -75,8 +73,9 @@ fn migration(
 }
 
 /// The result of [`quorum_status`].
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(rename_all = "camelCase")]
+#[display("{}", self.render(Terminal::stdout()))]
 pub(crate) struct StatusOutput {
     #[serde(flatten)]
     quorum: QuorumStatus,
@@ -195,12 +194,6 @@ impl StatusOutput {
         );
         sections.push(Diagnostic::ok(result).render(terminal));
         sections.join("\n")
-    }
-}
-
-impl fmt::Display for StatusOutput {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.render(Terminal::stdout()))
     }
 }
 

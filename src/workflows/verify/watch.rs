@@ -43,8 +43,9 @@ struct PassLine {
 }
 
 /// Output line for a failed pass.
-#[derive(Serialize)]
+#[derive(Serialize, derive_more::Display)]
 #[serde(rename_all = "camelCase", tag = "kind", rename = "failed")]
+#[display("not compared: {problem}; {}", age_text(*parity_age_seconds))]
 struct FailedLine {
     problem: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -165,13 +166,6 @@ impl fmt::Display for PassLine {
             write!(f, ", {} settled", self.settled)?;
         }
         write!(f, "; {}", age_text(self.parity_age_seconds))
-    }
-}
-
-impl fmt::Display for FailedLine {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let age = age_text(self.parity_age_seconds);
-        write!(f, "not compared: {}; {age}", self.problem)
     }
 }
 

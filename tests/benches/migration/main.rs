@@ -47,7 +47,7 @@ use ensemble::Ensemble;
 use kraft_bridge_harness::controllers::Program;
 use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{pause, timed};
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
+use kraft_bridge_migration::testing::write_synthetic;
 
 /// Last Kafka release that supports migration.
 const KAFKA: &str = KAFKA_3_9;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use kraft_bridge_harness::controllers::{FIRST_ID, Program};
 use kraft_bridge_harness::{Properties, timed};
-use kraft_bridge_migration::capture::data_dir::write_synthetic_with_brokers;
+use kraft_bridge_migration::testing::write_synthetic_with_brokers;
 use serde_json::{Value, json};
 use zookeeper_client::{Acls, CreateMode};
 

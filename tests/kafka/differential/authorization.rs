@@ -57,8 +57,7 @@ pub(crate) fn compare(release: &'static Release) {
     let differences = metadata::differences(bridge.image(), kafka.image());
     assert_eq!(differences, Vec::<String>::new());
     let image = bridge.image();
-    let is_empty =
-        image.topics.iter().next().is_none() && image.brokers.is_empty() && image.scram.0.is_empty();
+    let is_empty = image.topics.iter().next().is_none() && image.brokers.is_empty() && image.scram.is_empty();
     assert!(is_empty, "{image:?}");
 }
 

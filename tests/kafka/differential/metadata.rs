@@ -43,7 +43,7 @@ pub(crate) fn lines(image: &MetadataImage) -> BTreeMap<String, String> {
         let previous = lines.insert(format!("acl {pattern} {acl}"), String::new());
         assert_eq!(previous, None, "duplicate ACL");
     }
-    for ((user, mechanism), credential) in image.scram.0.iter() {
+    for ((user, mechanism), credential) in image.scram.iter() {
         lines.insert(format!("user {user} {mechanism:?}"), format!("{credential:?}"));
     }
     let mut tokens: Vec<String> = image.tokens.values().map(token).collect();

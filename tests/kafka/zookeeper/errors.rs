@@ -13,7 +13,7 @@ fn missing_chroot_is_named() {
     let mut options = options(&server.zookeeper.address);
     options.chroot = "/kafka".to_owned();
     match capture(options) {
-        Err(CaptureError::Chroot { problem }) => {
+        Err(CaptureError::Chroot(problem)) => {
             assert!(problem.contains("/kafka does not exist"), "{problem}")
         }
         other => panic!("{other:?}"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::versions::ZOOKEEPER_NEWEST;
 use kraft_bridge_harness::{Product, Zookeeper, ZookeeperOptions, pause};
-use kraft_bridge_migration::capture::data_dir::write_synthetic;
+use kraft_bridge_migration::testing::write_synthetic;
 use tempfile::TempDir;
 
 use super::common::{capture, options};

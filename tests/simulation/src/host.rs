@@ -8,7 +8,7 @@ use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::AnyRequest;
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, Uuid};
-use kraft_bridge_raft::log::{DiskFault, LogOutline, MemoryDisk};
+use kraft_bridge_raft::log::{DiskFault, Log, LogOutline, MemoryDisk};
 use kraft_bridge_raft::node::{Node, NodeError, Outgoing};
 use kraft_bridge_raft::quorum::{
     CallId, LeaderAndEpoch, Listener, RaftConfig, ReplicaKey, RequestId, RoleName, Voter, VoterSet,
@@ -204,7 +204,8 @@ impl Host {
         self.incarnation += 1;
         let config = self.config(scenario, seed);
         let now = self.clock.now(sim_time);
-        let (node, outgoing) = Node::start(config, Arc::new(self.disk.clone()), scenario.log, now)?;
+        let log = Log::open(Arc::new(self.disk.clone()), scenario.log)?;
+        let (node, outgoing) = Node::start(config, log, now)?;
         self.process = Some(Process {
             node,
             replica: Replica::default(),

@@ -1,6 +1,5 @@
 //! The location, timeouts and retries of a token endpoint or a JWKS endpoint.
 
-use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -13,7 +12,8 @@ const BACKOFF: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
 /// A token endpoint or a JWKS endpoint. Displayed as `KEY=URL`.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, derive_more::Display)]
+#[display("{key}={}", redacted_url(url))]
 pub struct OAuthEndpoint {
     /// The key that sets the URL.
     pub key: &'static str,
@@ -108,10 +108,4 @@ fn https(options: &Properties) -> Result<ClientTls, ConfigError> {
         verify_host_name: true,
         ..ClientTls::decode(options)?
     })
-}
-
-impl fmt::Display for OAuthEndpoint {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={}", self.key, redacted_url(&self.url))
-    }
 }

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use itertools::Itertools;
 use kraft_bridge_metadata::image::{BrokerRegistration, METADATA_VERSION};
 use kraft_bridge_metadata::records::{ListenerRecord, RegisterBrokerRecord};
 use kraft_bridge_metadata::release::MetadataVersion;
@@ -131,11 +132,10 @@ fn check_directories(draft: &Draft<'_>, request: &BrokerRegistrationRequest) -> 
             .filter(|other| other.broker_id != request.broker_id)
             .any(|other| other.log_dirs.contains(directory))
     };
-    let is_invalid = |index: usize| {
-        let directory = &directories[index];
-        directory.is_reserved_directory() || directories[..index].contains(directory) || is_claimed(directory)
-    };
-    if directories.is_empty() || (0..directories.len()).any(is_invalid) {
+    let is_invalid = directories
+        .iter()
+        .any(|directory| directory.is_reserved_directory() || is_claimed(directory));
+    if directories.is_empty() || is_invalid || !directories.iter().all_unique() {
         return Err(ErrorCode::InvalidRegistration);
     }
     Ok(())

@@ -156,12 +156,6 @@ pub(super) fn default_list(name: &str, release: Release) -> Option<&'static str>
     (kind.config_type() == ConfigType::List).then_some(default)
 }
 
-/// Returns a config's default value.
-fn default(draft: &Draft<'_>, name: &str) -> &'static str {
-    let row = row(name, draft.release());
-    row.map_or("", |(_, _, _, default)| default)
-}
-
 /// Returns the name, type and default of every topic config, sorted by name.
 pub(crate) fn topic_configs(
     release: Release,
@@ -221,9 +215,11 @@ pub(super) fn value<'a>(
     let overrides = configs.get(name).map(|value| value.as_str().into());
     let file = [(ConfigSource::StaticBroker, Some(&draft.settings.inherited))];
     let inherited = || inherited(&file, name).map(|(_, value)| value);
-    overrides
-        .or_else(inherited)
-        .unwrap_or_else(|| default(draft, name).into())
+    overrides.or_else(inherited).unwrap_or_else(|| {
+        row(name, draft.release())
+            .map_or("", |(.., default)| default)
+            .into()
+    })
 }
 
 /// Like [`value`], but parses the value as an integer.

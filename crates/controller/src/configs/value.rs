@@ -158,9 +158,7 @@ fn check_one_of(name: &str, value: &str, allowed: &[&str]) -> Result<(), String>
 }
 
 pub(super) fn parse_boolean(value: &str) -> Option<bool> {
-    [true, false]
-        .into_iter()
-        .find(|known| value.trim().eq_ignore_ascii_case(&known.to_string()))
+    value.trim().to_ascii_lowercase().parse().ok()
 }
 
 /// Returns true for `partition:broker` or an empty string.

@@ -25,6 +25,7 @@ mod readiness;
 
 use std::ops::RangeInclusive;
 
+use itertools::Itertools;
 use kraft_bridge_metadata::image::{MetadataImage, PartialImage, Topics};
 use kraft_bridge_metadata::records::{MetadataRecord, ZkMigrationState, ZkMigrationStateRecord};
 use kraft_bridge_metadata::release::MetadataVersion;
@@ -81,7 +82,7 @@ pub enum MigrationConfigError {
         "zookeeper.metadata.migration.enable is not true, but some brokers still run in ZooKeeper mode \
          ({}); set it to true until each has been restarted in KRaft mode, or unregistered if it was \
          decommissioned",
-        join_ids(.0)
+        .0.iter().join(", ")
     )]
     ZkBrokers(Vec<NodeId>),
 }
@@ -105,7 +106,7 @@ pub enum CopyError {
 #[error(
     "some brokers have not sent a heartbeat to the new active controller yet ({}); if this persists, check \
      their logs and the controller's for connection errors",
-    join_ids(.0)
+    .0.iter().join(", ")
 )]
 pub struct MissingHeartbeatsError(pub Vec<NodeId>);
 
@@ -122,14 +123,9 @@ pub enum FinalizeError {
     #[error(
         "some brokers still run in ZooKeeper mode ({}); restart each in KRaft mode, or unregister it if it \
          was decommissioned",
-        join_ids(.0)
+        .0.iter().join(", ")
     )]
     ZkBrokers(Vec<NodeId>),
-}
-
-pub(crate) fn join_ids(ids: &[NodeId]) -> String {
-    let ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
-    ids.join(", ")
 }
 
 impl Controller {

@@ -9,12 +9,13 @@
 //! The rollback is recorded in the log first, so the next active controller can resume it. Apache Kafka has
 //! no such step: under KIP-866 the operator stops the controllers and deletes znodes manually.
 
+use itertools::Itertools;
 use kraft_bridge_metadata::image::Features;
 use kraft_bridge_metadata::records::{ZkMigrationState, ZkMigrationStateRecord};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::batch::BatchBuilder;
 
-use super::{Mode, brokers_in_mode, is_in_progress, join_ids, state};
+use super::{Mode, brokers_in_mode, is_in_progress, state};
 use crate::controller::Controller;
 use crate::draft::Draft;
 
@@ -32,7 +33,7 @@ pub enum RollbackError {
     #[error(
         "some brokers run in KRaft mode ({}); restart each in migration mode, or unregister it if it was \
          decommissioned",
-        join_ids(.0)
+        .0.iter().join(", ")
     )]
     KraftBrokers(Vec<NodeId>),
 }

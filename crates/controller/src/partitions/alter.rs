@@ -2,13 +2,14 @@
 //!
 //! Source: KIP-497; KIP-704, KIP-841, KIP-903.
 
+use itertools::Itertools;
 use kraft_bridge_metadata::image::Partition;
 use kraft_bridge_metadata::records::LeaderRecovery;
 use kraft_bridge_protocol::rpc::{
     AlterPartition, AlterPartitionRequest, AlterPartitionResponse, AlterPartitionTopicResponse,
     AlteredPartition, ErrorCode, InSyncReplica,
 };
-use kraft_bridge_protocol::{BrokerEpoch, NodeId, Uuid};
+use kraft_bridge_protocol::{BrokerEpoch, NodeId, NodeIds, Uuid};
 
 use super::PartitionChangeBuilder;
 use crate::brokers::check_epoch;
@@ -53,13 +54,13 @@ fn alter_one(
     let current = topics.partition(topic_id, index);
     let current = current.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let isr = members(requested);
+    let ids: NodeIds = isr.iter().map(|member| member.broker_id).collect();
     let recovery =
         LeaderRecovery::from_code(requested.leader_recovery_state).ok_or(ErrorCode::InvalidRequest)?;
     check_epochs(current, leader, requested)?;
-    check_isr(current, leader, &isr, recovery)?;
+    check_isr(current, leader, &ids, recovery)?;
     check_members(draft, &isr)?;
 
-    let ids = isr.iter().map(|member| member.broker_id).collect();
     let change = PartitionChangeBuilder::new(draft, topic_id, index, draft.election(name));
     let change = change
         .expect("the partition was looked up above")
@@ -118,22 +119,14 @@ fn check_epochs(current: &Partition, leader: NodeId, requested: &AlterPartition)
 fn check_isr(
     current: &Partition,
     leader: NodeId,
-    isr: &[InSyncReplica],
+    isr: &[NodeId],
     recovery: LeaderRecovery,
 ) -> Result<(), ErrorCode> {
-    let is_duplicate = |index: usize| {
-        isr[..index]
-            .iter()
-            .any(|other| other.broker_id == isr[index].broker_id)
-    };
-    let are_replicas = isr
-        .iter()
-        .all(|member| current.replicas.contains(&member.broker_id));
-    let has_leader = isr.iter().any(|member| member.broker_id == leader);
+    let are_replicas = isr.iter().all(|id| current.replicas.contains(id));
     let is_recovering = recovery == LeaderRecovery::Recovering;
     let is_invalid = !are_replicas
-        || !has_leader
-        || (0..isr.len()).any(is_duplicate)
+        || !isr.contains(&leader)
+        || !isr.iter().all_unique()
         || is_recovering && (isr.len() > 1 || current.recovery == LeaderRecovery::Recovered);
     if is_invalid {
         Err(ErrorCode::InvalidRequest)

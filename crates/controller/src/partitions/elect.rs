@@ -187,12 +187,9 @@ fn run_elections(
     election: Election,
     is_due: impl Fn(&Draft<'_>, &str, &Partition) -> bool,
 ) -> bool {
-    let mut due: Vec<(Uuid, PartitionId)> = Vec::new();
-    for (name, topic) in draft.image.topics.iter() {
-        let partitions = topic.partitions.iter();
-        let partitions = partitions.filter(|(_, partition)| is_due(draft, name, partition));
-        due.extend(partitions.map(|(index, _)| (topic.id, *index)));
-    }
+    let partitions = draft.image.topics.partitions();
+    let due = partitions.filter(|(topic, _, partition)| is_due(draft, &topic.name, partition));
+    let due: Vec<(Uuid, PartitionId)> = due.map(|(topic, index, _)| (topic.id, index)).collect();
     let mut changed = 0;
     for (topic_id, index) in due {
         if changed == ELECTIONS_PER_RUN_MAX {

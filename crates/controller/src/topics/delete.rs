@@ -28,11 +28,7 @@ pub(crate) fn delete(
     version: i16,
     request: &DeleteTopicsRequest,
 ) -> DeleteTopicsResponse {
-    let by_name = request.topic_names.iter().map(|name| DeletableTopic {
-        name: Some(name.clone()),
-        ..Default::default()
-    });
-    let requested: Vec<DeletableTopic> = by_name.chain(request.topics.iter().cloned()).collect();
+    let requested: Vec<DeletableTopic> = request.all_topics().collect();
     let duplicate = |topic: &DeletableTopic| match topic.name {
         Some(_) => DUPLICATE_TOPIC,
         None => "Duplicate topic id.",
@@ -49,7 +45,7 @@ pub(crate) fn delete(
                     topic_id,
                     ..Default::default()
                 },
-                Err(error) => error_result(topic, error),
+                Err(error) => topic.error_result(error),
             },
         );
     }
@@ -96,16 +92,6 @@ fn reject_name_and_id(
 fn is_authorized(requester: &dyn Requester, operation: AclOperation, topic: &str) -> bool {
     requester.authorize_silently(AclOperation::Delete, ResourceType::Cluster, CLUSTER_NAME)
         || requester.authorize(operation, ResourceType::Topic, topic)
-}
-
-fn error_result(topic: &DeletableTopic, error: ApiError) -> DeletableTopicResult {
-    DeletableTopicResult {
-        name: topic.name.clone(),
-        topic_id: topic.topic_id,
-        error_code: error.code,
-        error_message: error.message,
-        ..Default::default()
-    }
 }
 
 fn delete_one(

@@ -68,7 +68,7 @@ fn upsert_stores_derived_keys_and_not_the_password() {
     let mut fixture = ControllerFixture::new(LEVEL, &[]);
     let results = fixture.alter_credentials(vec![], vec![upsertion("user")]);
     assert_eq!(results, [("user".to_owned(), ErrorCode::None)]);
-    let stored = &fixture.replica.scram.0[&("user".to_owned(), ScramMechanism::Sha256)];
+    let stored = &fixture.replica.scram[&("user".to_owned(), ScramMechanism::Sha256)];
     assert_eq!(
         stored.stored_key.0,
         unhex("586e5df283e6dceb5c3e791d8b8528ec191e664045ce971792e2e6b5bb13e2a6")
@@ -81,7 +81,7 @@ fn upsert_stores_derived_keys_and_not_the_password() {
         fixture.alter_credentials(vec![deletion("user")], vec![]),
         [("user".to_owned(), ErrorCode::None)]
     );
-    assert!(fixture.replica.scram.0.is_empty());
+    assert!(fixture.replica.scram.is_empty());
 }
 
 #[test]
@@ -135,7 +135,6 @@ fn duplicate_user_in_a_request_is_rejected() {
     let users: Vec<&str> = fixture
         .replica
         .scram
-        .0
         .keys()
         .map(|(user, _)| user.as_str())
         .collect();

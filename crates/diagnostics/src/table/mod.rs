@@ -49,8 +49,8 @@ macro_rules! codes {
         $code:ident = $name:literal, $class:expr, summary: $summary:literal $( , $column:ident: $value:expr )*;
     )* )*) => {
         #[doc = $doc]
-        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        pub enum $kind { $($( #[doc = $summary] $code, )*)* }
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+        pub enum $kind { $($( #[doc = $summary] #[serde(rename = $name)] $code, )*)* }
 
         impl $kind {
             /// Every code, in the order of the table.

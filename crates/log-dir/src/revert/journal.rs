@@ -4,7 +4,6 @@
 //! point. The next revert replaces the journal.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::path::PathBuf;
 
 use kraft_bridge_migration::revert::ZkRelease;
@@ -37,8 +36,9 @@ pub(super) struct RevertJournal {
 }
 
 /// The arguments that a resumed `--apply` must repeat.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[display("--to {release} and an export that ends at offset {end_offset} in epoch {end_epoch}")]
 pub(super) struct RevertRun {
     pub(super) release: ZkRelease,
     /// The end offset of the exported log (exclusive).
@@ -66,15 +66,5 @@ impl RevertJournal {
             Some(entry) => Err(JournalError::Entry(entry.clone())),
             None => Ok(journal),
         }
-    }
-}
-
-impl fmt::Display for RevertRun {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "--to {} and an export that ends at offset {} in epoch {}",
-            self.release, self.end_offset, self.end_epoch
-        )
     }
 }

@@ -13,7 +13,7 @@ use crate::records::{PatternType, ResourceType};
 
 /// ACLs of all resource types. Clones share structure, so they stay cheap after changes.
 #[derive(Clone, Debug, Default)]
-pub struct AclIndex(BTreeMap<ResourceType, ResourceAcls>);
+pub struct AclIndex(BTreeMap<(ResourceType, PatternType), Patterns>);
 
 /// Collects ACLs that have no ids.
 impl FromIterator<(ResourcePattern, Acl)> for AclIndex {
@@ -29,37 +29,45 @@ impl FromIterator<(ResourcePattern, Acl)> for AclIndex {
 impl AclIndex {
     /// Adds an ACL. Identical ACLs with different ids are kept separately.
     pub(crate) fn add(&mut self, pattern: ResourcePattern, acl: Acl, id: Uuid) {
-        let resources = self.0.entry(pattern.resource_type).or_default();
-        resources.add(pattern, acl, id);
+        let patterns = self
+            .0
+            .entry((pattern.resource_type, pattern.pattern_type))
+            .or_default();
+        match patterns.get_mut(&pattern.name) {
+            Some(entries) => entries.add(acl, id),
+            None => {
+                let name = pattern.name.clone();
+                let mut entries = Entries::new(pattern);
+                entries.add(acl, id);
+                patterns.insert_mut(name, entries);
+            }
+        }
     }
 
     /// Removes an ACL if it exists. Other ACLs of the resource are kept.
     pub(crate) fn remove(&mut self, pattern: &ResourcePattern, acl: Acl, id: Uuid) {
-        if let Some(resources) = self.0.get_mut(&pattern.resource_type) {
-            resources.remove(pattern, acl, id);
+        if let Some(patterns) = self.0.get_mut(&(pattern.resource_type, pattern.pattern_type))
+            && let Some(entries) = patterns.get_mut(&pattern.name)
+        {
+            entries.remove(acl, id);
+            if entries.by_principal.is_empty() {
+                patterns.remove_mut(&pattern.name);
+            }
         }
     }
 
     /// Returns true if this ACL exists under any id.
     pub(crate) fn contains(&self, pattern: &ResourcePattern, acl: &Acl) -> bool {
-        let patterns = self.patterns(pattern.resource_type, pattern.pattern_type);
+        let patterns = self.0.get(&(pattern.resource_type, pattern.pattern_type));
         let entries = patterns.and_then(|patterns| patterns.get(&pattern.name));
         entries.is_some_and(|entries| Self::with_principal(entries, &acl.principal).any(|other| other == acl))
     }
 
     /// Returns the ids of the ACLs whose pattern matches this name, for all resource types.
     pub(crate) fn matching(&self, name: &str) -> impl Iterator<Item = Uuid> {
-        let types = self.0.keys();
+        let types = ResourceType::ALL.iter();
         let entries = types.flat_map(move |kind| matching(self, *kind, name, AuthorizerMode::Zookeeper));
         entries.flat_map(|(_, entries)| entries.ids())
-    }
-
-    fn patterns(&self, resource_type: ResourceType, pattern_type: PatternType) -> Option<&Patterns> {
-        let resources = self.0.get(&resource_type)?;
-        Some(match pattern_type {
-            PatternType::Literal => &resources.literal,
-            PatternType::Prefixed => &resources.prefixed,
-        })
     }
 }
 
@@ -72,14 +80,14 @@ impl AclLookup for AclIndex {
         pattern_type: PatternType,
         names: Bound<&str>,
     ) -> Option<(&ResourcePattern, &Entries)> {
-        let patterns = self.patterns(resource_type, pattern_type)?;
+        let patterns = self.0.get(&(resource_type, pattern_type))?;
         let (_, entries) = patterns.range::<str, _>((Bound::Unbounded, names)).next_back()?;
         Some((&entries.pattern, entries))
     }
 
     /// Overridden because a range query allocates.
     fn literal(&self, resource_type: ResourceType, name: &str) -> Option<(&ResourcePattern, &Entries)> {
-        let entries = self.patterns(resource_type, PatternType::Literal)?.get(name)?;
+        let entries = self.0.get(&(resource_type, PatternType::Literal))?.get(name)?;
         Some((&entries.pattern, entries))
     }
 
@@ -90,47 +98,8 @@ impl AclLookup for AclIndex {
 }
 
 /// ACLs by pattern name.
+/// Patterns without ACLs are removed, or they would count as matches.
 type Patterns = RedBlackTreeMapSync<String, Entries>;
-
-/// The ACLs of one resource type. Patterns without ACLs are removed, or they would count as matches.
-#[derive(Clone, Debug, Default)]
-struct ResourceAcls {
-    literal: Patterns,
-    prefixed: Patterns,
-}
-
-impl ResourceAcls {
-    fn add(&mut self, pattern: ResourcePattern, acl: Acl, id: Uuid) {
-        let patterns = self.patterns_mut(pattern.pattern_type);
-        match patterns.get_mut(&pattern.name) {
-            Some(entries) => entries.add(acl, id),
-            None => {
-                let name = pattern.name.clone();
-                let mut entries = Entries::new(pattern);
-                entries.add(acl, id);
-                patterns.insert_mut(name, entries);
-            }
-        }
-    }
-
-    fn remove(&mut self, pattern: &ResourcePattern, acl: Acl, id: Uuid) {
-        let patterns = self.patterns_mut(pattern.pattern_type);
-        let Some(entries) = patterns.get_mut(&pattern.name) else {
-            return;
-        };
-        entries.remove(acl, id);
-        if entries.by_principal.is_empty() {
-            patterns.remove_mut(&pattern.name);
-        }
-    }
-
-    fn patterns_mut(&mut self, pattern_type: PatternType) -> &mut Patterns {
-        match pattern_type {
-            PatternType::Literal => &mut self.literal,
-            PatternType::Prefixed => &mut self.prefixed,
-        }
-    }
-}
 
 /// The ACLs of one pattern. Never empty.
 #[derive(Clone, Debug)]

@@ -35,7 +35,6 @@ mod tests;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::fmt;
 
 pub use hosts::HostMatching;
 pub use index::AclIndex;
@@ -85,18 +84,24 @@ impl AccessRequest<'_> {
 }
 
 /// The rule that decides a request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// Formats as `DENY User:alice Read from * on Topic:LITERAL:orders`, or as a reason if no ACL applies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 pub enum AccessRule<'a> {
     /// The principal is a super user.
+    #[display("super user")]
     SuperUser,
     /// This ACL denies the request. It is the first match in this order: literal, prefixes from longest to
     /// shortest, `*`.
+    #[display("{_1} on {_0}")]
     Deny(&'a ResourcePattern, &'a Acl),
     /// This ACL allows the operation or one that implies it, and no ACL denies it.
+    #[display("{_1} on {_0}")]
     Allow(&'a ResourcePattern, &'a Acl),
     /// The resource has ACLs, but none matches this principal, host and operation.
+    #[display("no ACL matches")]
     NoMatchingAcl,
     /// The resource has no ACL at all: allowed if `allow.everyone.if.no.acl.found` is true.
+    #[display("the resource has no ACL")]
     NoAclForResource,
 }
 
@@ -107,20 +112,6 @@ impl AccessRule<'_> {
             AccessRule::SuperUser | AccessRule::Allow(..) => true,
             AccessRule::Deny(..) | AccessRule::NoMatchingAcl => false,
             AccessRule::NoAclForResource => allow_everyone_if_no_acl_found,
-        }
-    }
-}
-
-/// Formats as `DENY User:alice Read from * on Topic:LITERAL:orders`, or as a reason if no ACL applies.
-impl fmt::Display for AccessRule<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            AccessRule::SuperUser => f.write_str("super user"),
-            AccessRule::Deny(pattern, acl) | AccessRule::Allow(pattern, acl) => {
-                write!(f, "{acl} on {pattern}")
-            }
-            AccessRule::NoMatchingAcl => f.write_str("no ACL matches"),
-            AccessRule::NoAclForResource => f.write_str("the resource has no ACL"),
         }
     }
 }

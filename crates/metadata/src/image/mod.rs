@@ -19,8 +19,6 @@ mod features;
 mod partial;
 mod quotas;
 mod replay;
-mod scram;
-mod tokens;
 mod topics;
 
 #[cfg(test)]
@@ -39,12 +37,19 @@ use kraft_bridge_protocol::messages::EncodeError;
 pub use partial::{ImagePart, PartialImage};
 pub use quotas::{ClientQuotas, QuotaEntity};
 pub use replay::{OpenTransaction, Replay};
-pub use scram::{ScramCredential, ScramCredentials};
-pub use tokens::DelegationToken;
 pub use topics::{EligibleLeaders, Partition, Partitions, Reassignment, Topic, Topics};
 
-use crate::records::{MetadataRecord, ProducerIdsRecord, RegisterControllerRecord};
+use crate::records::{
+    DelegationTokenRecord, MetadataRecord, ProducerIdsRecord, RegisterControllerRecord, ScramMechanism,
+    UserScramCredentialRecord,
+};
 use crate::release::MetadataVersion;
+
+/// A SCRAM credential, stored as its record.
+pub type ScramCredential = UserScramCredentialRecord;
+
+/// A delegation token, stored as its record.
+pub type DelegationToken = DelegationTokenRecord;
 
 /// The state of a cluster's metadata at one offset of its log.
 ///
@@ -68,8 +73,8 @@ pub struct MetadataImage {
     pub producer_ids: Option<ProducerIdsRecord>,
     /// Access control entries.
     pub acls: Acls,
-    /// SCRAM credentials.
-    pub scram: ScramCredentials,
+    /// SCRAM credentials by user name and mechanism.
+    pub scram: Arc<BTreeMap<(String, ScramMechanism), ScramCredential>>,
     /// Delegation tokens by token id.
     pub tokens: Arc<BTreeMap<String, DelegationToken>>,
 }
@@ -117,9 +122,11 @@ impl MetadataImage {
             }
             MetadataRecord::AccessControlEntry(record) => self.acls.set(record),
             MetadataRecord::RemoveAccessControlEntry(record) => self.acls.remove(record.id)?,
-            MetadataRecord::UserScramCredential(record) => self.scram.set(record),
+            MetadataRecord::UserScramCredential(record) => {
+                Arc::make_mut(&mut self.scram).insert((record.name.clone(), record.mechanism), record);
+            }
             MetadataRecord::RemoveUserScramCredential(record) => {
-                self.scram.remove(&record.name, record.mechanism)
+                Arc::make_mut(&mut self.scram).remove(&(record.name, record.mechanism));
             }
             MetadataRecord::DelegationToken(record) => {
                 Arc::make_mut(&mut self.tokens).insert(record.token_id.clone(), record);
@@ -156,6 +163,7 @@ impl MetadataImage {
         let controllers = self.controllers.values().cloned().map(MetadataRecord::from);
         let producer_ids = self.producer_ids.iter().cloned().map(MetadataRecord::from);
         let acls = self.acls.values().cloned().map(MetadataRecord::from);
+        let scram = self.scram.values().cloned().map(MetadataRecord::from);
         let tokens = self.tokens.values().cloned().map(MetadataRecord::from);
         self.features
             .records()
@@ -166,7 +174,7 @@ impl MetadataImage {
             .chain(self.client_quotas.records())
             .chain(producer_ids)
             .chain(acls)
-            .chain(self.scram.records())
+            .chain(scram)
             .chain(tokens)
     }
 

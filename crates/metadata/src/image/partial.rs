@@ -189,7 +189,7 @@ impl PartialImage {
     }
 
     fn scram(&self, image: &MetadataImage, records: &mut Vec<MetadataRecord>) {
-        let changes = changes(Some(&*image.scram.0), Some(&*self.desired.scram.0)).into_iter();
+        let changes = changes(Some(&*image.scram), Some(&*self.desired.scram)).into_iter();
         records.extend(changes.map(|((name, mechanism), credential)| match credential {
             Some(credential) => credential.clone().into(),
             None => MetadataRecord::from(RemoveUserScramCredentialRecord {

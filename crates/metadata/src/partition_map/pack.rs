@@ -3,6 +3,7 @@
 //! The bytes never leave the process, so decoding has no error path. That makes it several times faster than a
 //! general serialization library, which matters because a migration decodes every partition about ten times.
 
+use kraft_bridge_protocol::wire::write_unsigned_varint;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, NodeIds, PartitionEpoch, PartitionId, Uuid};
 
 use crate::records::LeaderRecovery;
@@ -49,12 +50,7 @@ const WELL_FORMED: &str = "the bytes were written by `pack`";
 impl Pack for usize {
     #[inline]
     fn pack(&self, out: &mut Vec<u8>) {
-        let mut rest = *self;
-        while rest >= 0x80 {
-            out.push(rest.to_le_bytes()[0] | 0x80);
-            rest >>= 7;
-        }
-        out.push(rest.to_le_bytes()[0]);
+        write_unsigned_varint(out, *self as u64);
     }
 
     #[inline(always)]

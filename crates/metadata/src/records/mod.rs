@@ -51,7 +51,7 @@ const FRAME_VERSION: u32 = 1;
 macro_rules! records {
     ($($kind:ident($record:ident),)*) => {
         /// Any metadata record.
-        #[derive(Clone, Debug, PartialEq, serde::Serialize)]
+        #[derive(Clone, Debug, PartialEq, serde::Serialize, derive_more::From)]
         #[serde(tag = "type", content = "data")]
         #[expect(missing_docs, reason = "each variant wraps the record of the same name")]
         pub enum MetadataRecord {
@@ -99,14 +99,6 @@ macro_rules! records {
                 }
             }
         }
-
-        $(
-            impl From<$record> for MetadataRecord {
-                fn from(record: $record) -> MetadataRecord {
-                    MetadataRecord::$kind(record)
-                }
-            }
-        )*
     };
 }
 

@@ -1,7 +1,6 @@
 //! TLS for `ureq`. Its own connector takes only a list of CAs, while this one applies the same trust rules as
 //! connections to Kafka nodes do.
 
-use std::fmt;
 use std::io::{Read, Write};
 use std::sync::Arc;
 
@@ -16,6 +15,8 @@ use ureq::unversioned::transport::{
 #[derive(Debug)]
 pub(super) struct HttpsConnector(pub(super) Arc<ClientConfig>);
 
+#[derive(derive_more::Debug)]
+#[debug("HttpsTransport")]
 pub(super) struct HttpsTransport {
     stream: StreamOwned<ClientConnection, TransportAdapter>,
     buffers: LazyBuffers,
@@ -70,11 +71,5 @@ impl Transport for HttpsTransport {
 
     fn is_tls(&self) -> bool {
         true
-    }
-}
-
-impl fmt::Debug for HttpsTransport {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("HttpsTransport")
     }
 }

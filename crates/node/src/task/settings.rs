@@ -37,18 +37,13 @@ pub struct ProcessConfig {
 }
 
 /// The arguments that configure a node. They can contain secrets.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize, derive_more::Debug)]
+// Prints only the path, since an override may be a secret.
+#[debug("{path:?}")]
 pub struct CommandLine {
     /// The absolute path of the configuration file, as the node sees it.
     pub path: PathBuf,
     overrides: Vec<(String, String)>,
-}
-
-/// Prints only the path, since an override may be a secret.
-impl std::fmt::Debug for CommandLine {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.path.fmt(f)
-    }
 }
 
 impl Runner<'_> {

@@ -6,8 +6,8 @@ mod syntax;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
-use std::{fmt, fs};
 
 use kraft_bridge_config::{ConfigError, Properties};
 use kraft_bridge_files::PathError;
@@ -18,7 +18,9 @@ use self::syntax::Syntax;
 use crate::Form;
 
 /// A configuration file that is being edited.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+// Prints only the keys, since values may be secrets.
+#[debug("{values:?}")]
 pub struct Document {
     syntax: Syntax,
     lines: Vec<Line>,
@@ -31,7 +33,8 @@ pub struct Document {
 }
 
 /// A comment, an empty line, or a setting with its continuation lines.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Debug)]
+#[debug("Line({:?})", self.name())]
 pub struct Line {
     bytes: Vec<u8>,
     setting: Option<Setting>,
@@ -252,13 +255,6 @@ impl Document {
     }
 }
 
-/// Prints only the keys, since values may be secrets.
-impl fmt::Debug for Document {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.values.fmt(f)
-    }
-}
-
 impl Line {
     /// Returns the Kafka config that the line sets, if any.
     pub fn key(&self) -> Option<&str> {
@@ -280,11 +276,5 @@ impl Line {
             (None, Some((name, _))) => format!("{}=[redacted]", name.trim()),
             (None, None) => text.trim().to_owned(),
         }
-    }
-}
-
-impl fmt::Debug for Line {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Line").field(&self.name()).finish()
     }
 }

@@ -3,8 +3,6 @@
 //! Apache Kafka documents neither a mix of Kafka 4 and migration mode, nor the return from Kafka 4 to ZooKeeper mode,
 //! and record formats change without a feature level. Each pair of releases therefore needs its own test.
 
-use std::fmt;
-
 use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::{KafkaVersion, ReleaseLine};
@@ -28,13 +26,19 @@ pub const TESTED_PAIRS: [(ReleaseLine, Release); 6] = [
 const FORMAT_V2: KafkaVersion = KafkaVersion(0, 11, 0);
 
 /// The time at which the brokers first run the target release.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Order {
     /// They already run it in migration mode.
+    #[display("runs from migration mode on")]
     SameRelease,
     /// Before the point of no return.
+    #[display(
+        "starts during dual write, while a rollback is possible. Apache Kafka does not document this mix of \
+         releases, but kraft-bridge tests it; --upgrade-after-finalize avoids it with one more restart"
+    )]
     InDualWrite,
     /// After another restart, for this reason.
+    #[display("starts after the point of no return, because {_0}")]
     AfterFinalize(String),
 }
 
@@ -101,18 +105,5 @@ impl Generator<'_> {
         Some(format!(
             "a rollback would not undo its compaction of the old message format in {topic}"
         ))
-    }
-}
-
-impl fmt::Display for Order {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Order::SameRelease => f.write_str("runs from migration mode on"),
-            Order::InDualWrite => f.write_str(
-                "starts during dual write, while a rollback is possible. Apache Kafka does not document this mix of \
-                 releases, but kraft-bridge tests it; --upgrade-after-finalize avoids it with one more restart",
-            ),
-            Order::AfterFinalize(reason) => write!(f, "starts after the point of no return, because {reason}"),
-        }
     }
 }

@@ -1,7 +1,5 @@
 //! Groups the brokers into batches, each of which starts when the one before it is live.
 
-use std::collections::BTreeMap;
-
 use itertools::Itertools;
 use kraft_bridge_protocol::NodeId;
 
@@ -39,10 +37,7 @@ pub(super) fn start_order(
     let is_kraft = matches!(point, RestartPoint::OfflineStart | RestartPoint::UndoStart);
     let mut order = Vec::new();
     while !stopped.is_empty() {
-        let mut counts = BTreeMap::<NodeId, usize>::new();
-        for precedence in &unmet {
-            *counts.entry(precedence.broker).or_default() += 1;
-        }
+        let counts = unmet.iter().counts_by(|precedence| precedence.broker);
         stopped.sort_by_key(|id| counts.get(id).copied());
         let ready = stopped.iter().filter(|id| !counts.contains_key(id)).count();
         // No broker becomes live without a quorum.

@@ -6,8 +6,8 @@
 use std::collections::BTreeSet;
 
 use super::{AnyRequest, AnyResponse, ErrorCode, error_response_with_message};
+use crate::rpc;
 use crate::wire::STRING_BYTES_MAX;
-use crate::{Uuid, rpc};
 
 /// The error code and message of a request, or of one of its entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,25 +65,31 @@ impl rpc::CreateTopicsRequest {
     }
 }
 
+impl rpc::DeletableTopic {
+    /// Returns the result that reports `error` for this topic.
+    pub fn error_result(&self, error: ApiError) -> rpc::DeletableTopicResult {
+        rpc::DeletableTopicResult {
+            name: self.name.clone(),
+            topic_id: self.topic_id,
+            error_code: error.code,
+            error_message: error.message,
+            ..Default::default()
+        }
+    }
+}
+
 impl rpc::DeleteTopicsRequest {
+    /// Returns the requested topics, in any version of the request.
+    pub fn all_topics(&self) -> impl Iterator<Item = rpc::DeletableTopic> {
+        let by_name = self.topic_names.iter().map(|name| rpc::DeletableTopic {
+            name: Some(name.clone()),
+            ..Default::default()
+        });
+        by_name.chain(self.topics.iter().cloned())
+    }
+
     pub(super) fn error_response(&self, error: &ApiError) -> rpc::DeleteTopicsResponse {
-        let by_name = self
-            .topic_names
-            .iter()
-            .map(|name| (Some(name.clone()), Uuid::ZERO));
-        let by_either = self
-            .topics
-            .iter()
-            .map(|topic| (topic.name.clone(), topic.topic_id));
-        let responses = by_name
-            .chain(by_either)
-            .map(|(name, topic_id)| rpc::DeletableTopicResult {
-                name,
-                topic_id,
-                error_code: error.code,
-                error_message: error.message.clone(),
-                ..Default::default()
-            });
+        let responses = self.all_topics().map(|topic| topic.error_result(error.clone()));
         rpc::DeleteTopicsResponse {
             responses: responses.collect(),
             ..Default::default()

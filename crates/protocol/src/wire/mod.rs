@@ -394,6 +394,7 @@ impl Wire for Uuid {
 }
 
 /// Appends an unsigned varint.
+#[inline]
 pub fn write_unsigned_varint(out: &mut Vec<u8>, value: u64) {
     let mut rest = value;
     while rest >= 0x80 {

@@ -18,7 +18,7 @@ pub struct Packed<T> {
     marker: PhantomData<fn() -> T>,
 }
 
-impl<T> Packed<T> {
+impl<T: Wire> Packed<T> {
     /// Returns the number of elements.
     pub fn len(&self) -> usize {
         self.count as usize
@@ -28,9 +28,7 @@ impl<T> Packed<T> {
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
-}
 
-impl<T: Wire> Packed<T> {
     /// Iterates over the elements, decoding each one on demand.
     pub fn iter(&self) -> impl Iterator<Item = T> + '_ {
         // The memory budget was already enforced when the elements were added.

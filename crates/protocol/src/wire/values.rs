@@ -6,7 +6,6 @@
 //! | bytes, array | length + 1, unsigned varint | int32 | 0 or −1 |
 
 use std::borrow::Cow;
-use std::fmt;
 
 use bytes::Bytes;
 
@@ -110,8 +109,17 @@ macro_rules! default_to_flexible {
     };
 }
 
-fn not_null<T>(value: Option<T>, reader: &Reader<'_>, field: &'static str) -> Result<T, WireError> {
-    value.ok_or_else(|| reader.error(WireErrorKind::Null { field }))
+/// Implements `read_in` by reading the nullable type and rejecting null.
+macro_rules! read_non_null {
+    () => {
+        fn read_in(
+            form: WireFormat,
+            reader: &mut Reader<'_>,
+            field: &'static str,
+        ) -> Result<Self, WireError> {
+            Option::read_in(form, reader, field)?.ok_or_else(|| reader.error(WireErrorKind::Null { field }))
+        }
+    };
 }
 
 /// Implements `Wire` for a string type. `Cow<'static, str>` avoids allocating constant strings.
@@ -148,17 +156,10 @@ macro_rules! text {
 
         impl Wire for $type {
             default_to_flexible!();
+            read_non_null!();
 
             fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
                 write_bytes(form, Width::Short, Some(self.as_bytes()), out)
-            }
-
-            fn read_in(
-                form: WireFormat,
-                reader: &mut Reader<'_>,
-                field: &'static str,
-            ) -> Result<Self, WireError> {
-                not_null(Option::read_in(form, reader, field)?, reader, field)
             }
         }
     };
@@ -168,21 +169,17 @@ text!(String);
 text!(Cow<'static, str>);
 
 /// A byte string; `Vec<u8>` would be an array of int8.
-#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, derive_more::Debug)]
+#[debug("Blob({} bytes)", _0.len())]
 pub struct Blob(pub Vec<u8>);
 
 /// A byte string from a log or snapshot. These can be megabytes long, so they share the frame's buffer.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
+#[debug("LogBytes({} bytes)", _0.len())]
 pub struct LogBytes(pub Bytes);
 
 macro_rules! byte_string {
     ($type:ident, $take:expr) => {
-        impl fmt::Debug for $type {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write!(f, concat!(stringify!($type), "({} bytes)"), self.0.len())
-            }
-        }
-
         impl serde::Serialize for $type {
             fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 use base64::Engine;
@@ -212,18 +209,11 @@ macro_rules! byte_string {
 
         impl Wire for $type {
             default_to_flexible!();
+            read_non_null!();
 
             fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
                 out.reserve(self.0.len() + BLOB_EXTRA_CAPACITY);
                 write_bytes(form, Width::Long, Some(&self.0), out)
-            }
-
-            fn read_in(
-                form: WireFormat,
-                reader: &mut Reader<'_>,
-                field: &'static str,
-            ) -> Result<Self, WireError> {
-                not_null(Option::read_in(form, reader, field)?, reader, field)
             }
         }
     };
@@ -287,14 +277,11 @@ impl<T: Wire> Wire for Option<Vec<T>> {
 
 impl<T: Wire> Wire for Vec<T> {
     default_to_flexible!();
+    read_non_null!();
 
     fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         write_length(form, Width::Long, Some(self.len()), out)?;
         self.iter().try_for_each(|item| item.write_in(form, out))
-    }
-
-    fn read_in(form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
-        not_null(Option::read_in(form, reader, field)?, reader, field)
     }
 }
 
@@ -321,14 +308,11 @@ impl Wire for Option<NodeIds> {
 
 impl Wire for NodeIds {
     default_to_flexible!();
+    read_non_null!();
 
     fn write_in(&self, form: WireFormat, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         write_length(form, Width::Long, Some(self.len()), out)?;
         self.iter().for_each(|id| id.write(out));
         Ok(())
-    }
-
-    fn read_in(form: WireFormat, reader: &mut Reader<'_>, field: &'static str) -> Result<Self, WireError> {
-        not_null(Option::read_in(form, reader, field)?, reader, field)
     }
 }

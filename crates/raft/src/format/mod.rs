@@ -18,7 +18,7 @@
 
 mod staging;
 
-use std::io::{self, BufWriter, Write};
+use std::io::{self, BufWriter};
 use std::path::{Path, PathBuf};
 
 use kraft_bridge_files::atomic_file::{FileError, write_new};
@@ -282,8 +282,7 @@ fn write_snapshot_file(
         for record in records {
             writer.push(&record)?;
         }
-        let (count, mut out) = writer.finish()?;
-        out.flush()?;
+        let (count, out) = writer.finish()?;
         out.get_ref().sync_all()?;
         Ok(count)
     };

@@ -11,17 +11,6 @@ use super::io::DiskFile;
 use super::segment::{Segment, decode_next_batch};
 use super::{EpochHistory, Log};
 
-/// The result of an append.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct AppendInfo {
-    /// Offset of the first record.
-    pub base_offset: Offset,
-    /// Offset after the last record.
-    pub end_offset: Offset,
-    /// Total size of the appended batches in bytes.
-    pub bytes: usize,
-}
-
 /// The blocking part of a flush. It can run on another thread while appends continue.
 #[derive(Debug)]
 pub struct Flush {
@@ -64,7 +53,7 @@ impl Log {
         epoch: Epoch,
         timestamp: Timestamp,
         control: bool,
-    ) -> Result<AppendInfo, LogError> {
+    ) -> Result<(), LogError> {
         let bytes = records.finish(BatchHeader {
             base_offset: self.end_offset(),
             epoch,
@@ -81,18 +70,13 @@ impl Log {
     ///
     /// [`LogError::InvalidBatch`] if a batch is corrupt or does not continue the log, in which case nothing
     /// is written; [`LogError::File`], [`LogError::Failed`].
-    pub fn append_fetched(&mut self, bytes: &[u8]) -> Result<AppendInfo, LogError> {
-        let base_offset = self.end_offset();
+    pub fn append_fetched(&mut self, bytes: &[u8]) -> Result<(), LogError> {
         let batches = self.validate_batches(bytes)?;
         let length = batches.iter().map(Batch::length).sum();
         self.mutate(|log| {
             log.write_rolling(&bytes[..length], &batches)
                 .inspect_err(|_| log.discard_unsynced())?;
-            Ok(AppendInfo {
-                base_offset,
-                end_offset: log.end_offset(),
-                bytes: length,
-            })
+            Ok(())
         })
     }
 

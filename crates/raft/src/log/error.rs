@@ -75,13 +75,11 @@ pub enum LogError {
         /// Base offset of the first segment.
         start: Offset,
     },
-    /// An auxiliary file in the directory has invalid content.
-    #[error("{}: {problem}", path.display())]
-    Content {
+    /// `partition.metadata` names another topic.
+    #[error("{}: the topic id is not that of the metadata log; the directory belongs to another topic", path.display())]
+    ForeignPartition {
         /// The file.
         path: PathBuf,
-        /// Description of the problem.
-        problem: &'static str,
     },
     /// `quorum-state` is invalid. Without it the node could vote twice in an epoch.
     #[error("{}: {source}", path.display())]

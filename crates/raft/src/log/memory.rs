@@ -160,17 +160,17 @@ impl Content {
 impl MemoryDisk {
     /// Injects a fault at a step, counted from 0 since the disk was created.
     pub fn fail_at(&self, step: u64, fault: DiskFault) {
-        self.state().fault = Some((step, fault));
+        self.state.lock().fault = Some((step, fault));
     }
 
     /// Returns the number of steps so far.
     pub fn steps(&self) -> u64 {
-        self.state().steps
+        self.state.lock().steps
     }
 
     /// Returns a copy of the disk as it would be after a crash now, with no fault injected.
     pub fn after_crash(&self, outcome: CrashOutcome) -> MemoryDisk {
-        let state = self.state();
+        let state = self.state.lock();
         let names = match outcome {
             CrashOutcome::Nothing | CrashOutcome::Content => &state.durable_names,
             _ => &state.names,
@@ -198,18 +198,14 @@ impl MemoryDisk {
 
     /// Returns the synced content of a file, or `None` if its directory entry is not synced.
     pub fn durable(&self, name: &str) -> Option<Vec<u8>> {
-        let state = self.state();
+        let state = self.state.lock();
         let id = state.durable_names.get(name)?;
         Some(state.files.get(id)?.durable.clone())
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock()
-    }
-
     /// Counts a step and returns the locked state and the fault to inject, if any.
     fn step(&self) -> (MutexGuard<'_, State>, Option<DiskFault>) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let step = state.steps;
         state.steps += 1;
         let fault = state.fault.and_then(|(fault_step, fault)| match fault {
@@ -251,7 +247,7 @@ impl Disk for MemoryDisk {
     }
 
     fn list(&self) -> Result<Vec<String>, FileError> {
-        Ok(self.state().names.keys().cloned().collect())
+        Ok(self.state.lock().names.keys().cloned().collect())
     }
 
     fn create(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
@@ -268,7 +264,7 @@ impl Disk for MemoryDisk {
     }
 
     fn open(&self, name: &str) -> Result<Arc<dyn DiskFile>, FileError> {
-        let id = self.state().names.get(name).copied();
+        let id = self.state.lock().names.get(name).copied();
         let missing = || FileError::at(Path::new(name), "open")(io::ErrorKind::NotFound.into());
         Ok(self.file(name, id.ok_or_else(missing)?))
     }
@@ -342,7 +338,7 @@ impl MemoryFile {
 
 impl DiskFile for MemoryFile {
     fn length(&self) -> Result<u64, FileError> {
-        let state = self.disk.state();
+        let state = self.disk.state.lock();
         Ok(state
             .files
             .get(&self.id)
@@ -350,7 +346,7 @@ impl DiskFile for MemoryFile {
     }
 
     fn read_at(&self, position: u64, count: usize) -> Result<Vec<u8>, FileError> {
-        let state = self.disk.state();
+        let state = self.disk.state.lock();
         let from = usize::try_from(position).unwrap_or(usize::MAX);
         let content = state
             .files

@@ -48,7 +48,7 @@ mod tests;
 use std::path::Path;
 use std::sync::Arc;
 
-pub use append::{AppendInfo, Flush, FlushResult};
+pub use append::{Flush, FlushResult};
 use durable_end::DurableEndFile;
 pub use epochs::EpochHistory;
 pub use error::{CorruptionError, LogError};

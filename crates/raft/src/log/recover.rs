@@ -43,10 +43,6 @@ const STALE_SUFFIXES: [&str; 6] = [
 /// Extensions of a segment's index files.
 const INDEX_EXTENSIONS: [&str; 3] = ["index", "timeindex", "txnindex"];
 
-/// Error message for a directory with another topic id.
-const FOREIGN_PARTITION: &str =
-    "the topic id is not that of the metadata log; the directory belongs to another topic";
-
 pub(super) fn open(disk: Arc<dyn Disk>, config: LogConfig) -> Result<Log, LogError> {
     let files = disk.list()?;
     check_partition(&*disk)?;
@@ -325,10 +321,7 @@ fn check_partition(disk: &dyn Disk) -> Result<(), LogError> {
     let path = disk.path().join(file_names::PARTITION_METADATA);
     match io::read(disk, file_names::PARTITION_METADATA)? {
         Some(content) if content.trim_ascii_end() != partition_metadata(Uuid::ONE).as_bytes() => {
-            Err(LogError::Content {
-                path,
-                problem: FOREIGN_PARTITION,
-            })
+            Err(LogError::ForeignPartition { path })
         }
         _ => Ok(()),
     }

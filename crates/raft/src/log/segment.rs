@@ -250,14 +250,9 @@ impl Segment {
     /// Removes the index files, if present, because they are about to become stale.
     pub(super) fn remove_indexes(&self, disk: &dyn Disk) -> Result<(), FileError> {
         let present = disk.list()?;
-        let mut indexes = file_names::indexes(self.base).into_iter();
-        indexes.try_for_each(|name| {
-            if present.contains(&name) {
-                disk.remove(&name)
-            } else {
-                Ok(())
-            }
-        })
+        let indexes = file_names::indexes(self.base);
+        let mut existing = indexes.iter().filter(|name| present.contains(name));
+        existing.try_for_each(|name| disk.remove(name))
     }
 
     /// Removes the segment and its indexes, durably.

@@ -12,7 +12,6 @@ mod voters;
 
 use std::io::Write as _;
 use std::path::Path;
-use std::sync::Arc;
 
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -22,7 +21,7 @@ use kraft_bridge_protocol::wire::LogBytes;
 use kraft_bridge_protocol::{Now, Offset, OffsetAndEpoch};
 use voters::{read_controls, read_voters};
 
-use crate::log::{Disk, Flush, FlushResult, Log, LogConfig, LogError, PartialSnapshot, log_corrupt_snapshot};
+use crate::log::{Flush, FlushResult, Log, LogError, PartialSnapshot, log_corrupt_snapshot};
 use crate::quorum::{
     AppendError, AppendId, CallId, Effect, FatalError, Input, LeaderAndEpoch, Raft, RaftConfig, RaftResponse,
     RecordRange, RecoveredState, RequestId, UpgradeError, VoterHistory,
@@ -108,26 +107,12 @@ pub struct Node {
 }
 
 impl Node {
-    /// Opens the log and starts a node. Also returns the initial actions.
+    /// Starts a node on an open log, and returns the initial actions. A sole voter becomes the leader immediately.
     ///
     /// # Errors
     ///
-    /// [`NodeError`] if the directory is corrupt, its `kraft.version` is not supported, or I/O fails.
-    pub fn start(
-        config: RaftConfig,
-        disk: Arc<dyn Disk>,
-        log_config: LogConfig,
-        now: Now,
-    ) -> Result<(Node, Vec<Outgoing>), NodeError> {
-        Node::with_log(config, Log::open(disk, log_config)?, now)
-    }
-
-    /// Starts a node on an open log. A sole voter becomes the leader immediately.
-    ///
-    /// # Errors
-    ///
-    /// As for [`Node::start`].
-    pub fn with_log(config: RaftConfig, mut log: Log, now: Now) -> Result<(Node, Vec<Outgoing>), NodeError> {
+    /// [`NodeError`] if the log is corrupt, its `kraft.version` is not supported, or I/O fails.
+    pub fn start(config: RaftConfig, mut log: Log, now: Now) -> Result<(Node, Vec<Outgoing>), NodeError> {
         let voters = loop {
             match read_voters(&log, VoterHistory::new(config.voters.clone())) {
                 Err(NodeError::Snapshot(error)) if log.discard_latest_snapshot()? => {
@@ -268,9 +253,7 @@ impl Node {
     fn execute(&mut self, now: Now, effect: Effect, outgoing: &mut Vec<Outgoing>) -> Result<(), NodeError> {
         match effect {
             Effect::PersistQuorumState(state) => self.log.write_quorum_state(state)?,
-            Effect::Append(bytes) => {
-                self.log.append_fetched(&bytes)?;
-            }
+            Effect::Append(bytes) => self.log.append_fetched(&bytes)?,
             Effect::Flush => outgoing.push(Outgoing::Flush(self.log.begin_flush())),
             Effect::Truncate(to) => {
                 let end = self.log.truncate(to)?;

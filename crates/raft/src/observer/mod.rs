@@ -29,9 +29,9 @@ use kraft_bridge_protocol::rpc::{
     ErrorCode, FetchPartition, FetchRequest, FetchSnapshotRequest, FetchTopic, QuorumTopic,
     SnapshotPartition, SnapshotTopic,
 };
-use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch};
+use kraft_bridge_protocol::{Offset, OffsetAndEpoch};
 pub use servers::FetchFailure;
-use servers::{DiscoveryStep, LeaderDiscovery};
+use servers::LeaderDiscovery;
 
 use crate::log::snapshot_stream::SnapshotStream;
 use crate::storage::batch_reader::ReadError;
@@ -39,12 +39,6 @@ use crate::storage::file_names;
 
 /// Maximum bytes per request. The leader still returns a single larger batch.
 const FETCH_BYTES_MAX: i32 = 1024 * 1024;
-
-/// The position of an empty log.
-const START: OffsetAndEpoch = OffsetAndEpoch {
-    epoch: Epoch(0),
-    offset: Offset(0),
-};
 
 /// The configuration of an [`Observer`].
 #[derive(Clone, Debug)]
@@ -187,7 +181,7 @@ impl Observer {
             cluster_id: options.cluster_id,
             servers: LeaderDiscovery::new(options.servers, options.timeout),
             phase: ReadPhase::Log,
-            end: START,
+            end: OffsetAndEpoch::default(),
             from_snapshot: None,
             log_bytes: 0,
             high_watermark: Offset(-1),
@@ -210,7 +204,7 @@ impl Observer {
     pub fn next(&mut self, now: Duration) -> Result<ObserverStep, ObserverError> {
         if let Some(reason) = self.restart.take() {
             self.phase = ReadPhase::Log;
-            self.end = START;
+            self.end = OffsetAndEpoch::default();
             self.from_snapshot = None;
             self.log_bytes = 0;
             return Ok(ObserverStep::Restart(reason));
@@ -223,10 +217,7 @@ impl Observer {
                 from_snapshot: self.from_snapshot,
             }));
         }
-        Ok(match self.servers.next_step(now)? {
-            DiscoveryStep::Send(server) => ObserverStep::Send(server, self.next_request()),
-            DiscoveryStep::Pause(pause) => ObserverStep::Pause(pause),
-        })
+        self.servers.next_step(now, self.next_request())
     }
 
     fn next_request(&self) -> ObserverRequest {

@@ -69,7 +69,7 @@ impl Observer {
 
     fn handle_snapshot_id(&mut self, server: &Endpoint, id: OffsetAndEpoch) {
         self.servers.set_leader(server);
-        if self.end == super::START {
+        if self.end == OffsetAndEpoch::default() {
             let stream = SnapshotStream::new(&snapshot_source(server, id));
             self.phase = ReadPhase::Snapshot { id, stream };
         } else {
@@ -295,15 +295,11 @@ impl Observer {
 }
 
 /// An error during batch decoding: either a read error or the callback's error.
+#[derive(derive_more::From)]
 enum DeliveryError<E> {
+    #[from]
     Read(ReadError),
     Callback(E),
-}
-
-impl<E> From<ReadError> for DeliveryError<E> {
-    fn from(error: ReadError) -> Self {
-        DeliveryError::Read(error)
-    }
 }
 
 impl<E: From<ObserverError>> DeliveryError<E> {

@@ -10,11 +10,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use itertools::Itertools;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::LeaderIdAndEpoch;
 use kraft_bridge_protocol::{Epoch, NodeId};
 
-use super::ObserverError;
+use super::{ObserverError, ObserverRequest, ObserverStep};
 
 /// Pause between two rounds over the bootstrap servers.
 const RETRY_BACKOFF: Duration = Duration::from_millis(200);
@@ -43,13 +44,6 @@ pub(super) struct LeaderDiscovery {
     /// Time of the last progress.
     waiting_since: Duration,
     failures: BTreeMap<Endpoint, FetchFailure>,
-}
-
-/// The next step of leader discovery.
-#[derive(Debug)]
-pub(super) enum DiscoveryStep {
-    Send(Endpoint),
-    Pause(Duration),
 }
 
 impl LeaderDiscovery {
@@ -87,7 +81,11 @@ impl LeaderDiscovery {
     /// # Errors
     ///
     /// [`ObserverError::NoLeader`] if the timeout has expired or all servers failed permanently.
-    pub(super) fn next_step(&self, now: Duration) -> Result<DiscoveryStep, ObserverError> {
+    pub(super) fn next_step(
+        &self,
+        now: Duration,
+        request: ObserverRequest,
+    ) -> Result<ObserverStep, ObserverError> {
         let failed_permanently = |server| {
             self.failures
                 .get(server)
@@ -98,20 +96,19 @@ impl LeaderDiscovery {
             return Err(self.no_leader(waited));
         }
         if now < self.pause_until {
-            return Ok(DiscoveryStep::Pause(self.pause_until - now));
+            return Ok(ObserverStep::Pause(self.pause_until - now));
         }
         let server = self.leader.as_ref().unwrap_or(&self.bootstrap[self.next]);
-        Ok(DiscoveryStep::Send(server.clone()))
+        Ok(ObserverStep::Send(server.clone(), request))
     }
 
     fn no_leader(&self, waited: Duration) -> ObserverError {
-        let servers: Vec<String> = self.bootstrap.iter().map(Endpoint::to_string).collect();
         let failures = self.failures.iter();
-        let reasons = failures.map(|(server, failure)| format!("{server} {}", failure.reason));
+        let mut reasons = failures.map(|(server, failure)| format!("{server} {}", failure.reason));
         ObserverError::NoLeader {
-            servers: servers.join(","),
+            servers: self.bootstrap.iter().join(","),
             waited,
-            reasons: reasons.collect::<Vec<_>>().join("; "),
+            reasons: reasons.join("; "),
         }
     }
 

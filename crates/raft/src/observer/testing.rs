@@ -7,7 +7,7 @@ use kraft_bridge_protocol::rpc::{
     NodeEndpoint, SnapshotPartitionResponse, SnapshotTopicResponse,
 };
 use kraft_bridge_protocol::wire::LogBytes;
-use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_protocol::{Epoch, NodeId, Timestamp};
 
 use super::*;
 use crate::storage::batch_reader::Entry;

@@ -1,5 +1,6 @@
 //! Tests for the observer with responses from leaders, followers and other servers.
 
+use kraft_bridge_protocol::Epoch;
 use kraft_bridge_protocol::rpc::{
     EpochEndOffset, FetchPartitionResponse, FetchResponse, LeaderIdAndEpoch, SnapshotPartitionResponse,
 };

@@ -34,7 +34,7 @@ pub enum Input {
         /// Name of the listener that received it. The client may be able to reach other nodes only on this
         /// listener.
         listener: String,
-        /// A request that the quorum handles; see [`Raft::handles`](super::Raft::handles).
+        /// A request that the quorum handles; see [`Handler::Raft`](kraft_bridge_protocol::rpc::Handler::Raft).
         request: AnyRequest,
     },
     /// The client no longer waits for the response.

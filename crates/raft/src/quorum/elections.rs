@@ -29,17 +29,13 @@ use super::roles::{Role, Votes};
 use super::{ANY_DIRECTORY, Raft, ReplicaKey};
 
 impl Raft {
-    pub(super) fn handle_vote(&mut self, listener: &str, request: &VoteRequest) -> VoteResponse {
-        let error_response = |error_code| VoteResponse {
-            error_code,
-            ..Default::default()
-        };
-        if let Err(error) = self.check_cluster(request.cluster_id.as_deref()) {
-            return error_response(error);
-        }
-        let Some(requested) = VoteTopic::only_metadata_log(&request.topics) else {
-            return error_response(ErrorCode::InvalidRequest);
-        };
+    pub(super) fn handle_vote(
+        &mut self,
+        listener: &str,
+        request: &VoteRequest,
+    ) -> Result<VoteResponse, ErrorCode> {
+        self.check_cluster(request.cluster_id.as_deref())?;
+        let requested = VoteTopic::only_metadata_log(&request.topics).ok_or(ErrorCode::InvalidRequest)?;
         let (error_code, vote_granted) = match self.process_vote(request.voter_id, requested) {
             Ok(vote_granted) => (ErrorCode::None, vote_granted),
             Err(error_code) => (error_code, false),
@@ -51,11 +47,11 @@ impl Raft {
             vote_granted,
             ..Default::default()
         };
-        VoteResponse {
+        Ok(VoteResponse {
             topics: VoteTopicResponse::metadata_log(partition),
             node_endpoints: self.leader_endpoint(listener),
             ..Default::default()
-        }
+        })
     }
 
     fn process_vote(&mut self, voter: Option<NodeId>, requested: &VotePartition) -> Result<bool, ErrorCode> {

@@ -24,59 +24,40 @@ impl Raft {
         &mut self,
         listener: &str,
         request: &BeginQuorumEpochRequest,
-    ) -> BeginQuorumEpochResponse {
-        let partition = BeginEpochTopic::only_metadata_log(&request.topics);
-        let cluster = self.check_cluster(request.cluster_id.as_deref());
-        let outcome = cluster.and_then(|()| partition.ok_or(ErrorCode::InvalidRequest));
-        let partition = match outcome {
-            Ok(partition) => partition,
-            Err(error_code) => {
-                return BeginQuorumEpochResponse {
-                    error_code,
-                    ..Default::default()
-                };
-            }
-        };
+    ) -> Result<BeginQuorumEpochResponse, ErrorCode> {
+        self.check_cluster(request.cluster_id.as_deref())?;
+        let partition =
+            BeginEpochTopic::only_metadata_log(&request.topics).ok_or(ErrorCode::InvalidRequest)?;
         let endpoint = self.matching_endpoint(&request.leader_endpoints);
         let outcome = self
             .handle_announced_epoch(partition.leader_epoch, partition.leader_id, endpoint)
             .and_then(|()| self.check_voter_key(request.voter_id, partition.voter_directory_id));
         let (topics, node_endpoints) = self.epoch_response(listener, outcome);
-        BeginQuorumEpochResponse {
+        Ok(BeginQuorumEpochResponse {
             topics,
             node_endpoints,
             ..Default::default()
-        }
+        })
     }
 
     pub(super) fn handle_end_epoch(
         &mut self,
         listener: &str,
         request: &EndQuorumEpochRequest,
-    ) -> EndQuorumEpochResponse {
-        let partition = EndEpochTopic::only_metadata_log(&request.topics);
-        let cluster = self.check_cluster(request.cluster_id.as_deref());
-        let outcome = cluster.and_then(|()| partition.ok_or(ErrorCode::InvalidRequest));
-        let partition = match outcome {
-            Ok(partition) => partition,
-            Err(error_code) => {
-                return EndQuorumEpochResponse {
-                    error_code,
-                    ..Default::default()
-                };
-            }
-        };
+    ) -> Result<EndQuorumEpochResponse, ErrorCode> {
+        self.check_cluster(request.cluster_id.as_deref())?;
+        let partition = EndEpochTopic::only_metadata_log(&request.topics).ok_or(ErrorCode::InvalidRequest)?;
         let endpoint = self.matching_endpoint(&request.leader_endpoints);
         let outcome = self.handle_announced_epoch(partition.leader_epoch, partition.leader_id, endpoint);
         if outcome.is_ok() {
             self.schedule_succession(partition);
         }
         let (topics, node_endpoints) = self.epoch_response(listener, outcome);
-        EndQuorumEpochResponse {
+        Ok(EndQuorumEpochResponse {
             topics,
             node_endpoints,
             ..Default::default()
-        }
+        })
     }
 
     /// Handles the epoch and endpoint that a leader announces for itself.

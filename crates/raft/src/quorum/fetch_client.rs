@@ -13,6 +13,7 @@
 //! Source: KIP-595, KIP-630, KIP-853.
 
 use bytes::Bytes;
+use itertools::Itertools;
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
@@ -97,23 +98,13 @@ impl Raft {
     }
 
     fn servers(&self) -> Vec<Endpoint> {
-        let voter_endpoints = self
-            .other_voters()
-            .into_iter()
+        let voters = self.other_voters().into_iter();
+        let is_local = |server: &Endpoint| self.config.listeners.iter().any(|own| own.endpoint == *server);
+        let servers = voters
             .filter_map(|id| self.voter_endpoint(id))
-            .cloned();
-        let mut servers: Vec<Endpoint> = voter_endpoints
-            .chain(self.config.bootstrap_servers.iter().cloned())
-            .collect();
-        servers.sort();
-        servers.dedup();
-        servers.retain(|server| {
-            self.config
-                .listeners
-                .iter()
-                .all(|listener| listener.endpoint != *server)
-        });
-        servers
+            .chain(&self.config.bootstrap_servers)
+            .filter(|server| !is_local(server));
+        servers.sorted().dedup().cloned().collect()
     }
 
     fn fetch_request(&self) -> FetchRequest {

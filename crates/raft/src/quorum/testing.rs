@@ -4,17 +4,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersionsResponse};
+use kraft_bridge_protocol::rpc::{AnyRequest, AnyResponse, ApiVersionsResponse, Handler};
 use kraft_bridge_protocol::{Epoch, Now, Offset, OffsetAndEpoch, Timestamp};
 
 use super::membership::UpgradeError;
 use super::testing_setup::formatted;
 pub(super) use super::testing_setup::{api_versions, config, endpoint, inbound};
 use super::{
-    AppendError, AppendId, CallId, Input, LeaderAndEpoch, Raft, RaftConfig, RequestFailure, RequestId,
-    RoleName,
+    AppendError, AppendId, CallId, Input, LeaderAndEpoch, RaftConfig, RequestFailure, RequestId, RoleName,
 };
-use crate::log::{CrashOutcome, LogConfig, MemoryDisk};
+use crate::log::{CrashOutcome, Log, LogConfig, MemoryDisk};
 use crate::node::{Node, Outgoing};
 use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
@@ -121,7 +120,8 @@ impl TestQuorum {
     pub(super) fn start(&mut self, id: i32) {
         let disk = Arc::new(self.disks[&id].clone());
         let config = self.configs[&id].clone();
-        let (node, outgoing) = Node::start(config, disk, LogConfig::default(), self.now()).unwrap();
+        let (node, outgoing) =
+            Node::start(config, Log::open(disk, LogConfig::default()).unwrap(), self.now()).unwrap();
         self.nodes.insert(id, node);
         self.execute(id, outgoing);
     }
@@ -238,7 +238,7 @@ impl TestQuorum {
                         self.network.push_back((from, Message::Response { id, outcome }));
                         continue;
                     }
-                    assert!(Raft::handles(&request), "{request:?}");
+                    assert_eq!(request.api().handler, Some(Handler::Raft), "{request:?}");
                     self.sent.push(request.clone());
                     self.next_call += 1;
                     let call = CallId(self.next_call);

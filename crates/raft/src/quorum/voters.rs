@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use kraft_bridge_protocol::control::{
     ControlRecord, KRaftVersionRange, Voter as VoterRecord, VoterEndpoint, Voters,
 };
@@ -59,13 +60,8 @@ impl Voter {
 
     /// Returns true if the entries are equal apart from the order of their listeners.
     pub fn is_equivalent(&self, other: &Voter) -> bool {
-        let sorted = |voter: &Voter| {
-            let mut listeners = voter.listeners.clone();
-            listeners.sort();
-            listeners
-        };
         (self.directory, self.kraft_versions) == (other.directory, other.kraft_versions)
-            && sorted(self) == sorted(other)
+            && self.listeners.iter().sorted().eq(other.listeners.iter().sorted())
     }
 }
 

@@ -37,10 +37,8 @@ pub(super) fn decode(
     if !api.is_forwardable {
         return Err(ErrorCode::InvalidRequest);
     }
-    let is_supported = api
-        .versions()
-        .is_some_and(|versions| (versions.min_version..=versions.max_version).contains(&header.api_version));
-    if !is_supported {
+    let versions = api.known.as_ref();
+    if !versions.is_some_and(|versions| versions.contains(&header.api_version)) {
         return Err(ErrorCode::UnsupportedVersion);
     }
     let request = AnyRequest::decode(&header, &mut reader).map_err(|_| ErrorCode::InvalidRequest)?;

@@ -270,7 +270,7 @@ impl RequestHandler for ControllerApis {
 
     fn scram_credential(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential> {
         let loaded = self.loaded();
-        let credentials = &loaded.replay.image().scram.0;
+        let credentials = &loaded.replay.image().scram;
         credentials.get(&(user.to_owned(), mechanism)).cloned()
     }
 

@@ -30,7 +30,7 @@ use kraft_bridge_network::clock::Clock;
 use kraft_bridge_protocol::{Epoch, NodeId, OffsetAndEpoch};
 pub(super) use monitor::{HealthMonitor, HealthView, History};
 use parity_monitor::{ParityMonitor, ParityState};
-use propagator::Propagator;
+use propagator::{ConnectionChecks, Propagator, VersionProbes};
 use tokio::sync::watch;
 use tokio::task::yield_now;
 use tokio::time::timeout;
@@ -153,8 +153,8 @@ impl MigrationTask {
             leader_epoch: self.leader_epoch.clone(),
             replayed: self.replayed.clone(),
         };
-        let mut connections = self.propagator.connection_checks();
-        let mut versions = self.propagator.version_probes();
+        let mut connections = ConnectionChecks::new(&self.propagator);
+        let mut versions = VersionProbes::new(&self.propagator);
         let mut driver = MigrationDriver::new(self);
         let mut has_resigned = false;
         while inputs.leader_epoch.has_changed().is_ok() {

@@ -83,5 +83,5 @@ fn start_node(
         elapsed: Duration::ZERO,
         wall: wall(),
     };
-    Ok(Node::with_log(raft, log, now)?)
+    Ok(Node::start(raft, log, now)?)
 }

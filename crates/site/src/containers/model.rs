@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use kraft_bridge_plan::{Plan, Program, Stage};
 use kraft_bridge_protocol::NodeId;
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde::{Deserialize, Serialize};
 
 use super::{Images, compose, kubernetes};
 
@@ -79,7 +79,7 @@ pub struct NamedFile {
     /// True if a variable or another file names it, and not the configuration itself.
     pub(crate) is_indirect: bool,
     /// The bytes of the file.
-    #[serde(serialize_with = "to_hex", deserialize_with = "from_hex")]
+    #[serde(with = "hex")]
     pub content: Vec<u8>,
 }
 
@@ -144,12 +144,4 @@ pub struct Workload {
     pub(crate) environment: BTreeMap<String, String>,
     /// The files that it needs and that are on no volume, such as stores that the old entrypoint copied.
     pub(crate) files: BTreeMap<PathBuf, Vec<u8>>,
-}
-
-fn to_hex<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_str(&hex::encode(bytes))
-}
-
-fn from_hex<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
-    hex::decode(String::deserialize(deserializer)?).map_err(de::Error::custom)
 }

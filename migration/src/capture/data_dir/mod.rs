@@ -22,7 +22,6 @@ mod scan;
 mod snapshot;
 mod snapshot_file;
 mod stream;
-mod synthetic;
 mod txn;
 mod txn_log;
 
@@ -38,7 +37,6 @@ use overlay::Overlay;
 use scan::{Delivery, Scan};
 pub use snapshot::{SnapshotReader, StoredZnode};
 pub use snapshot_file::SnapshotFile;
-pub use synthetic::{write_synthetic, write_synthetic_with_brokers};
 pub use txn::{Multi, Paths, Txn, TxnHeader};
 pub use txn_log::TxnLogReader;
 
@@ -135,9 +133,9 @@ impl DataDir {
     fn load<'a>(&self, files: &'a Files) -> Result<Tree<'a>, CaptureError> {
         let mut skipped: Option<(&DataFile, CaptureError)> = None;
         for snapshot in files.snapshots.iter().rev() {
-            match load_from(snapshot, &files.logs) {
+            match load_from(Some(snapshot), &files.logs) {
                 Ok(tree) => return accept(tree, skipped),
-                Err(error @ CaptureError::Corrupt { .. }) if is_corruption_in(&error, &snapshot.path) => {
+                Err(error) if is_corruption_in(&error, &snapshot.path) => {
                     // If no older snapshot is usable, report the error of the newest one.
                     skipped.get_or_insert((snapshot, error));
                 }
@@ -145,7 +143,7 @@ impl DataDir {
             }
         }
         match files.logs.first() {
-            Some(log) if is_initial_zxid(log.zxid) => accept(load_without_snapshot(&files.logs)?, skipped),
+            Some(log) if is_initial_zxid(log.zxid) => accept(load_from(None, &files.logs)?, skipped),
             _ => Err(first_error(skipped, self.snapshot_missing(&files.logs))),
         }
     }
@@ -160,15 +158,8 @@ impl DataDir {
     }
 
     fn describe(&self, tree: &Tree<'_>) -> String {
-        let name = |path: &Path| {
-            path.file_name()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned()
-        };
-        let snapshot = tree
-            .snapshot
-            .map_or("no snapshot".to_owned(), |file| name(&file.path));
+        let snapshot = tree.snapshot.and_then(|file| file.path.file_name());
+        let snapshot = snapshot.map_or("no snapshot".into(), |name| name.to_string_lossy());
         format!(
             "{} ({snapshot}, {})",
             self.data_dir.display(),
@@ -237,43 +228,24 @@ fn deliver(
         None => delivery.deliver_without_snapshot()?,
     };
     if delivered.znodes == 0 {
-        return Err(CaptureError::Chroot {
-            problem: format!("{source}: chroot {chroot} does not exist"),
-        });
+        return Err(CaptureError::Chroot(format!(
+            "{source}: chroot {chroot} does not exist"
+        )));
     }
-    Ok(CaptureSummary {
-        chroot,
-        znodes: delivered.znodes,
-        data_bytes: delivered.data_bytes,
-        ..CaptureSummary::default()
-    })
+    Ok(CaptureSummary { chroot, ..delivered })
 }
 
-fn load_from<'a>(snapshot: &'a DataFile, logs: &[DataFile]) -> Result<Tree<'a>, CaptureError> {
-    let mut logs = Logs::after(snapshot.zxid, logs);
+/// Applies the logs to `snapshot`, which is `None` if the server has not taken a snapshot yet.
+fn load_from<'a>(snapshot: Option<&'a DataFile>, logs: &[DataFile]) -> Result<Tree<'a>, CaptureError> {
+    let mut logs = Logs::after(snapshot.map_or(Zxid(0), |file| file.zxid), logs);
     let mut overlay = Overlay::default();
     let last_zxid = logs.walk(|header, txn| overlay.touch(header, &txn))?;
-    let scan = scan::scan(&snapshot.path, &mut overlay)?;
+    let mut scan = Scan::default();
+    match snapshot {
+        Some(snapshot) => scan = scan::scan(&snapshot.path, &mut overlay)?,
+        None => overlay.start_empty(),
+    }
     logs.snapshot_write = scan.last_write;
-    apply(scan, Some(snapshot), logs, overlay, last_zxid)
-}
-
-/// Loads the state of a server that has not taken a snapshot yet.
-fn load_without_snapshot<'a>(logs: &[DataFile]) -> Result<Tree<'a>, CaptureError> {
-    let mut logs = Logs::after(Zxid(0), logs);
-    let mut overlay = Overlay::default();
-    let last_zxid = logs.walk(|header, txn| overlay.touch(header, &txn))?;
-    overlay.start_empty();
-    apply(Scan::default(), None, logs, overlay, last_zxid)
-}
-
-fn apply<'a>(
-    mut scan: Scan,
-    snapshot: Option<&'a DataFile>,
-    mut logs: Logs,
-    mut overlay: Overlay,
-    last_zxid: Zxid,
-) -> Result<Tree<'a>, CaptureError> {
     logs.walk(|header, txn| overlay.apply(header, txn))?;
     for (path, touched) in overlay.iter() {
         scan.chroots.observe(path, touched.node.is_some());

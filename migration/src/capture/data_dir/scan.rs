@@ -7,8 +7,8 @@ use super::child_counts::ChildCounts;
 use super::overlay::{Node, Overlay, parent_of};
 use super::snapshot::{SnapshotReader, StoredZnode};
 use super::txn;
-use crate::capture::CaptureError;
 use crate::capture::chroot::{self, ChrootFinder};
+use crate::capture::{CaptureError, CaptureSummary};
 use crate::znode::{SinkError, Stat, Znode, ZnodeSink, Zxid};
 
 /// Result of the first pass.
@@ -128,13 +128,6 @@ impl Ancestors {
     }
 }
 
-/// Totals of the delivered znodes.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct DeliveryStats {
-    pub(crate) znodes: u64,
-    pub(crate) data_bytes: u64,
-}
-
 /// Delivers the tree under a chroot to a sink.
 pub(crate) struct Delivery<'a> {
     chroot: &'a str,
@@ -144,7 +137,8 @@ pub(crate) struct Delivery<'a> {
     /// Path of a deleted znode whose descendants may come next in the snapshot.
     deleted: Option<String>,
     sink: &'a mut dyn ZnodeSink,
-    delivered: DeliveryStats,
+    /// Only the counts are set.
+    delivered: CaptureSummary,
 }
 
 impl<'a> Delivery<'a> {
@@ -161,12 +155,12 @@ impl<'a> Delivery<'a> {
             created,
             deleted: None,
             sink,
-            delivered: DeliveryStats::default(),
+            delivered: CaptureSummary::default(),
         }
     }
 
     /// Delivers the tree of a server that has no snapshot yet.
-    pub(crate) fn deliver_without_snapshot(mut self) -> Result<DeliveryStats, CaptureError> {
+    pub(crate) fn deliver_without_snapshot(mut self) -> Result<CaptureSummary, CaptureError> {
         self.deliver_touched("")?;
         self.finish()
     }
@@ -176,7 +170,7 @@ impl<'a> Delivery<'a> {
         mut self,
         path: &Path,
         children: &ChildCounts,
-    ) -> Result<DeliveryStats, CaptureError> {
+    ) -> Result<CaptureSummary, CaptureError> {
         let mut reader = SnapshotReader::open(path)?;
         let mut znode = StoredZnode::default();
         let mut index = 0;
@@ -271,7 +265,7 @@ impl<'a> Delivery<'a> {
         )
     }
 
-    fn finish(mut self) -> Result<DeliveryStats, CaptureError> {
+    fn finish(mut self) -> Result<CaptureSummary, CaptureError> {
         for path in std::mem::take(&mut self.created).into_values().flatten() {
             self.report_orphan(path)?;
         }

@@ -51,10 +51,7 @@ impl SnapshotReader {
     ///
     /// [`CaptureError::Io`] if it cannot be read, [`CaptureError::Corrupt`] if it is not a snapshot.
     pub fn open(path: &Path) -> Result<SnapshotReader, CaptureError> {
-        SnapshotReader::from_stream(Stream::open(path)?)
-    }
-
-    pub(crate) fn from_stream(mut stream: Stream) -> Result<SnapshotReader, CaptureError> {
+        let mut stream = Stream::open(path)?;
         let (magic, version) = (stream.read_i32()?, stream.read_i32()?);
         if magic.to_be_bytes() != MAGIC {
             return Err(stream.corrupt(0, "not a ZooKeeper snapshot: the file does not start with ZKSN"));

@@ -29,6 +29,8 @@ const BLOCK_BYTES_MAX: usize = 256 * 1024;
 /// A sequential file reader that tracks its position and the Adler-32 of the consumed bytes.
 ///
 /// Positions count uncompressed bytes.
+#[derive(derive_more::Debug)]
+#[debug("Stream {{ path: {path:?}, position: {} }}", self.position())]
 pub(crate) struct Stream {
     path: PathBuf,
     source: Box<dyn Read>,
@@ -40,15 +42,6 @@ pub(crate) struct Stream {
     /// Stream position of the start of `buffer`.
     buffer_offset: u64,
     adler: simd_adler32::Adler32,
-}
-
-impl std::fmt::Debug for Stream {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Stream")
-            .field("path", &self.path)
-            .field("position", &self.position())
-            .finish()
-    }
 }
 
 impl Stream {
@@ -69,12 +62,7 @@ impl Stream {
         } else {
             Box::new(input)
         };
-        Ok(Stream::new(path, source))
-    }
-
-    /// Wraps `source`. `path` is used only in error messages.
-    pub(crate) fn new(path: &Path, source: Box<dyn Read>) -> Stream {
-        Stream {
+        Ok(Stream {
             path: path.to_owned(),
             source,
             buffer: vec![0; BUFFER_BYTES],
@@ -83,7 +71,7 @@ impl Stream {
             checksummed: 0,
             buffer_offset: 0,
             adler: simd_adler32::Adler32::new(),
-        }
+        })
     }
 
     /// Returns the number of bytes consumed so far.

@@ -7,6 +7,7 @@ use kraft_bridge_protocol::Timestamp;
 use proptest::prelude::*;
 
 use super::*;
+use crate::testing::write_synthetic;
 use crate::znode::{SinkError, Stat, Znode};
 
 const FIXTURES: [&str; 6] = ["3.4.14", "3.5.9", "3.8.4", "3.9.4", "3.9.4-gz", "3.9.4-snappy"];

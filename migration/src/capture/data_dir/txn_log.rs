@@ -19,7 +19,7 @@ use super::txn::{self, Txn, TxnHeader};
 use crate::capture::CaptureError;
 
 /// Magic bytes of a transaction log.
-pub(crate) const MAGIC: [u8; 4] = *b"ZKLG";
+const MAGIC: [u8; 4] = *b"ZKLG";
 
 /// Maximum accepted length of a transaction.
 const TXN_BYTES_MAX: u64 = 64 * 1024 * 1024;

@@ -48,29 +48,20 @@ const FORMAT_VERSION: u32 = 1;
 const HEADER_BYTES: usize = 49;
 
 /// The storage mode of secrets in a capture file.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, derive_more::Debug)]
 pub enum SecretsMode<'a> {
     /// Secrets are stored unencrypted.
     Included,
     /// Secrets are redacted. The capture can be inspected, but its users cannot be migrated.
     Redacted,
     /// The whole capture is encrypted.
+    #[debug("Encrypted")]
     Encrypted {
         /// Passphrase from which the key is derived.
         passphrase: &'a str,
         /// Random salt. Must never be reused with the same passphrase.
         salt: [u8; 16],
     },
-}
-
-impl std::fmt::Debug for SecretsMode<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            SecretsMode::Included => "Included",
-            SecretsMode::Redacted => "Redacted",
-            SecretsMode::Encrypted { .. } => "Encrypted",
-        })
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,7 +77,7 @@ enum Event<'a> {
     Znode {
         path: &'a str,
         data: &'a [u8],
-        stat: StoredStat,
+        stat: Stat,
     },
     Deleted {
         path: &'a str,
@@ -95,45 +86,6 @@ enum Event<'a> {
         path: &'a str,
         reason: &'a str,
     },
-}
-
-#[derive(Debug, Encode, BorrowDecode)]
-struct StoredStat {
-    zxids: [i64; 3],
-    times: [i64; 2],
-    versions: [i32; 3],
-    ephemeral_owner: i64,
-}
-
-impl From<&Stat> for StoredStat {
-    fn from(stat: &Stat) -> StoredStat {
-        StoredStat {
-            zxids: [stat.czxid.0, stat.mzxid.0, stat.pzxid.0],
-            times: [stat.ctime, stat.mtime],
-            versions: [stat.version, stat.cversion, stat.aversion],
-            ephemeral_owner: stat.ephemeral_owner,
-        }
-    }
-}
-
-impl From<StoredStat> for Stat {
-    fn from(stored: StoredStat) -> Stat {
-        let [czxid, mzxid, pzxid] = stored.zxids.map(Zxid);
-        let [ctime, mtime] = stored.times;
-        let [version, cversion, aversion] = stored.versions;
-        let ephemeral_owner = stored.ephemeral_owner;
-        Stat {
-            czxid,
-            mzxid,
-            pzxid,
-            ctime,
-            mtime,
-            version,
-            cversion,
-            aversion,
-            ephemeral_owner,
-        }
-    }
 }
 
 /// Returns the bincode configuration, which rejects lengths that cannot fit in a frame.
@@ -145,8 +97,8 @@ fn bincode_config() -> impl bincode::config::Config {
 struct Trailer<'a> {
     source: &'a str,
     chroot: &'a str,
-    first_zxid: i64,
-    last_zxid: i64,
+    first_zxid: Zxid,
+    last_zxid: Zxid,
     consistent_cut: bool,
     znodes: u64,
     reread: u64,
@@ -159,8 +111,8 @@ impl<'a> Trailer<'a> {
         Trailer {
             source: &summary.source,
             chroot: &summary.chroot,
-            first_zxid: summary.first_zxid.0,
-            last_zxid: summary.last_zxid.0,
+            first_zxid: summary.first_zxid,
+            last_zxid: summary.last_zxid,
             consistent_cut: summary.consistent_cut,
             znodes: summary.znodes,
             reread: summary.reread,
@@ -173,8 +125,8 @@ impl<'a> Trailer<'a> {
         CaptureSummary {
             source: self.source.to_owned(),
             chroot: self.chroot.to_owned(),
-            first_zxid: Zxid(self.first_zxid),
-            last_zxid: Zxid(self.last_zxid),
+            first_zxid: self.first_zxid,
+            last_zxid: self.last_zxid,
             consistent_cut: self.consistent_cut,
             znodes: self.znodes,
             reread: self.reread,

@@ -11,22 +11,15 @@ use super::cipher::CaptureCipher;
 use super::frame::{FRAME_HEADER_BYTES, FrameHeader, FrameKind};
 use super::{Event, FORMAT_VERSION, HEADER_BYTES, MAGIC, SecretsKind, Trailer, bincode_config};
 use crate::capture::{Capture, CaptureError, CaptureSummary};
-use crate::znode::{SinkError, Znode, ZnodeSink};
+use crate::znode::{Znode, ZnodeSink};
 
 /// A capture file as a source.
+#[derive(derive_more::Debug)]
 pub struct CaptureFile {
     path: PathBuf,
     secrets: SecretsKind,
+    #[debug(skip)]
     cipher: Option<CaptureCipher>,
-}
-
-impl std::fmt::Debug for CaptureFile {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("CaptureFile")
-            .field("path", &self.path)
-            .field("secrets", &self.secrets)
-            .finish()
-    }
 }
 
 impl CaptureFile {
@@ -136,22 +129,14 @@ fn deliver(
     while !events.is_empty() {
         let (event, length): (Event<'_>, usize) = bincode::borrow_decode_from_slice(events, bincode_config())
             .map_err(|error| corrupt(format!("cannot decode an event in this frame: {error}")))?;
-        deliver_one(event, sink)?;
+        match event {
+            Event::Znode { path, data, stat } => sink.znode(&Znode { path, data, stat })?,
+            Event::Deleted { path } => sink.deleted(path)?,
+            Event::Unreadable { path, reason } => sink.unreadable(path, reason)?,
+        }
         events = &events[length..];
     }
     Ok(())
-}
-
-fn deliver_one(event: Event<'_>, sink: &mut dyn ZnodeSink) -> Result<(), SinkError> {
-    match event {
-        Event::Znode { path, data, stat } => sink.znode(&Znode {
-            path,
-            data,
-            stat: stat.into(),
-        }),
-        Event::Deleted { path } => sink.deleted(path),
-        Event::Unreadable { path, reason } => sink.unreadable(path, reason),
-    }
 }
 
 /// A sequential reader that tracks its position and the SHA-256 of the bytes read.

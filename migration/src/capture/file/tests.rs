@@ -183,12 +183,12 @@ fn writer_never_overwrites_and_removes_partial_file() {
     let path = dir.path().join("capture");
     fs::write(&path, "precious").unwrap();
     let error = CaptureFileWriter::create(&path, SecretsMode::Included).unwrap_err();
-    assert!(matches!(error, CaptureFileError::Exists { .. }));
+    assert!(matches!(error, CaptureFileError::Exists(_)));
 
     let other = dir.path().join("other");
     let writer = CaptureFileWriter::create(&other, SecretsMode::Included).unwrap();
     let second = CaptureFileWriter::create(&other, SecretsMode::Included).unwrap_err();
-    assert!(matches!(second, CaptureFileError::Busy { .. }));
+    assert!(matches!(second, CaptureFileError::Busy(_)));
     drop(writer);
     let left: Vec<_> = fs::read_dir(dir.path())
         .unwrap()
@@ -242,8 +242,10 @@ proptest! {
     ) {
         let calls: Vec<Call> = znodes.into_iter().map(|(path, data, longs, versions)| {
             let [z0, z1, z2, ctime, mtime, ephemeral_owner] = longs;
-            let stored = StoredStat { zxids: [z0, z1, z2], times: [ctime, mtime], versions, ephemeral_owner };
-            Call::Znode(path, data, stored.into())
+            let [czxid, mzxid, pzxid] = [z0, z1, z2].map(Zxid);
+            let [version, cversion, aversion] = versions;
+            let stat = Stat { czxid, mzxid, pzxid, ctime, mtime, version, cversion, aversion, ephemeral_owner };
+            Call::Znode(path, data, stat)
         }).collect();
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("capture");

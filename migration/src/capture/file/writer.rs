@@ -25,17 +25,11 @@ const DEFAULT_MODE: u32 = 0o666;
 #[derive(Debug, thiserror::Error)]
 pub enum CaptureFileError {
     /// The output file exists. It is never overwritten.
-    #[error("{path} already exists; choose another file name")]
-    Exists {
-        /// The output file.
-        path: PathBuf,
-    },
+    #[error("{0} already exists; choose another file name")]
+    Exists(PathBuf),
     /// The temporary file is locked.
-    #[error("{path} is being written by another capture; wait for it to finish or choose another file name")]
-    Busy {
-        /// The temporary file.
-        path: PathBuf,
-    },
+    #[error("{0} is being written by another capture; wait for it to finish or choose another file name")]
+    Busy(PathBuf),
     /// A file system operation failed.
     #[error(transparent)]
     Io(#[from] PathError),
@@ -53,6 +47,8 @@ pub enum CaptureFileError {
 ///
 /// The file appears only after [`CaptureFileWriter::finish`]. Dropping the writer earlier removes the partial
 /// file.
+#[derive(derive_more::Debug)]
+#[debug("CaptureFileWriter {{ path: {path:?}, frames: {frames} }}")]
 pub struct CaptureFileWriter {
     path: PathBuf,
     temporary: PathBuf,
@@ -63,15 +59,6 @@ pub struct CaptureFileWriter {
     redacts: bool,
     cipher: Option<CaptureCipher>,
     finished: bool,
-}
-
-impl std::fmt::Debug for CaptureFileWriter {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("CaptureFileWriter")
-            .field("path", &self.path)
-            .field("frames", &self.frames)
-            .finish()
-    }
 }
 
 impl CaptureFileWriter {
@@ -90,13 +77,15 @@ impl CaptureFileWriter {
             SecretsMode::Redacted => DEFAULT_MODE,
         };
         let file = create_temporary(&temporary, mode)?;
-        let cipher = match secrets {
+        let (kind, salt, cipher) = match secrets {
+            SecretsMode::Included => (SecretsKind::Included, [0; 16], None),
+            SecretsMode::Redacted => (SecretsKind::Redacted, [0; 16], None),
             SecretsMode::Encrypted { passphrase, salt } => {
-                Some((CaptureCipher::new(passphrase, &salt), salt))
+                let cipher = CaptureCipher::new(passphrase, &salt);
+                (SecretsKind::Encrypted, salt, Some(cipher))
             }
-            SecretsMode::Included | SecretsMode::Redacted => None,
         };
-        let header = header(secrets, cipher.as_ref());
+        let header = header(kind, salt, cipher.as_ref());
         let mut writer = CaptureFileWriter {
             path: path.to_owned(),
             temporary,
@@ -105,7 +94,7 @@ impl CaptureFileWriter {
             events: Vec::new(),
             frames: 0,
             redacts: matches!(secrets, SecretsMode::Redacted),
-            cipher: cipher.map(|(cipher, _)| cipher),
+            cipher,
             finished: false,
         };
         writer.write(&header)?;
@@ -179,12 +168,8 @@ impl ZnodeSink for CaptureFileWriter {
         } else {
             data.into()
         };
-        self.push(&Event::Znode {
-            path,
-            data: &payload,
-            stat: (&stat).into(),
-        })
-        .map_err(sink_error)
+        let data = &payload;
+        self.push(&Event::Znode { path, data, stat }).map_err(sink_error)
     }
 
     fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
@@ -213,27 +198,19 @@ fn encode_into(value: &impl bincode::Encode, into: &mut Vec<u8>) {
     bincode::encode_into_std_write(value, into, bincode_config()).expect("encoding to a Vec cannot fail");
 }
 
-fn header(secrets: SecretsMode<'_>, cipher: Option<&(CaptureCipher, [u8; 16])>) -> Vec<u8> {
-    let kind = match secrets {
-        SecretsMode::Included => SecretsKind::Included,
-        SecretsMode::Redacted => SecretsKind::Redacted,
-        SecretsMode::Encrypted { .. } => SecretsKind::Encrypted,
-    };
-    let (salt, key_check) = cipher.map_or(([0; 16], [0; 16]), |(cipher, salt)| (*salt, cipher.key_check()));
+fn header(kind: SecretsKind, salt: [u8; 16], cipher: Option<&CaptureCipher>) -> Vec<u8> {
     let mut header = MAGIC.to_vec();
     header.extend(FORMAT_VERSION.to_be_bytes());
     header.push(kind as u8);
     header.extend(salt);
-    header.extend(key_check);
+    header.extend(cipher.map_or([0; 16], CaptureCipher::key_check));
     header.extend(crc32fast::hash(&header).to_be_bytes());
     header
 }
 
 fn ensure_absent(path: &Path) -> Result<(), CaptureFileError> {
     if path.symlink_metadata().is_ok() {
-        return Err(CaptureFileError::Exists {
-            path: path.to_owned(),
-        });
+        return Err(CaptureFileError::Exists(path.to_owned()));
     }
     Ok(())
 }
@@ -258,17 +235,13 @@ fn create_temporary(path: &Path, mode: u32) -> Result<File, CaptureFileError> {
     if inode_at_path.ok() == file.metadata().ok().map(|opened| opened.ino()) {
         Ok(file)
     } else {
-        Err(CaptureFileError::Busy {
-            path: path.to_owned(),
-        })
+        Err(CaptureFileError::Busy(path.to_owned()))
     }
 }
 
 fn lock(file: &File, path: &Path) -> Result<(), CaptureFileError> {
     file.try_lock().map_err(|error| match error {
-        fs::TryLockError::WouldBlock => CaptureFileError::Busy {
-            path: path.to_owned(),
-        },
+        fs::TryLockError::WouldBlock => CaptureFileError::Busy(path.to_owned()),
         fs::TryLockError::Error(source) => PathError::at(path)(source).into(),
     })
 }

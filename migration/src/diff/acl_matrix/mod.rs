@@ -33,8 +33,6 @@ pub struct DecisionOptions {
     pub allow_everyone: Option<bool>,
     /// Maximum number of requests to evaluate.
     pub requests_max: u64,
-    /// Seed for sampling when there are more requests than the maximum.
-    pub seed: u64,
 }
 
 impl Default for DecisionOptions {
@@ -43,7 +41,6 @@ impl Default for DecisionOptions {
             super_users: BTreeSet::new(),
             allow_everyone: None,
             requests_max: 1_000_000,
-            seed: 0,
         }
     }
 }

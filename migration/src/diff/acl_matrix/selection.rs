@@ -2,8 +2,7 @@
 //!
 //! A decision can differ only because of an ACL that exists on one side, or where the two authorizers match
 //! wildcard ACLs or CIDR ranges differently. Each such case is a block of the matrix. Small blocks are
-//! evaluated completely, and the remaining budget is shared among the others. The selection is deterministic
-//! for a given seed.
+//! evaluated completely, and the remaining budget is shared among the others. The selection is deterministic.
 
 use std::ops::Range;
 
@@ -47,12 +46,12 @@ pub(super) fn select(
     for (done, block) in blocks.iter().enumerate() {
         let share = budget / (blocks.len() - done) as u128;
         let requests = share.min(block.requests());
-        let chosen = spread(requests, block.requests(), options.seed);
+        let chosen = spread(requests, block.requests());
         indices.extend(chosen.map(|position| block.index(position)));
         budget -= requests;
     }
     if equal {
-        indices.extend(spread(budget, matrix.requests(), options.seed));
+        indices.extend(spread(budget, matrix.requests()));
     }
     indices.sort_unstable();
     indices.dedup();
@@ -175,11 +174,11 @@ fn only_in<'a>(one: &'a Acls, other: &'a Acls) -> impl Iterator<Item = (&'a Reso
 }
 
 /// Returns `count` distinct ascending numbers below `end`, one from each of `count` equal parts.
-fn spread(count: u128, end: u128, seed: u64) -> impl Iterator<Item = u128> {
+fn spread(count: u128, end: u128) -> impl Iterator<Item = u128> {
     (0..count).map(move |part| {
         let (from, to) = (part * end / count, (part + 1) * end / count);
         let number = u64::try_from(part).unwrap_or(u64::MAX);
-        from + u128::from(splitmix64(seed.wrapping_add(number))) % (to - from)
+        from + u128::from(splitmix64(number)) % (to - from)
     })
 }
 

@@ -350,11 +350,7 @@ impl Decoder {
 
     /// Replaces the findings for `path`. Does not allocate in the common case that there are none.
     fn replace_findings(&mut self, path: &str, findings: Vec<Finding>) {
-        let before = if self.findings.is_empty() {
-            None
-        } else {
-            self.findings.remove(path)
-        };
+        let before = self.findings.remove(path);
         self.findings_changed |= before.is_some() || !findings.is_empty();
         if !findings.is_empty() {
             self.findings.insert(path.to_owned(), findings);
@@ -477,7 +473,7 @@ impl ZnodeSink for Decoder {
 }
 
 /// Inserts the decoded value, or removes the previous one if there is none.
-pub(super) fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
+pub(crate) fn put<K: Ord, V>(map: &mut BTreeMap<K, V>, key: K, decoded: Option<V>) {
     match decoded {
         Some(value) => drop(map.insert(key, value)),
         None => drop(map.remove(&key)),

@@ -3,20 +3,20 @@
 use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use crate::capture::{CaptureError, IncrementalCapture};
-use crate::znode::{SinkError, Stat, Znode, ZnodeSink};
+use crate::znode::ZnodeBatch;
 
 /// An incremental reader of ZooKeeper that is idle, reading, or holding the changes it has read.
 pub(super) struct BackgroundReader<F> {
     /// `None` while a read is in progress.
     watcher: Option<F>,
     reading: Option<ReadFuture<F>>,
-    changes: Option<Result<Changes, CaptureError>>,
+    changes: Option<Result<ZnodeBatch, CaptureError>>,
 }
 
-type ReadFuture<F> = Pin<Box<dyn Future<Output = (F, Result<Changes, CaptureError>)>>>;
+type ReadFuture<F> = Pin<Box<dyn Future<Output = (F, Result<ZnodeBatch, CaptureError>)>>>;
 
 impl<F: IncrementalCapture> BackgroundReader<F> {
     pub(super) fn new(watcher: F) -> BackgroundReader<F> {
@@ -41,7 +41,7 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
         written.iter().for_each(|path| watcher.record_write(path));
         force_read.iter().for_each(|path| watcher.invalidate(path));
         self.reading = Some(Box::pin(async move {
-            let mut changes = Changes::default();
+            let mut changes = ZnodeBatch::default();
             let read = watcher.catch_up(&mut changes).await;
             (watcher, read.map(|()| changes))
         }));
@@ -53,7 +53,7 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
     }
 
     /// Takes the result of the read if it has finished.
-    pub(super) fn take(&mut self) -> Option<Result<Changes, CaptureError>> {
+    pub(super) fn take(&mut self) -> Option<Result<ZnodeBatch, CaptureError>> {
         self.changes.take()
     }
 
@@ -84,9 +84,7 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
 
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if let Some(reading) = &mut self.reading {
-            let Poll::Ready((watcher, changes)) = reading.as_mut().poll(context) else {
-                return Poll::Pending;
-            };
+            let (watcher, changes) = ready!(reading.as_mut().poll(context));
             self.reading = None;
             (self.watcher, self.changes) = (Some(watcher), Some(changes));
         }
@@ -98,58 +96,5 @@ impl<F: IncrementalCapture> BackgroundReader<F> {
         if let Some(watcher) = self.watcher {
             watcher.close().await;
         }
-    }
-}
-
-/// The changes that were read, in order, each with its path.
-#[derive(Default)]
-pub(super) struct Changes(Vec<(String, ZnodeChange)>);
-
-enum ZnodeChange {
-    Written(Vec<u8>, Stat),
-    Deleted,
-    Unreadable(String),
-}
-
-impl Changes {
-    /// Passes the changes to `sink`, except those to paths in `excluded`. Returns the skipped paths.
-    pub(super) fn deliver(
-        self,
-        excluded: &BTreeSet<&str>,
-        sink: &mut dyn ZnodeSink,
-    ) -> Result<BTreeSet<String>, SinkError> {
-        let mut skipped = BTreeSet::new();
-        for (path, change) in self.0 {
-            if excluded.contains(path.as_str()) {
-                skipped.insert(path);
-                continue;
-            }
-            let path = &path;
-            match change {
-                ZnodeChange::Written(ref data, stat) => sink.znode(&Znode { path, data, stat })?,
-                ZnodeChange::Deleted => sink.deleted(path)?,
-                ZnodeChange::Unreadable(reason) => sink.unreadable(path, &reason)?,
-            }
-        }
-        Ok(skipped)
-    }
-}
-
-impl ZnodeSink for Changes {
-    fn znode(&mut self, znode: &Znode<'_>) -> Result<(), SinkError> {
-        let change = ZnodeChange::Written(znode.data.to_vec(), znode.stat);
-        self.0.push((znode.path.to_owned(), change));
-        Ok(())
-    }
-
-    fn deleted(&mut self, path: &str) -> Result<(), SinkError> {
-        self.0.push((path.to_owned(), ZnodeChange::Deleted));
-        Ok(())
-    }
-
-    fn unreadable(&mut self, path: &str, reason: &str) -> Result<(), SinkError> {
-        let change = ZnodeChange::Unreadable(reason.to_owned());
-        self.0.push((path.to_owned(), change));
-        Ok(())
     }
 }

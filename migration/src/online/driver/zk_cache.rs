@@ -185,12 +185,13 @@ impl<F: IncrementalCapture> ZkCache<F> {
     /// Applies the result of a finished read. Returns false if there is none. Updates `scopes` like
     /// [`ZkCache::catch_up`].
     pub(super) fn apply_changes(&mut self, scopes: &mut BTreeSet<Scope>) -> Result<bool, CaptureError> {
-        let Some(changes) = self.background.take() else {
+        let Some(mut changes) = self.background.take().transpose()? else {
             return Ok(false);
         };
         let written = self.state.written.iter().map(String::as_str).collect();
         let mut sink = ScopeTracker::new(&mut self.state.decoder, scopes);
-        self.reread.append(&mut changes?.deliver(&written, &mut sink)?);
+        self.reread.append(&mut changes.remove(&written));
+        changes.deliver(&mut sink)?;
         if let Some(findings) = self.state.decoder.changed_findings() {
             self.findings = findings;
         }

@@ -121,9 +121,7 @@ impl Planner<'_> {
             if mutant!(SetsMissingStates)
                 && let (None, Some(new)) = (old, kraft.partitions.get(id))
             {
-                let data = encode_state(&project::state(new), self.options.controller_epoch);
-                let path = state_path(name, *id);
-                steps.push(vec![ZnodeOp::Set { path, data }]);
+                steps.push(vec![ZnodeOp::set(state_path(name, *id), self.payload(new))]);
                 continue;
             }
             match kraft.partitions.get(id) {
@@ -176,11 +174,7 @@ impl Planner<'_> {
 
 /// Returns the repeated writes after the first, for a total of `writes`.
 fn rewrites(path: &str, data: &[u8], writes: i64) -> Vec<ZkTransaction> {
-    let write = |_| {
-        let (path, data) = (path.to_owned(), data.to_vec());
-        vec![ZnodeOp::Set { path, data }]
-    };
-    (1..writes).map(write).collect()
+    (1..writes).map(|_| vec![ZnodeOp::set(path, data)]).collect()
 }
 
 /// Packs separately committable steps into as few transactions as possible.

@@ -14,7 +14,7 @@ impl Planner<'_> {
     /// An entity without configs keeps an empty znode, because a user may have clients under it.
     pub(super) fn clients(&mut self, entities: &BTreeSet<QuotaEntity>) -> Vec<ZkTransaction> {
         let (observed, wanted) = (self.observed, self.wanted.quotas());
-        let credentials = &self.wanted.image.scram.0;
+        let credentials = &self.wanted.image.scram;
         let mut txns = Vec::new();
         for entity in entities {
             let old = configs(entity, observed.quotas.get(entity), |key| {

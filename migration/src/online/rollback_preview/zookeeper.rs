@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use crate::legacy::password_encoder::PasswordEncoder;
-use crate::legacy::{Decoder, LegacyCluster};
+use crate::legacy::{Decoder, LegacyCluster, put};
 use crate::zk::{self, FailureCause, MultiOp, ZnodeConflict};
 use crate::znode::{SinkError, Stat, Znode, ZnodeOp, ZnodeSink, Zxid, descendant_range, is_valid_path};
 
@@ -166,7 +166,9 @@ impl ZooKeeper {
                 MultiOp::Planned(operation) => self.apply(operation, zxid, &mut undo_log),
             };
             if let Err(error) = result {
-                self.undo(undo_log);
+                for (path, znode) in undo_log.into_iter().rev() {
+                    put(&mut self.znodes, path, znode);
+                }
                 return Err((index, error));
             }
         }
@@ -215,15 +217,6 @@ impl ZooKeeper {
                 Err(MultiError::Conflict(path.to_owned(), ZnodeConflict::BadVersion))
             }
             Some(_) => Ok(()),
-        }
-    }
-
-    fn undo(&mut self, undo_log: UndoLog) {
-        for (path, znode) in undo_log.into_iter().rev() {
-            match znode {
-                Some(znode) => drop(self.znodes.insert(path, znode)),
-                None => drop(self.znodes.remove(&path)),
-            }
         }
     }
 

@@ -4,12 +4,11 @@ use kraft_bridge_metadata::image::Replay;
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::{Offset, OffsetAndEpoch, Timestamp};
 
-use crate::capture::data_dir::write_synthetic;
 use crate::capture::{Capture, DataDir};
 use crate::legacy::Decoder;
 use crate::parity::{self, KraftInput, Verdict, ZookeeperInput};
 use crate::preflight::Preflight;
-use crate::testing::ClusterPair;
+use crate::testing::{ClusterPair, write_synthetic};
 use crate::translate::Translation;
 use crate::translate::target::Target;
 

@@ -127,7 +127,6 @@ impl<'a> Projection<'a> {
                 .collect(),
             scram: image
                 .scram
-                .0
                 .iter()
                 .map(|(user, it)| (user.clone(), credential(it)))
                 .collect(),

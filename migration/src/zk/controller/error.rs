@@ -69,11 +69,8 @@ pub enum WriteError {
     /// It is unknown which of the last transactions were applied. The claim is invalid.
     ///
     /// Claim again, which fences the writes in flight; then read all of ZooKeeper and write a new plan.
-    #[error("the outcome of the write is unknown: {problem}")]
-    OutcomeUnknown {
-        /// The cause.
-        problem: String,
-    },
+    #[error("the outcome of the write is unknown: {0}")]
+    OutcomeUnknown(String),
     /// No server is reachable. The claim is invalid, and writes in flight may have been applied or may still
     /// be.
     ///

@@ -266,7 +266,7 @@ impl<E: Ensemble> ControllerSession<E> {
                 MultiResult::Fenced | MultiResult::MigrationVersionMismatch => {
                     return Err(WriteError::Fenced);
                 }
-                MultiResult::Lost(problem) => return Err(WriteError::OutcomeUnknown { problem }),
+                MultiResult::Lost(problem) => return Err(WriteError::OutcomeUnknown(problem)),
             }
         }
         Ok(())
@@ -378,6 +378,6 @@ impl Attempts {
             MultiResult::Lost(problem) => format!("requests get no response: {problem}"),
             _ => "another client keeps writing the same znodes".to_owned(),
         };
-        Err(WriteError::OutcomeUnknown { problem })
+        Err(WriteError::OutcomeUnknown(problem))
     }
 }

@@ -76,7 +76,7 @@ impl<E: Ensemble> ControllerSession<E> {
     pub(crate) async fn initialize(&mut self, cluster_id: &str) -> Result<(), WriteError> {
         let id = json!({"version": "1", "id": cluster_id}).to_string();
         let znodes = [("/cluster", ""), ("/cluster/id", &id), (CONTROLLER_EPOCH, "0")];
-        let lost = |problem: String| WriteError::OutcomeUnknown { problem };
+        let lost = WriteError::OutcomeUnknown;
         let missing = self.ensemble.missing(&znodes.map(|(path, _)| path)).await;
         let missing = missing.ok_or_else(|| lost("the connection was lost".to_owned()))?;
         let znodes = znodes.into_iter().filter(|(path, _)| missing.contains(path));

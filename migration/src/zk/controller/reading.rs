@@ -6,6 +6,7 @@ use super::ControllerSession;
 use super::claim::{CONTROLLER, CONTROLLER_EPOCH, ControllerZnodes, MIGRATION, Versioned};
 use super::ensemble::{Ensemble, ReadFailure, VersionedData};
 use super::error::WriteError;
+use crate::legacy::json::number_text;
 use crate::legacy::{ControllerZnode, MigrationZnode};
 use crate::znode::layout::TOP_LEVEL;
 use crate::znode::{ZkTransaction, ZnodeOp};
@@ -56,10 +57,7 @@ fn decode(
     mut migration: VersionedData,
 ) -> Result<ControllerZnodes, WriteError> {
     let (epoch, version) = epoch.ok_or(WriteError::NoControllerEpoch)?;
-    let value = std::str::from_utf8(&epoch)
-        .unwrap_or_default()
-        .trim()
-        .parse::<i32>();
+    let value = number_text(&epoch);
     let has_empty_controller = controller.take_if(|(data, _)| data.is_empty()).is_some();
     let has_empty_migration = migration.take_if(|(data, _)| data.is_empty()).is_some();
     let migration = migration
@@ -67,7 +65,7 @@ fn decode(
         .transpose();
     Ok(ControllerZnodes {
         controller_epoch: Versioned {
-            value: value.map_err(|_| rejected(CONTROLLER_EPOCH, "the data is not a number"))?,
+            value: value.ok_or_else(|| rejected(CONTROLLER_EPOCH, "the data is not a number"))?,
             version,
         },
         controller: controller

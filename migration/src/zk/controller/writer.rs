@@ -146,9 +146,9 @@ impl<E: Ensemble> ControllerSession<E> {
         *claim = self.renew(claim.leader, state).await?;
         let writes = claim.migration.version - before;
         tracing::debug!(writes, ?results, "Read back /migration to count applied writes");
-        tally.read_back(writes).ok_or_else(|| WriteError::OutcomeUnknown {
-            problem: "another client wrote /migration".to_owned(),
-        })
+        tally
+            .read_back(writes)
+            .ok_or_else(|| WriteError::OutcomeUnknown("another client wrote /migration".to_owned()))
     }
 }
 

@@ -33,7 +33,6 @@ use crate::znode::{SinkError, Stat, ZkTransaction, ZnodeSink, Zxid};
 ///
 /// Its futures need a multi-threaded Tokio runtime, so that a slow sink cannot expire the session.
 pub struct ZkWatcher {
-    options: ConnectOptions,
     session: Session,
     /// Rate limit of the first read in znodes per second, if any.
     initial_rate: Option<u32>,
@@ -81,19 +80,16 @@ impl ZkWatcher {
     ///
     /// [`CaptureError`] if no server is reachable or authentication fails.
     pub async fn open(options: ConnectOptions) -> Result<ZkWatcher, CaptureError> {
-        let session = Session::open(options.clone()).await?;
-        let (outline, counters) = (Outline::default(), Counters::default());
         Ok(ZkWatcher {
             initial_rate: options.znodes_per_second,
-            options,
-            session,
+            session: Session::open(options).await?,
             watch: None,
             before_watch: Vec::new(),
-            outline,
+            outline: Outline::default(),
             since_walk: Paths::new(),
             own: OwnWrites::default(),
             force_read: BTreeSet::new(),
-            counters,
+            counters: Counters::default(),
         })
     }
 
@@ -131,7 +127,8 @@ impl ZkWatcher {
     pub async fn read(&mut self, sink: &mut dyn ZnodeSink) -> Result<CaptureSummary, CaptureError> {
         self.session.set_rate_limit(self.initial_rate);
         self.walk(Some(SizeEstimator::default()), sink).await?;
-        self.session.set_rate_limit(self.options.znodes_per_second);
+        self.session
+            .set_rate_limit(self.session.options.znodes_per_second);
         self.catch_up(&BTreeSet::new(), sink).await
     }
 
@@ -256,8 +253,8 @@ impl ZkWatcher {
 
     fn summary(&self, before: Zxid) -> CaptureSummary {
         CaptureSummary {
-            source: format!("zk://{}", self.options.servers),
-            chroot: self.options.chroot.clone(),
+            source: format!("zk://{}", self.session.options.servers),
+            chroot: self.session.options.chroot.clone(),
             first_zxid: before,
             last_zxid: self.counters.newest,
             consistent_cut: false,

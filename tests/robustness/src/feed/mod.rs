@@ -317,7 +317,7 @@ fn check_capture_error(path: &Path, error: &CaptureError) -> String {
     assert_names(&path.display().to_string());
     match error {
         CaptureError::Corrupt { .. } => assert_names(", offset "),
-        CaptureError::Secrets(_) | CaptureError::Chroot { .. } | CaptureError::Incomplete { .. } => {}
+        CaptureError::Secrets(_) | CaptureError::Chroot(_) | CaptureError::Incomplete { .. } => {}
         CaptureError::Io { .. } | CaptureError::Ensemble { .. } | CaptureError::Sink(_) => {
             panic!("input bytes must not cause {error:?}")
         }

@@ -87,7 +87,7 @@ fn expected(ledger: &Ledger, epoch: i32, groups: &[Vec<String>]) -> Vec<u8> {
 fn lead(log: &mut Log, ledger: &mut Ledger, epoch: i32, values: &[&str]) -> Result<(), LogError> {
     let values_owned = values.iter().map(|value| (*value).to_owned()).collect();
     ledger.appended = expected(ledger, epoch, &[values_owned]);
-    try_append(log, epoch, values).map(|_| ())
+    try_append(log, epoch, values)
 }
 
 /// Appends single-record batches as if fetched from a leader.
@@ -96,7 +96,7 @@ fn follow(log: &mut Log, ledger: &mut Ledger, epoch: i32, count: usize) -> Resul
     let after = expected(ledger, epoch, &groups);
     let fetched = after[ledger.appended.len()..].to_vec();
     ledger.appended = after;
-    log.append_fetched(&fetched).map(|_| ())
+    log.append_fetched(&fetched)
 }
 
 fn flush(log: &mut Log, ledger: &mut Ledger) -> Result<(), LogError> {
@@ -361,13 +361,13 @@ fn log_rejects_writes_after_a_failed_write() {
         disk.fail_at(disk.steps(), fault);
         let failed = match fault {
             DiskFault::SyncFails => log.flush().map(|_| ()),
-            _ => try_append(&mut log, 1, &["b"]).map(|_| ()),
+            _ => try_append(&mut log, 1, &["b"]),
         };
         assert!(matches!(failed, Err(LogError::File(_))), "{fault:?}");
 
         disk.fail_at(u64::MAX, fault);
         for result in [
-            try_append(&mut log, 1, &["c"]).map(|_| ()),
+            try_append(&mut log, 1, &["c"]),
             log.flush().map(|_| ()),
             log.write_quorum_state(voted(2, 1)),
             log.truncate(Offset(0)).map(|_| ()),

@@ -3,7 +3,7 @@
 use kraft_bridge_protocol::Offset;
 use proptest::prelude::*;
 
-use super::support::{LogFixture, append, batches, bytes};
+use super::support::{LogFixture, append, batch, batches, bytes};
 use crate::log::{CrashOutcome, Log, MemoryDisk};
 
 /// An operation on the log.
@@ -58,10 +58,12 @@ impl Model {
     }
 
     fn append(&mut self, log: &mut Log, values: &[&str]) {
-        let appended = append(log, self.epoch, values);
-        let stored = log.read(appended.base_offset, appended.end_offset, 1).unwrap();
-        assert_eq!(stored.len(), appended.bytes);
-        self.batches.push((appended.end_offset, stored));
+        let base = log.end().offset;
+        append(log, self.epoch, values);
+        let end = log.end().offset;
+        let stored = log.read(base, end, 1).unwrap();
+        assert_eq!(stored.len(), batch(values).length());
+        self.batches.push((end, stored));
     }
 
     fn truncate(&mut self, log: &mut Log, end: Offset) {

@@ -15,9 +15,9 @@ fn follower_log_equals_leader_log() {
         let sent = bytes(&leader);
 
         let mut log = follower.log();
-        let appended = log.append_fetched(&sent).unwrap();
+        log.append_fetched(&sent).unwrap();
 
-        assert_eq!((appended.end_offset, appended.bytes), (Offset(12), sent.len()));
+        assert_eq!(log.end().offset, Offset(12));
         assert_eq!(bytes(&log), sent);
         assert_eq!(log.end(), leader.end());
         log.flush().unwrap();
@@ -35,11 +35,12 @@ fn incomplete_last_batch_is_ignored() {
         let sent = bytes(&leader);
 
         let mut log = follower.log();
-        let appended = log.append_fetched(&sent[..sent.len() - 1]).unwrap();
+        log.append_fetched(&sent[..sent.len() - 1]).unwrap();
 
-        assert_eq!(appended.end_offset, Offset(1));
-        let rest = &sent[appended.bytes..];
-        assert_eq!(log.append_fetched(rest).unwrap().end_offset, Offset(2));
+        assert_eq!(log.end().offset, Offset(1));
+        let rest = &sent[bytes(&log).len()..];
+        log.append_fetched(rest).unwrap();
+        assert_eq!(log.end().offset, Offset(2));
     }
 }
 

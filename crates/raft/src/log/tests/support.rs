@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kraft_bridge_protocol::batch::{Batch, BatchBuilder};
 use kraft_bridge_protocol::{Epoch, NodeId, Offset, OffsetAndEpoch, Timestamp};
 
-use crate::log::{AppendInfo, Directory, Disk, Log, LogConfig, LogError, MemoryDisk, PartialSnapshot, io};
+use crate::log::{Directory, Disk, Log, LogConfig, LogError, MemoryDisk, PartialSnapshot, io};
 use crate::storage::quorum_state::{QuorumState, QuorumStateFormat};
 use crate::storage::snapshot_writer::{SnapshotMetadata, SnapshotWriter};
 
@@ -87,12 +87,12 @@ pub(super) fn batch(values: &[&str]) -> BatchBuilder {
 }
 
 /// Appends one batch of these values as the leader of `epoch`, with timestamp 0.
-pub(super) fn try_append(log: &mut Log, epoch: i32, values: &[&str]) -> Result<AppendInfo, LogError> {
+pub(super) fn try_append(log: &mut Log, epoch: i32, values: &[&str]) -> Result<(), LogError> {
     log.append(&mut batch(values), Epoch(epoch), Timestamp(0), false)
 }
 
-pub(super) fn append(log: &mut Log, epoch: i32, values: &[&str]) -> AppendInfo {
-    try_append(log, epoch, values).unwrap()
+pub(super) fn append(log: &mut Log, epoch: i32, values: &[&str]) {
+    try_append(log, epoch, values).unwrap();
 }
 
 /// Appends `count` batches of about 100 bytes with one record each, and flushes.

@@ -22,6 +22,7 @@
 
 use std::time::Duration;
 
+use itertools::Itertools;
 use kraft_bridge_protocol::control::VoterEndpoint;
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{
@@ -169,14 +170,12 @@ impl Raft {
     fn check_supports(&self, versions: &ApiVersionsResponse) -> Result<(i16, i16), VoterChangeError> {
         let features = &versions.supported_features;
         let kraft_feature = features.iter().find(|feature| feature.name == KRAFT_VERSION);
-        let range = kraft_feature.map(|feature| (feature.min_version, feature.max_version));
-        match range {
-            Some(range) => self.check_range(range).map(|()| range),
-            None => {
-                let message = "the new voter does not support the kraft.version feature";
-                Err(VoterChangeError::new(ErrorCode::InvalidRequest, message))
-            }
-        }
+        let Some(feature) = kraft_feature else {
+            let message = "the new voter does not support the kraft.version feature";
+            return Err(VoterChangeError::new(ErrorCode::InvalidRequest, message));
+        };
+        let range = (feature.min_version, feature.max_version);
+        self.check_range(range).map(|()| range)
     }
 
     fn check_range(&self, (min, max): (i16, i16)) -> Result<(), VoterChangeError> {
@@ -333,10 +332,8 @@ impl Raft {
     /// Returns the id and the directory of each voter, for an error message.
     fn listed_voters(&self) -> String {
         let keys = self.voters.current().keys();
-        let listed: Vec<String> = keys
-            .map(|key| format!("{} with directory {}", key.id, key.directory))
-            .collect();
-        listed.join(", ")
+        keys.map(|key| format!("{} with directory {}", key.id, key.directory))
+            .join(", ")
     }
 
     fn missing_listener_error(&self, listeners: &[VoterEndpoint]) -> VoterChangeError {

@@ -6,8 +6,6 @@
 //!
 //! Source: KIP-853; Kafka 4.1.
 
-use std::fmt;
-
 use kraft_bridge_protocol::control::{ControlRecord, KRaftVersion};
 use kraft_bridge_protocol::features::KRAFT_VERSIONS;
 use kraft_bridge_protocol::{Epoch, NodeId};
@@ -52,22 +50,15 @@ pub enum UpgradeError {
 }
 
 /// The reason why a voter blocks the upgrade.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum UpgradeBlocker {
     /// The voter has not sent its directory id to this leader: it is down, has only just become a follower,
     /// or is older than Kafka 4.
+    #[display("has not reported its directory to this leader")]
     NotReported,
     /// The voter supports only this range of levels.
+    #[display("supports {_0} to {_1}")]
     UnsupportedRange(i16, i16),
-}
-
-impl fmt::Display for UpgradeBlocker {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            UpgradeBlocker::NotReported => f.write_str("has not reported its directory to this leader"),
-            UpgradeBlocker::UnsupportedRange(min, max) => write!(f, "supports {min} to {max}"),
-        }
-    }
 }
 
 fn format_blockers(blockers: &[(NodeId, UpgradeBlocker)]) -> String {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kraft_bridge_protocol::rpc::AnyRequest;
+use kraft_bridge_protocol::rpc::{AnyRequest, Handler};
 use kraft_bridge_protocol::{Now, Offset, Timestamp};
 
 use crate::log::LogOutline;
@@ -24,7 +24,7 @@ fn raft_responds_to_exactly_the_apis_assigned_to_it() {
             quorum_state: None,
         };
         let (mut raft, _) = Raft::start(config, recovered, now);
-        let (name, is_assigned) = (request.api().name, Raft::handles(&request));
+        let (name, is_assigned) = (request.api().name, request.api().handler == Some(Handler::Raft));
         let input = Input::Request {
             call: CallId(1),
             listener: "CONTROLLER".into(),

@@ -44,7 +44,11 @@ impl Follower {
     fn with_disk(disk: MemoryDisk) -> Follower {
         let config = config(1, &[1, LEADER, 3]);
         let elapsed = Duration::ZERO;
-        let started = Node::start(config, Arc::new(disk.clone()), LogConfig::default(), now(elapsed));
+        let started = Node::start(
+            config,
+            Log::open(Arc::new(disk.clone()), LogConfig::default()).unwrap(),
+            now(elapsed),
+        );
         let (node, _) = started.unwrap();
         Follower { node, disk, elapsed }
     }
@@ -369,8 +373,7 @@ fn newer_kraft_version_stops_the_follower_and_its_next_start() {
 
     let restarted = Node::start(
         config(1, &[1]),
-        Arc::new(follower.disk),
-        LogConfig::default(),
+        Log::open(Arc::new(follower.disk), LogConfig::default()).unwrap(),
         now,
     );
     assert!(

@@ -8,7 +8,7 @@ use kraft_bridge_protocol::control::{ControlRecord, Voters};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestamp, Uuid};
 
-use crate::log::{Disk as _, LogConfig, MemoryDisk};
+use crate::log::{Disk as _, Log, LogConfig, MemoryDisk};
 use crate::node::Node;
 use crate::quorum::testing_setup::config;
 use crate::quorum::{Listener, RaftConfig, ReplicaKey, Voter, VoterSet};
@@ -63,7 +63,12 @@ fn first_batch_of_formatted_quorum_matches_kafka() {
         wall: expected.header.timestamp,
     };
 
-    let (node, _) = Node::start(config, Arc::new(disk), LogConfig::default(), now).unwrap();
+    let (node, _) = Node::start(
+        config,
+        Log::open(Arc::new(disk), LogConfig::default()).unwrap(),
+        now,
+    )
+    .unwrap();
 
     let actual = node.log().read(Offset(0), Offset(3), usize::MAX).unwrap();
     assert_eq!(actual, LOG[..length]);
@@ -108,7 +113,12 @@ fn kraft_version_without_initial_voters_is_ignored() {
         wall: Timestamp(0),
     };
 
-    let (node, _) = Node::start(config(4, &[1, 2, 3]), Arc::new(disk), LogConfig::default(), now).unwrap();
+    let (node, _) = Node::start(
+        config(4, &[1, 2, 3]),
+        Log::open(Arc::new(disk), LogConfig::default()).unwrap(),
+        now,
+    )
+    .unwrap();
 
     let voters = node.raft().voters();
     assert_eq!((voters.kraft_version(), voters.current().len()), (0, 3));

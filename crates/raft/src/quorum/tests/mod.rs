@@ -25,7 +25,7 @@ use kraft_bridge_protocol::{Epoch, NodeId, Now, Offset, OffsetAndEpoch, Timestam
 use super::testing::TestQuorum;
 use super::testing_setup::{config, dynamic_voters, inbound, replica};
 use super::{AppendError, CallId, Input, Raft, RaftConfig, RecoveredState, RoleName, Timeouts, VoterHistory};
-use crate::log::{LogConfig, LogOutline, MemoryDisk};
+use crate::log::{Log, LogConfig, LogOutline, MemoryDisk};
 use crate::node::{Node, Outgoing};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -364,7 +364,12 @@ fn sole_voter_serves_only_flushed_records() {
         wall: Timestamp(0),
     };
     let disk = Arc::new(MemoryDisk::default());
-    let (mut node, first) = Node::start(config(1, &[1]), disk, LogConfig::default(), now).unwrap();
+    let (mut node, first) = Node::start(
+        config(1, &[1]),
+        Log::open(disk, LogConfig::default()).unwrap(),
+        now,
+    )
+    .unwrap();
     let partition = FetchPartition {
         current_leader_epoch: Epoch(1),
         last_fetched_epoch: Epoch(0),

@@ -81,6 +81,7 @@ impl HealthSummary {
         phase: Phase,
         zookeeper_controller: Option<NodeId>,
     ) -> Option<HealthSummary> {
+        let partitions = health.partitions.as_ref()?;
         let row = |(id, replicas)| BrokerRow {
             id,
             live: health.brokers.get(&id).cloned(),
@@ -100,14 +101,9 @@ impl HealthSummary {
             brokers: health.replica_counts()?.into_iter().map(row).collect(),
             partitions: PartitionCounts {
                 under_replicated: health.under_replicated()?,
-                under_min_isr: health
-                    .partitions
-                    .as_ref()?
-                    .iter()
-                    .filter(is_under_min_isr)
-                    .count(),
+                under_min_isr: partitions.iter().filter(is_under_min_isr).count(),
             },
-            offline: health.partitions.as_ref()?.iter().filter(is_offline).count(),
+            offline: partitions.iter().filter(is_offline).count(),
             restart: match health.next_to_restart(phase, zookeeper_controller) {
                 Ok(broker) => advice(health, phase, broker)?,
                 Err(reason) => RestartAdvice::Wait {

@@ -19,7 +19,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::AUTH_FAILURE_BACKOFF;
+use super::{AUTH_FAILURE_BACKOFF, Propagator};
 
 /// Interval between checks of a broker that accepted the connection.
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
@@ -42,11 +42,12 @@ pub(in crate::migration) struct ConnectionChecks {
 }
 
 impl ConnectionChecks {
-    pub(super) fn new(peers: Arc<PeerPool>, listener: String, jaas_key: String) -> ConnectionChecks {
+    /// Returns idle checks of the connections that control requests will use.
+    pub(in crate::migration) fn new(propagator: &Propagator) -> ConnectionChecks {
         ConnectionChecks {
-            peers,
-            listener,
-            jaas_key,
+            peers: Arc::clone(&propagator.peers),
+            listener: propagator.listener.clone(),
+            jaas_key: propagator.jaas_key.clone(),
             checks: BTreeMap::new(),
         }
     }

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use connection_checks::ConnectionChecks;
+pub(super) use connection_checks::ConnectionChecks;
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ListenerRecord;
@@ -33,7 +33,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};
-use version_probes::VersionProbes;
+pub(super) use version_probes::VersionProbes;
 
 use crate::ServeError;
 
@@ -89,20 +89,6 @@ impl Propagator {
             acknowledged,
             auth_failure: Mutex::default(),
         })
-    }
-
-    /// Returns idle checks of the connections that control requests will use.
-    pub(super) fn connection_checks(&self) -> ConnectionChecks {
-        ConnectionChecks::new(
-            Arc::clone(&self.peers),
-            self.listener.clone(),
-            self.jaas_key.clone(),
-        )
-    }
-
-    /// Returns idle probes of the brokers' releases.
-    pub(super) fn version_probes(&self) -> VersionProbes {
-        VersionProbes::new(Arc::clone(&self.peers), self.listener.clone())
     }
 
     /// Builds the probes that test whether brokers would accept this node as their controller; see

@@ -137,7 +137,7 @@ impl Fixture {
     async fn connection_blocker(&self, port: u16) -> Option<Blocker> {
         let host = "127.0.0.1".to_owned();
         let brokers = BTreeMap::from([(BROKER, Endpoint { host, port })]);
-        let mut checks = self.propagator.connection_checks();
+        let mut checks = ConnectionChecks::new(&self.propagator);
         loop {
             match checks.check(&brokers).await {
                 Some(blocker) if blocker.message.ends_with("try again") => sleep(RETRY_BACKOFF).await,

@@ -13,7 +13,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::endpoint_of;
+use super::{Propagator, endpoint_of};
 
 /// Interval between probes of a broker that responded.
 const PROBE_INTERVAL: Duration = Duration::from_mins(1);
@@ -32,10 +32,11 @@ pub(in crate::migration) struct VersionProbes {
 }
 
 impl VersionProbes {
-    pub(super) fn new(peers: Arc<PeerPool>, listener: String) -> VersionProbes {
+    /// Returns idle probes of the brokers' releases.
+    pub(in crate::migration) fn new(propagator: &Propagator) -> VersionProbes {
         VersionProbes {
-            peers,
-            listener,
+            peers: Arc::clone(&propagator.peers),
+            listener: propagator.listener.clone(),
             probes: BTreeMap::new(),
         }
     }

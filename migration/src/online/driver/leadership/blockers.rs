@@ -44,8 +44,7 @@ impl<H: MigrationHost> LeadershipState<H> {
         let brokers = self.cache.iter().flat_map(|cache| &cache.cluster().brokers);
         let endpoints = brokers.filter_map(|(id, broker)| {
             let advertised = broker.endpoints.get(&listener.name)?;
-            let (host, port) = (advertised.host.clone(), advertised.port);
-            (advertised.security_protocol == listener.protocol).then_some((*id, Endpoint { host, port }))
+            (advertised.security_protocol == listener.protocol).then_some((*id, advertised.address()))
         });
         endpoints.collect()
     }

@@ -7,8 +7,6 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
-use super::{snapshot, txn_log};
-
 const BROKERS: u32 = 5;
 const PARTITIONS_PER_TOPIC: u32 = 10;
 /// 2024-01-01, in milliseconds since the Unix epoch.
@@ -44,7 +42,7 @@ pub fn write_synthetic_with_brokers(dir: &Path, partitions: u32, brokers: u32) -
     write_tree(&mut writer, partitions, brokers)?;
     writer.finish()?;
     let mut log = File::create(version_dir.join(format!("log.{:x}", zxid + 1)))?;
-    log.write_all(&[txn_log::MAGIC.as_slice(), &[0, 0, 0, 2], &[0; 8]].concat())
+    log.write_all(&[b"ZKLG".as_slice(), &[0, 0, 0, 2], &[0; 8]].concat())
 }
 
 fn write_tree(writer: &mut SnapshotWriter, partitions: u32, brokers: u32) -> io::Result<()> {
@@ -121,7 +119,7 @@ struct SnapshotWriter {
 
 impl SnapshotWriter {
     fn header(&mut self) -> io::Result<()> {
-        self.entry.extend(snapshot::MAGIC);
+        self.entry.extend(b"ZKSN");
         self.entry.extend(2_i32.to_be_bytes());
         self.entry.extend((-1_i64).to_be_bytes());
         // No sessions and no ACLs.
