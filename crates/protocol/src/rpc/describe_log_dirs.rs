@@ -7,7 +7,7 @@ crate::messages! {
     /// Requests a broker's log directories.
     ///
     /// Source: `DescribeLogDirsRequest.json`, Kafka 3.9.
-    DescribeLogDirsRequest (key 35, versions 0..=1, flexible since 2) -> DescribeLogDirsResponse {
+    DescribeLogDirsRequest (key 35, versions 0..=4, flexible since 2) -> DescribeLogDirsResponse {
         /// The partitions whose replicas are listed too.
         topics: Vec<DescribableLogDirTopic>, since 0;
     }
@@ -23,21 +23,27 @@ crate::messages! {
     /// The log directories.
     ///
     /// Source: `DescribeLogDirsResponse.json`, Kafka 3.9.
-    DescribeLogDirsResponse (key 35, versions 0..=1, flexible since 2) {
+    DescribeLogDirsResponse (key 35, versions 0..=4, flexible since 2) {
         /// Throttle time in milliseconds.
         throttle_time_ms: i32, since 0;
+        /// The error code of the whole request.
+        error_code: ErrorCode = ErrorCode::None, since 3;
         /// One result per directory; none if the client is not authorized.
         results: Vec<DescribeLogDirsResult>, since 0;
     }
 
     /// One log directory.
-    DescribeLogDirsResult (versions 0..=0) {
+    DescribeLogDirsResult (versions 0..=4) {
         /// The error code, which is set if the directory is offline.
         error_code: ErrorCode = ErrorCode::None, since 0;
         /// The absolute path.
         log_dir: String, since 0;
         /// The requested replicas, by topic.
         topics: Vec<DescribeLogDirsTopic>, since 0;
+        /// The size of its volume in bytes; −1 if it is unknown.
+        total_bytes: i64 = -1, since 4;
+        /// The free space on that volume in bytes; −1 if it is unknown.
+        usable_bytes: i64 = -1, since 4;
     }
 
     /// The replicas of a topic in one directory.
