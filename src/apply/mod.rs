@@ -158,6 +158,10 @@ pub(crate) fn run(
     if let Ending::Failed { remedies, .. } = &mut ending {
         *remedies = driver.remedies(&sequencer);
     }
+    let other_files = match (&ending, &deliverables) {
+        (Ending::Migrated { .. } | Ending::Reverted { .. }, None) => driver.nodes_with_other_files()?,
+        _ => Vec::new(),
+    };
     // A server that only counts its connections would include the observer's.
     drop(driver.observer);
     let sessions = match ending {
@@ -168,6 +172,7 @@ pub(crate) fn run(
     driver.console.print_new_findings();
     let mut summary = Summary::new(&ending, plan, goal, options, report)?;
     summary.sessions = sessions;
+    summary.other_files = other_files;
     summary.deliverables = deliverables;
     summary.has_stopped_clients = driver.has_stopped_clients;
     driver.console.print(&summary);
@@ -366,7 +371,8 @@ impl<'a> Driver<'a> {
                 .compare_settings(goal, &restarts)
                 .and_then(|()| self.check_clients(|id| restarts.iter().any(|it| it.running.node == id))),
             Check::Settings(restarts) => self.compare_settings(goal, &restarts),
-            Check::Started(launches) => self.check_started(&launches),
+            Check::Retention(launches) => return self.check_retention(goal, &launches),
+            Check::Started(launches) => return self.check_started(goal, &launches),
             Check::TopicConfigs { with_batches } => self.check_topic_configs(with_batches),
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Activity => return self.check_activity(Extent::Frequent),

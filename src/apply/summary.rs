@@ -8,6 +8,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_observe::journal;
 use kraft_bridge_plan::sequencer::{Ending, Goal, Position, position};
 use kraft_bridge_plan::{Method, Plan, quoted};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::exact_span;
 use kraft_bridge_site::containers::Deliverables;
 use kraft_bridge_terminal::{Diagnostic, Terminal};
@@ -35,6 +36,9 @@ pub(super) struct Summary<'a> {
     /// True if the run is paused because clients have stopped.
     #[serde(rename = "hasStoppedClients", skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_stopped_clients: bool,
+    /// The nodes whose files in the plan are not known to equal what they run, once a run has reached its goal.
+    #[serde(rename = "nodesWithOtherFiles", skip_serializing_if = "Vec::is_empty")]
+    pub(super) other_files: Vec<NodeId>,
     /// The definitions of the containers, once a run has reached its goal.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) deliverables: Option<Deliverables>,
@@ -64,6 +68,7 @@ impl<'a> Summary<'a> {
             position,
             options,
             sessions: None,
+            other_files: Vec::new(),
             deliverables: None,
             has_stopped_clients: false,
             report,
@@ -102,11 +107,10 @@ impl<'a> Summary<'a> {
         let names = manifest
             .brokers()
             .map(|node| manifest.revert_stage(release).file_name(node.form));
-        let management = format!(
-            "put Kafka {release} and each broker's {} in {} into your configuration management",
-            names.unique().join(" or "),
-            plan.path.join("nodes").display()
-        );
+        let management = self.management(&format!(
+            "Kafka {release} and each broker's {}",
+            names.unique().join(" or ")
+        ));
         let originals = if release.needs_record_conversion() {
             ", including the original segments of the coordinators' topics"
         } else {
@@ -172,17 +176,34 @@ impl<'a> Summary<'a> {
         if let Ok(report) = &self.report {
             diagnostic = report.with_checks(diagnostic);
         }
-        diagnostic = diagnostic.line("note", zookeeper);
-        if self.deliverables.is_some() {
-            return diagnostic.line("next", "keep the plan for as long as you may need `kraft-bridge revert`, then delete it: it contains secrets");
-        }
-        diagnostic.line(
+        let management = self
+            .deliverables
+            .is_none()
+            .then(|| self.management("each node's server file"));
+        diagnostic.line("note", zookeeper).lines("next", management).line(
             "next",
-            format!(
-                "put each node's server file in {} into your configuration management. Keep the plan for as long \
-                 as you may need `kraft-bridge revert`, then delete it: it contains secrets",
-                plan.path.join("nodes").display()
-            ),
+            "keep the plan for as long as you may need `kraft-bridge revert`, then delete it: it contains secrets",
+        )
+    }
+
+    /// Recommends the plan's `files` for configuration management, unless a node runs with other settings.
+    fn management(&self, files: &str) -> String {
+        let directory = self.plan.path.join("nodes");
+        if self.other_files.is_empty() {
+            return format!(
+                "put {files} in {} into your configuration management",
+                directory.display()
+            );
+        }
+        format!(
+            "do NOT deploy the files in {}: they may differ from what those nodes run; see the warnings above. Take \
+             the files from the hosts, or run `kraft-bridge plan --refresh {}`, and then {} to compare them again",
+            self.other_files
+                .iter()
+                .map(|id| quoted(&directory.join(id.to_string())))
+                .join(", "),
+            quoted(&self.plan.path),
+            self.command()
         )
     }
 

@@ -10,6 +10,7 @@ use kraft_bridge_diagnostics::{
 };
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
+use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
@@ -288,7 +289,7 @@ fn check_sessions(
     (findings, has_gaps.then_some(SEE_FINDINGS))
 }
 
-/// Connects and authenticates to each running broker with `broker-client.properties`.
+/// Connects and authenticates to each running broker with `broker-client.properties`, and checks its log directories.
 fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec<Finding> {
     let (path, route) = (plan.broker_client(), &plan.view.route);
     let connect = || anyhow::Ok(BrokerClient::new(&ClientConfig::load(&path, &plan.view)?)?);
@@ -297,8 +298,12 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
         Ok(client) => client,
         Err(error) => return vec![unreachable(error.to_string())],
     };
-    let nodes = plan.manifest.brokers().filter(|node| running.contains(&node.id));
-    let failures = nodes.filter_map(|node| {
+    let nodes = Vec::from_iter(plan.manifest.brokers().filter(|node| running.contains(&node.id)));
+    let described = describe_nodes(plan, &nodes);
+    let log_dirs = described
+        .iter()
+        .filter_map(|(id, config)| Some(config.as_ref().ok()?.unusable_log_dirs(*id)));
+    let failures = nodes.iter().filter_map(|node| {
         let endpoint = node.broker.as_ref()?;
         let error = client.connect(endpoint).err()?;
         let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
@@ -311,7 +316,7 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
             },
         )
     });
-    failures.collect()
+    failures.chain(log_dirs.flatten()).collect()
 }
 
 impl PlanReport {

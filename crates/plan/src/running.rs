@@ -10,7 +10,9 @@ use kraft_bridge_config::{Properties, View, log_dirs};
 use kraft_bridge_controller::is_sensitive_broker_config;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_protocol::NodeId;
-use kraft_bridge_protocol::rpc::{ConfigSource, DescribedConfig, DescribedConfigV0};
+use kraft_bridge_protocol::rpc::{
+    ConfigSource, DescribeLogDirsResult, DescribedConfig, DescribedConfigV0, ErrorCode,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::check::definitions::{Key, history, normalized};
@@ -21,6 +23,9 @@ use crate::document::Document;
 const HIDDEN: &str = "${hidden}";
 /// Kafka reports both keys if either is set.
 const IDS: [&str; 2] = [BROKER_ID, NODE_ID];
+
+/// The free space that a log directory needs for a restart, which writes checkpoints and a copy of the metadata.
+const USABLE_BYTES_MIN: i64 = 32 << 20;
 
 /// Keys with their values.
 type Settings = BTreeMap<String, String>;
@@ -41,6 +46,12 @@ pub struct RunningConfig {
     references: Settings,
     /// True if `statics` lacks the keys that Kafka does not declare, such as `super.users`.
     is_partial: bool,
+    /// The values in effect, except for secrets. A value is empty if neither a key nor a default sets it.
+    #[serde(default)]
+    pub(crate) in_effect: Settings,
+    /// The log directories that are offline or full, each with its state.
+    #[serde(skip)]
+    unusable_log_dirs: Vec<(String, String)>,
 }
 
 /// Returns true if a value is hidden or refers to a config provider.
@@ -72,6 +83,11 @@ impl RunningConfig {
             dynamic: from(ConfigSource::DefaultBroker)
                 .chain(from(ConfigSource::Broker))
                 .collect(),
+            in_effect: configs
+                .iter()
+                .filter(|config| !config.is_sensitive)
+                .map(|config| (config.name.clone(), config.value.clone().unwrap_or_default()))
+                .collect(),
             protocol: configs
                 .iter()
                 .find(|config| config.name == INTER_BROKER_PROTOCOL_VERSION)
@@ -101,6 +117,29 @@ impl RunningConfig {
                 .collect(),
             ..RunningConfig::default()
         }
+    }
+
+    /// Adds the results of DescribeLogDirs.
+    pub fn add_log_dirs(&mut self, results: &[DescribeLogDirsResult]) {
+        self.resolve_log_dirs(&Vec::from_iter(results.iter().map(|it| &*it.log_dir)));
+        for result in results {
+            let state = match (result.error_code, result.usable_bytes) {
+                (ErrorCode::None, free @ 0..USABLE_BYTES_MIN) => {
+                    format!("has only {} MiB of free space", free >> 20)
+                }
+                (ErrorCode::None, _) => continue,
+                (error, _) => format!("is offline ({error})"),
+            };
+            self.unusable_log_dirs.push((result.log_dir.clone(), state));
+        }
+    }
+
+    /// Reports the log directories of broker `id` that are offline or full.
+    pub fn unusable_log_dirs(&self, id: NodeId) -> Vec<Finding> {
+        let finding = |(path, state): &(String, String)| {
+            Code::LogDirUnusable.at(path, format!("the log directory {path} of broker {id} {state}"))
+        };
+        self.unusable_log_dirs.iter().map(finding).collect()
     }
 
     /// Sets the `absolute` log directories if the configured ones depend on a default or on the working directory.
@@ -301,7 +340,7 @@ impl RunningConfig {
     }
 
     /// Describes a key's running value and its value in `file`, without secrets.
-    fn describe(&self, id: NodeId, key: &str, file: &Properties) -> String {
+    pub(crate) fn describe(&self, id: NodeId, key: &str, file: &Properties) -> String {
         let [running, written] = [self.statics.get(key).map(String::as_str), file.get(key)]
             .map(|value| value.map_or_else(|| format!("no {key}"), |value| entry(key, value)));
         format!("node {id} runs with {running}, but the file has {written}")

@@ -2,18 +2,19 @@
 
 mod processes;
 mod read;
+mod started;
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
-use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
+use kraft_bridge_diagnostics::{Code, Finding, Severity, accept, downgrade_blockers};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_node::task::ProcessConfig;
-use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::check::RunningNode;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
 use kraft_bridge_plan::{Replaced, RunningConfig};
+use kraft_bridge_protocol::NodeId;
 
 pub(crate) use self::processes::process_settings;
 use self::read::Reading;
@@ -22,13 +23,23 @@ use super::Driver;
 impl Driver<'_> {
     /// Reports each setting that the restarts would change, and each that is unknown.
     pub(super) fn compare_settings(&mut self, goal: Goal, restarts: &[Restart]) -> anyhow::Result<()> {
+        let unready = self.position()?.down;
         for (restart, mut reading) in restarts.iter().zip(self.read_settings(restarts)?) {
             let launch = reading.launch;
-            reading.launch = self.closest(launch, &reading.config)?;
-            reading.config = Replaced::load(self.plan, launch.node)?
-                .applied_to(&reading.config, &self.file(reading.launch)?);
-            let mut findings = self.differences(goal, restart, &reading)?;
+            self.align(&mut reading)?;
+            let mut findings = self.differences(goal, &restart.next, &reading)?;
             findings.extend(reading.doubt.clone());
+            findings.extend(self.start_blockers(restart, &reading)?);
+            if goal == Goal::RollBack && unready.contains(&launch.node) && !restart.is_interrupted {
+                // What this start has changed can be the reason for the rollback.
+                let reduced = Code::RetentionReduced.info().impact;
+                for finding in findings
+                    .iter_mut()
+                    .filter(|it| it.code == Code::RestartChangesSetting && it.impact != reduced)
+                {
+                    finding.severity = Severity::Warning;
+                }
+            }
             if reading.is_assumed {
                 findings.extend(self.reduced_since_stop(restart, reading.process.as_ref())?);
             }
@@ -51,27 +62,48 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Reports the settings that nodes have started with although their files have others.
-    pub(super) fn check_started(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
-        let described = describe_nodes(self.plan, &self.nodes(launches.iter().map(|launch| launch.node))?);
-        let (manifest, mut findings) = (&self.plan.manifest, Vec::new());
-        for &launch in launches {
-            match &described[&launch.node] {
-                Ok(config) => {
-                    findings.extend(RunningNode::new(manifest, launch, config).overrides(&self.file(launch)?))
-                }
-                Err(reason) => {
-                    let impact = "the node may have started with other settings than its file has";
-                    findings.push(not_checked(
-                        format!("node {}", launch.node),
-                        reason.clone(),
-                        impact,
-                    ));
-                }
-            }
+    /// Returns the nodes whose files in the plan are not known to equal what they run, and reports the reasons.
+    pub(super) fn nodes_with_other_files(&mut self) -> anyhow::Result<Vec<NodeId>> {
+        let mut position = self.position()?;
+        position.running.retain(|id, _| !position.down.contains(id));
+        let (mut nodes, mut all) = (Vec::new(), Vec::new());
+        for reading in self.read_running(&Vec::from_iter(position.running.into_values()))? {
+            let (launch, file) = (reading.launch, self.file(reading.launch)?);
+            let changes = RunningNode::new(&self.plan.manifest, launch, &reading.config).overrides(&file);
+            let changes = changes
+                .into_iter()
+                .map(|it| Code::FileNotInEffect.at(it.path, it.problem));
+            let mut findings = Vec::from_iter(changes);
+            findings.extend(reading.doubt.filter(|it| it.severity == Severity::Blocker));
+            downgrade_blockers(&mut findings);
+            nodes.extend((!findings.is_empty()).then_some(launch.node));
+            all.extend(findings);
         }
-        accept(&mut findings, &manifest.accepted);
-        self.console.note(&findings);
+        self.console.findings.replace("final files", all);
+        self.console.findings.save().map(|()| nodes)
+    }
+
+    /// Reports what would keep a node from starting, or from applying its dynamic configs.
+    fn start_blockers(&self, restart: &Restart, reading: &Reading) -> anyhow::Result<Vec<Finding>> {
+        let node = RunningNode::new(&self.plan.manifest, reading.launch, &reading.config);
+        let dynamic = self.observer.dynamic_configs(node.id);
+        let dynamic = dynamic.as_ref().unwrap_or(&reading.config.dynamic);
+        let mut findings = reading.config.unusable_log_dirs(node.id);
+        for &launch in restart.next.iter().filter(|launch| launch.node == node.id) {
+            findings.extend(node.rejected_dynamic_configs(
+                dynamic,
+                &self.file(launch)?,
+                self.plan.manifest.release,
+            ));
+        }
+        Ok(findings)
+    }
+
+    /// Gives a reading the launch that fits it, and the changes of `plan --refresh`.
+    fn align(&self, reading: &mut Reading) -> anyhow::Result<()> {
+        reading.launch = self.closest(reading.launch, &reading.config)?;
+        let replaced = Replaced::load(self.plan, reading.launch.node)?;
+        reading.config = replaced.applied_to(&reading.config, &self.file(reading.launch)?);
         Ok(())
     }
 
@@ -117,16 +149,16 @@ impl Driver<'_> {
         Ok(findings)
     }
 
-    fn differences(&self, goal: Goal, restart: &Restart, reading: &Reading) -> anyhow::Result<Vec<Finding>> {
+    fn differences(&self, goal: Goal, next: &[Launch], reading: &Reading) -> anyhow::Result<Vec<Finding>> {
         let manifest = &self.plan.manifest;
         let node = RunningNode::new(manifest, reading.launch, &reading.config);
         let planned = Some(self.file(reading.launch)?).filter(|_| goal == Goal::Migrate);
         let mut findings = Vec::new();
-        for &launch in &restart.next {
+        for &launch in next {
             let release = launch.program.newest_release(manifest);
             findings.extend(node.compare(&self.file(launch)?, release, planned.as_ref()));
         }
-        if let Some(&first) = restart.next.first().filter(|launch| launch.node == node.id) {
+        if let Some(&first) = next.first().filter(|launch| launch.node == node.id) {
             let mut edits = self.lost_edits(goal, reading, first)?;
             edits.retain(|edit| findings.iter().all(|other| other.key() != edit.key()));
             findings.extend(edits);

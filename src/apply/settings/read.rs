@@ -16,6 +16,7 @@ use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_plan::sequencer::{Launch, Restart};
 use kraft_bridge_protocol::NodeId;
+use kraft_bridge_site::local_hosts;
 use serde::{Deserialize, Serialize};
 
 use super::{not_checked, processes};
@@ -77,7 +78,10 @@ impl Reading {
         let reason = match current {
             Ok(after) if is_kraft(&after) == is_kraft(before) => {
                 self.config.apply_edits(&before.settings, &after.settings);
-                *before = after;
+                *before = ProcessConfig {
+                    jvm: before.jvm.take(),
+                    ..after
+                };
                 return;
             }
             Ok(after) => format!(
@@ -127,40 +131,61 @@ fn doubt(
 }
 
 impl Driver<'_> {
-    /// Returns a reading for each restart.
-    pub(super) fn read_settings(&mut self, restarts: &[Restart]) -> anyhow::Result<Vec<Reading>> {
-        let running = restarts.iter().filter(|restart| !restart.is_interrupted);
-        let mut nodes = self.nodes(running.map(|restart| restart.running.node))?;
-        let mut described = describe_nodes(self.plan, &nodes);
+    /// Reads the nodes that should be running with `launches`.
+    pub(super) fn read_running(&self, launches: &[Launch]) -> anyhow::Result<Vec<Reading>> {
+        let mut nodes = self.nodes(launches.iter().map(|launch| launch.node))?;
+        let described = describe_nodes(self.plan, &nodes);
         if self.site.has_manual_tasks() {
             // Each task on another host is work for the operator.
-            nodes.retain(|node| !described[&node.id].as_ref().is_ok_and(RunningConfig::is_complete));
+            let local = local_hosts(self.plan);
+            nodes.retain(|it| {
+                local.contains(&*it.host) || !described[&it.id].as_ref().is_ok_and(RunningConfig::is_complete)
+            });
         }
         let mut processes = processes::read(self.plan, &*self.site, &nodes, &BTreeMap::new());
-        let read = |restart: &Restart| {
-            let launch = restart.running;
-            match described.remove(&launch.node) {
-                Some(described) => {
-                    let mut process = processes
-                        .remove(&launch.node)
-                        .unwrap_or_else(|| Err("it was not read".to_owned()));
-                    if let Ok(process) = &mut process {
-                        process.is_modified =
-                            process.is_modified && !self.is_refreshed(launch, &process.settings)?;
-                    }
-                    Ok(Reading::new(launch, &self.file(launch)?, described, process))
-                }
-                None => self.saved(launch),
+        let read = |&launch: &Launch| {
+            let mut process = processes
+                .remove(&launch.node)
+                .unwrap_or_else(|| Err("it was not read".to_owned()));
+            if let Ok(process) = &mut process {
+                process.is_modified = process.is_modified && !self.is_refreshed(launch, &process.settings)?;
             }
+            Ok(Reading::new(
+                launch,
+                &self.file(launch)?,
+                described[&launch.node].clone(),
+                process,
+            ))
+        };
+        launches.iter().map(read).collect()
+    }
+
+    /// Returns a reading for each restart, and saves it as the record that the node's next start is compared with.
+    pub(super) fn read_settings(&mut self, restarts: &[Restart]) -> anyhow::Result<Vec<Reading>> {
+        let running = restarts
+            .iter()
+            .filter(|it| !it.is_interrupted)
+            .map(|it| it.running);
+        let mut running = self
+            .read_running(&Vec::from_iter(running))?
+            .into_iter()
+            .peekable();
+        let read = |restart: &Restart| {
+            let reading = running.next_if(|it| it.launch == restart.running);
+            reading.map_or_else(|| self.saved(restart.running), Ok)
         };
         let mut readings = restarts.iter().map(read).collect::<anyhow::Result<Vec<_>>>()?;
         self.add_edits(restarts, &mut readings)?;
         for reading in readings.iter_mut().filter(|reading| reading.is_assumed) {
             reading.process = self.last_file(reading.launch)?;
         }
-        for reading in &readings {
+        let unready = self.position()?.down;
+        for (restart, reading) in restarts.iter().zip(&readings) {
             let path = self.plan.last_settings(reading.launch.node);
-            files::write_json(&path, reading)?;
+            // A start that has not passed its comparison must not become the reference.
+            if restart.is_interrupted || !unready.contains(&reading.launch.node) || !path.exists() {
+                files::write_json(&path, reading)?;
+            }
             self.read_nodes.insert(reading.launch.node);
         }
         Ok(readings)
@@ -209,11 +234,15 @@ impl Driver<'_> {
             &[self.node(launch.node)?],
             &[(launch.node, process.command_line)].into(),
         );
-        Ok(read.remove(&launch.node).and_then(Result::ok))
+        let read = read.remove(&launch.node).and_then(Result::ok);
+        Ok(read.map(|read| ProcessConfig {
+            jvm: process.jvm,
+            ..read
+        }))
     }
 
     /// Returns the last reading of a node, or its file if it has never been ready.
-    fn saved(&self, launch: Launch) -> anyhow::Result<Reading> {
+    pub(super) fn saved(&self, launch: Launch) -> anyhow::Result<Reading> {
         match files::read_json(&self.plan.last_settings(launch.node))? {
             Some(reading) => Ok(reading),
             None => Ok(Reading {
@@ -235,6 +264,7 @@ mod tests {
 
     fn process(entries: &[(&str, &str)]) -> Result<ProcessConfig, String> {
         Ok(ProcessConfig {
+            jvm: None,
             command_line: serde_json::from_str(r#"{"path": "/file", "overrides": []}"#).unwrap(),
             settings: RunningConfig::from_file(
                 &Properties::default().with_overrides(entries.iter().copied()),

@@ -43,6 +43,7 @@ cases! {
     jaas_client_by_plain_module,
     list_with_trailing_comma,
     listeners_differ_from_registration,
+    log_directory_offline,
     long_zookeeper_session,
     old_config_with_stores_elsewhere,
     plugin_keys_on_controllers,

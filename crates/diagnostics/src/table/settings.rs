@@ -63,6 +63,31 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
             node's process. They are compared in every dry run and before every stop. \
             `--accept restart-changes-setting@KEY` accepts one key",
         is_for_one_run: true;
+    ChangedByRestart = "changed-by-restart", Blocker(ByCode),
+        summary: "a node differs from its record from before the stop, in a way that the plan did not announce",
+        impact: "the node runs with this change, and the other nodes would probably get it too",
+        fix: "correct the node's service, start command or file, and restart the node. Accept this blocker if the \
+            change is intended",
+        note: "the record has the settings in effect, and the user, heap size, file limit, agents, JVM options and \
+            log files of the process. `--accept changed-by-restart@KEY` accepts one difference on all nodes. A \
+            rollback only warns",
+        is_for_one_run: true;
+    RetentionShortened = "retention-shortened", Blocker(ByCode),
+        summary: "a broker has started with a shorter retention than it had before its stop",
+        impact: "the broker begins to delete messages 30 seconds after its start, so the run stops it",
+        fix: "correct the broker's start command or file; the next run starts it. Accept this blocker only if \
+            the messages may be deleted",
+        is_for_one_run: true;
+    ProcessNotChecked = "process-not-checked", Warning,
+        summary: "a node's process could not be compared with the one from before its stop",
+        impact: "it may have lost its heap size, file limit, agents or log files",
+        fix: "compare the old and the new service by hand",
+        is_inconclusive: true;
+    LogDirUnusable = "log-dir-unusable", Blocker(ByCode),
+        summary: "a log directory of a running broker is offline or full",
+        impact: "its replicas cannot stay in sync, and the broker may not start again",
+        fix: "repair the disk or free some space. If the directory is offline, restart the broker afterwards",
+        is_for_one_run: true;
     SettingsNotChecked = "settings-not-checked", Blocker(ByCode),
         summary: "the value that a node runs with is unknown",
         impact: "a restart could shorten the retention or weaken the security without notice",

@@ -2,6 +2,7 @@
 
 pub mod classes;
 pub mod command_line;
+pub mod jvm;
 
 use std::collections::BTreeMap;
 use std::env;

@@ -11,6 +11,7 @@ mod broker;
 mod directories;
 mod format;
 mod inputs;
+mod jvm;
 mod owner;
 mod process;
 pub mod revert;

@@ -171,7 +171,7 @@ fn read_regular(handle: &File) -> io::Result<Vec<u8>> {
 }
 
 /// Returns the real user of a process, which a set-user-id program does not change.
-fn user_of(pid: u32) -> io::Result<User> {
+pub(super) fn user_of(pid: u32) -> io::Result<User> {
     let status = fs::read(format!("/proc/{pid}/status"))?;
     let status = String::from_utf8_lossy(&status);
     let ids = |key: &str| {

@@ -14,8 +14,9 @@ use rustix::fs::{FsWord, StatVfsMountFlags, statfs, statvfs};
 use serde::{Deserialize, Serialize};
 
 use super::inputs::unresolved;
-use super::process;
 use super::runner::Runner;
+use super::{jvm, process};
+use crate::kafka::jvm::Jvm;
 
 /// The file system type of tmpfs.
 const TMPFS_MAGIC: FsWord = 0x0102_1994;
@@ -34,6 +35,8 @@ pub struct ProcessConfig {
     pub settings: RunningConfig,
     /// True unless the file is known to be older than the process.
     pub is_modified: bool,
+    /// Its process; `None` if it is stopped, or is a kraft-bridge controller.
+    pub jvm: Option<Jvm>,
 }
 
 /// The arguments that configure a node. They can contain secrets.
@@ -50,7 +53,7 @@ impl Runner<'_> {
     /// Reads the configuration of the node's process, or else the file in its `last` command line.
     pub(super) fn read_settings(&self, last: Option<CommandLine>) -> anyhow::Result<ProcessConfig> {
         let found = process::search(&log_dir_paths(&self.load(Stage::Final)?));
-        let (command_line, file, is_modified) = match (found, last) {
+        let (command_line, file, is_modified, jvm) = match (found, last) {
             (Ok(Some(process)), _) => {
                 let (pid, overrides) = (process.pid, process.overrides);
                 let path = process
@@ -64,9 +67,10 @@ impl Runner<'_> {
                     changed_at(&process::resolve(pid, &path)).map_err(FileError::at(&path, "stat"))?;
                 let is_modified = start_time(pid).is_none_or(|start| modified > start + ROUNDING_SECONDS);
                 let path = directory.join(path);
-                (CommandLine { path, overrides }, file, is_modified)
+                let jvm = jvm::read(pid).with_context(|| format!("cannot read process {pid}"))?;
+                (CommandLine { path, overrides }, file, is_modified, jvm)
             }
-            (_, Some(last)) => (last.clone(), process::read_config(None, &last.path)?, true),
+            (_, Some(last)) => (last.clone(), process::read_config(None, &last.path)?, true, None),
             (Ok(None), None) => bail!("no process uses its log directories"),
             (Err(error), None) => return Err(error),
         };
@@ -84,6 +88,7 @@ impl Runner<'_> {
             command_line,
             settings,
             is_modified,
+            jvm,
         })
     }
 }

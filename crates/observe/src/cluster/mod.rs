@@ -26,6 +26,8 @@ use anyhow::Context;
 use kraft_bridge_admin::QuorumUri;
 use kraft_bridge_config::{ClientConfig, Properties, zookeeper_credentials};
 use kraft_bridge_health::{Phase, StaticConfig};
+use kraft_bridge_metadata::image::MetadataImage;
+use kraft_bridge_metadata::records::ConfigResource;
 use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::client::ConnectionSettings;
@@ -67,6 +69,8 @@ pub struct Observer {
     is_first: bool,
     /// True once the phase has been `finalized`, which only a revert ends.
     is_finalized: bool,
+    /// The metadata of the last observation, if the log is the source of truth.
+    image: Option<MetadataImage>,
     runtime: Runtime,
 }
 
@@ -131,6 +135,7 @@ impl Observer {
             planned,
             is_first: true,
             is_finalized: false,
+            image: None,
             runtime: runtime.context("cannot start the async runtime")?,
         })
     }
@@ -192,7 +197,17 @@ impl Observer {
                 "ZooKeeper has the state of brokers and replicas in this phase; pass the plan directory";
             seen.problems.push(problem.to_owned());
         }
+        self.image = metadata.image.filter(|_| is_in_log);
         seen
+    }
+
+    /// Returns the dynamic configs that applied to `broker` at the last observation, including the cluster's defaults
+    /// and passwords; `None` unless the metadata log was read and is the source of truth.
+    pub fn dynamic_configs(&self, broker: NodeId) -> Option<BTreeMap<String, String>> {
+        let configs = &self.image.as_ref()?.configs;
+        let scopes = ["", &broker.to_string()].map(|name| configs.get(ConfigResource::Broker, name));
+        let entries = scopes.into_iter().flatten().flatten();
+        Some(entries.map(|(key, value)| (key.clone(), value.clone())).collect())
     }
 
     /// Probes the ports and the controllers. Returns the leader, and whether any broker port is open.

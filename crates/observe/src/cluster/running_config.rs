@@ -77,7 +77,7 @@ async fn query(
     match connection.send(&DescribeLogDirsRequest::default()).await {
         // Neither controllers nor Kafka 0.11 have this API.
         Err(ConnectionError::NoCommonVersion { .. }) => {}
-        response => config.resolve_log_dirs(&Vec::from_iter(response?.results.iter().map(|it| &*it.log_dir))),
+        response => config.add_log_dirs(&response?.results),
     }
     Ok(config)
 }

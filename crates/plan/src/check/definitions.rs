@@ -15,7 +15,7 @@ use kraft_bridge_protocol::rpc::ConfigType;
 
 pub(crate) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 /// The last release with ZooKeeper mode.
-pub(super) const LAST_SOURCE: ReleaseLine = (3, 9);
+pub(crate) const LAST_SOURCE: ReleaseLine = (3, 9);
 
 /// Keys, and prefixes of keys, that Kafka reads without declaring them in every release, and kraft-bridge's own key.
 const UNDECLARED: [&str; 12] = [

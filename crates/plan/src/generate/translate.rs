@@ -21,9 +21,11 @@ use kraft_bridge_protocol::NodeId;
 
 use super::broker::{Broker, BrokerFile};
 use super::releases::BrokerRelease;
-use crate::check::definitions::{JMX_REPORTER, is_listed};
+use crate::check::definitions::{JMX_REPORTER, LAST_SOURCE, is_listed};
+use crate::check::retains_more;
 use crate::check::threads::THREADS;
 use crate::document::Document;
+use crate::running::is_opaque;
 
 pub(super) const MESSAGE_FORMAT: &str = "log.message.format.version";
 const OLD_PRINCIPAL_BUILDER: &str = "org.apache.kafka.common.security.auth.DefaultPrincipalBuilder";
@@ -272,8 +274,12 @@ pub(super) fn static_dynamic_configs(
     configs.retain(|key, value| {
         let is_listener_setting = key.starts_with("listener.name.") && !key.contains(".max.connection");
         let is_needed = is_listed(&NEEDED_AT_STARTUP, key) || is_listed(&THREADS, key);
+        // Any later start can drop all dynamic configs (KAFKA-20890), and must not delete messages then.
+        let keeps_data = key.starts_with("log.")
+            && !is_opaque(value)
+            && retains_more(key, value, |key| file.get(key), LAST_SOURCE);
         // An equal value in the file may be a reference, which must not be replaced with its secret.
-        (is_listener_setting || is_needed) && file.get(key) != Some(value)
+        (is_listener_setting || is_needed || keeps_data) && file.get(key) != Some(value)
     });
     configs
 }

@@ -1,7 +1,7 @@
 //! The restarts that remain, and when their configurations are compared.
 //!
 //! All nodes are compared before a run's first change, and on both sides of a confirmation. A node is compared again
-//! immediately before its stop, and with its own file once it is up.
+//! immediately before its stop, and with that record once it is up.
 
 use kraft_bridge_protocol::NodeId;
 

@@ -48,6 +48,8 @@ pub enum Input {
     Blocked(String),
     /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
     Reordered(Vec<Vec<NodeId>>),
+    /// The result of a check that has found these brokers about to delete data.
+    Harmful(Vec<NodeId>),
     /// The result of a check that the operator has interrupted, or whose findings require a decision.
     Paused,
     /// The result of [`Effect::Confirm`].
@@ -86,7 +88,9 @@ pub enum Check {
     Programs(Programs),
     /// The nodes will restart with the settings that they run with.
     Settings(Vec<Restart>),
-    /// The nodes have started with the settings in their files.
+    /// The brokers retain as much as before their stops. It is urgent: retention begins 30 seconds after a start.
+    Retention(Vec<Launch>),
+    /// The nodes' settings, log directories and processes are as before their stops, except for the planned changes.
     Started(Vec<Launch>),
     /// The clients are still active after a restart in KRaft mode.
     Activity,

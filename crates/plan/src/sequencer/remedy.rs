@@ -47,6 +47,8 @@ impl Remedy {
             Code::SettingsNotChecked => Some(Remedy::AcceptUnknownSettings),
             Code::ZeroTimeoutRequest => Some(Remedy::AcceptZeroTimeouts),
             Code::RestartChangesSetting
+            | Code::DynamicThreads
+            | Code::DynamicListenerConfigs
             | Code::RegistrationDiffers
             | Code::PlanOutOfDate
             | Code::BrokerConfigMissing

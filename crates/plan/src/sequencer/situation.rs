@@ -41,7 +41,9 @@ pub(super) struct Done {
     pub(super) started: BTreeSet<NodeId>,
     /// For each node that was looked up, the time at which its process was found; `None` if it has none.
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
-    /// The nodes whose settings were checked after their start.
+    /// The brokers whose retention was checked since their last start.
+    pub(super) retaining: BTreeSet<NodeId>,
+    /// The nodes that were compared with their records since their last start.
     pub(super) checked: BTreeSet<NodeId>,
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
     pub(super) intact: BTreeSet<NodeId>,

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
+use kraft_bridge_node::kafka::jvm::{DEFAULT_TUNING, HEAP_OPTIONS, RELEASE_SPECIFIC, size_bytes};
 
 /// Names and values of environment variables.
 pub(super) type Variables = BTreeMap<String, String>;
@@ -27,27 +28,16 @@ const JMX_PORT: &str = "-Dcom.sun.management.jmxremote.port=";
 /// Lets a newer Java start with the operator's options for a collector that it no longer has.
 const IGNORE_UNKNOWN: &str = "-XX:+IgnoreUnrecognizedVMOptions";
 
-/// The variable of the options with each prefix. The first row that matches applies. Options without a variable are
-/// set by each release's start script, or are specific to one release of Java.
+/// The variable of the options with each prefix. The first row that matches applies.
 #[rustfmt::skip]
-const PREFIXES: [(Option<&str>, &[&str]); 6] = [
-    (None, &["-Xloggc", "-Xlog:gc", "-XX:+PrintGC", "-XX:+UseGCLog", "-XX:NumberOfGCLog", "-XX:GCLog", "-XX:SharedArchive",
-             "-Xbootclasspath/p", "-Djava.ext.dirs", "-Djava.endorsed.dirs", "-Dkafka.logs.dir=", JMX_PORT, IGNORE_UNKNOWN]),
-    (Some(HEAP), &["-Xmx", "-Xms", "-Xmn", "-XX:MaxRAM", "-XX:MinRAM", "-XX:InitialRAM", "-XX:MaxHeapSize", "-XX:InitialHeapSize"]),
+const PREFIXES: [(Option<&str>, &[&str]); 7] = [
+    (None, &RELEASE_SPECIFIC),
+    (None, &[JMX_PORT]),
+    (Some(HEAP), &HEAP_OPTIONS),
     (Some(JMX), &["-Dcom.sun.management.", RMI_HOST]),
     (Some(LOGGING), &["-Dlog4j.configuration", "-Dlog4j2.configuration"]),
     (Some(TUNING), &["-X", "-Djava.awt.headless="]),
     (Some(OPTIONS), &["-D", "-javaagent:", "-agentpath:", "-agentlib:", "--add-"]),
-];
-/// The tuning that `kafka-run-class.sh` applies by default, in any release.
-const DEFAULT_TUNING: [&str; 7] = [
-    "-XX:+UseG1GC",
-    "-XX:MaxGCPauseMillis=20",
-    "-XX:InitiatingHeapOccupancyPercent=35",
-    "-XX:+ExplicitGCInvokesConcurrent",
-    "-XX:+DisableExplicitGC",
-    "-XX:MaxInlineLevel=15",
-    "-Djava.awt.headless=true",
 ];
 /// Variables that the JVM reads, and that are kept even if the image or its entrypoint set them.
 const READ_BY_JAVA: [&str; 6] = [
@@ -154,7 +144,9 @@ pub(super) fn for_node(broker: &Variables, is_broker: bool) -> Variables {
                 .join(" ");
         }
         if let Some(heap) = variables.get_mut(HEAP)
-            && heap_bytes(heap).is_none_or(|bytes| bytes > CONTROLLER_HEAP_MAX_GIB << 30)
+            && option(heap, "-Xmx")
+                .and_then(size_bytes)
+                .is_none_or(|bytes| bytes > CONTROLLER_HEAP_MAX_GIB << 30)
         {
             *heap = format!("-Xmx{CONTROLLER_HEAP_MAX_GIB}G");
         }
@@ -173,17 +165,6 @@ pub(super) fn option<'a>(options: &'a str, prefix: &str) -> Option<&'a str> {
         .split_whitespace()
         .rev()
         .find_map(|option| option.strip_prefix(prefix))
-}
-
-fn heap_bytes(options: &str) -> Option<u64> {
-    let size = option(options, "-Xmx")?.to_lowercase();
-    let mut units = [("k", 10), ("m", 20), ("g", 30), ("", 0)].into_iter();
-    units.find_map(|(unit, shift)| {
-        size.strip_suffix(unit)?
-            .parse::<u64>()
-            .ok()?
-            .checked_mul(1 << shift)
-    })
 }
 
 #[cfg(test)]

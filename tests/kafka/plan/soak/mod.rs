@@ -14,5 +14,6 @@ mod online;
 mod pace;
 mod pairs;
 mod parallel;
+mod restarts;
 mod settings;
 mod transactions;

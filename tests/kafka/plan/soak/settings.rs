@@ -9,7 +9,7 @@ use kraft_bridge_harness::{HookedOptions, Tools};
 use crate::plan::migration::{APPLY, Migration};
 
 impl Migration {
-    fn edit(&self, from: &str, to: &str, (old, new): (&str, &str)) {
+    pub(super) fn edit(&self, from: &str, to: &str, (old, new): (&str, &str)) {
         let text = fs::read_to_string(self.cluster.dir.join(from)).unwrap();
         assert!(text.contains(old), "{from} has no {old}");
         fs::write(self.cluster.dir.join(to), text.replace(old, new)).unwrap();
@@ -24,11 +24,11 @@ impl Migration {
         }
     }
 
-    fn restart_broker(&self, program: &str, file: &str) {
+    pub(super) fn restart_broker(&self, id: i32, program: &str, file: &str) {
         let hook = &self.cluster.hook;
-        hook.stop(&[1]).unwrap();
-        hook.start(1, program, &self.cluster.dir.join(file)).unwrap();
-        hook.wait_until_started(1).unwrap();
+        hook.stop(&[id]).unwrap();
+        hook.start(id, program, &self.cluster.dir.join(file)).unwrap();
+        hook.wait_until_started(id).unwrap();
     }
 
     /// Asserts that a command reports a difference, and stops no node.
@@ -69,7 +69,7 @@ fn overrides_of_the_old_broker_are_kept() {
         "broker-1.properties",
         ("num.partitions=4", ""),
     );
-    migration.restart_broker("kafka-old", "broker-1.properties");
+    migration.restart_broker(1, "kafka-old", "broker-1.properties");
     migration.plan("offline", "");
 
     // Only the broker's host shows this value.
@@ -79,7 +79,7 @@ fn overrides_of_the_old_broker_are_kept() {
     fs::remove_dir_all(migration.cluster.dir.join("plan")).unwrap();
     migration.plan("offline", "");
     assert!(migration.run(APPLY, 1).contains("error[settings-not-checked]"));
-    migration.restart_broker("kafka-old", "broker-1.properties");
+    migration.restart_broker(1, "kafka-old", "broker-1.properties");
     let (plain, overriding) = ("\"$1\"", "\"$1\" --override log.retention.hours=24");
     migration.edit("programs/kafka-new", "programs/kafka-new", (plain, overriding));
     migration.assert_blocked(
@@ -110,7 +110,7 @@ fn retention_that_was_raised_on_the_host_is_kept_in_every_direction() {
 
     let raised = ("log.retention.hours=72", "log.retention.hours=720");
     migration.edit("plan/nodes/1/kraft.properties", "host.properties", raised);
-    migration.restart_broker("kafka-old", "host.properties");
+    migration.restart_broker(1, "kafka-old", "host.properties");
     for command in [
         "apply plan --yes",
         "finalize plan",
@@ -144,7 +144,7 @@ fn retention_that_was_raised_on_the_host_is_kept_in_every_direction() {
 fn revert_keeps_a_later_change(migration: &Migration) {
     let raised = ("log.retention.hours=720", "log.retention.hours=-1");
     migration.edit("plan/nodes/1/server.properties", "host.properties", raised);
-    migration.restart_broker("kafka-new", "host.properties");
+    migration.restart_broker(1, "kafka-new", "host.properties");
     for command in ["revert plan", "revert plan --apply --yes"] {
         migration.assert_blocked(
             command,

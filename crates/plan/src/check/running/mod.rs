@@ -2,14 +2,16 @@
 //!
 //! The rules are those with which `preflight` compares a plan's files with the original ones.
 
+mod started;
 #[cfg(test)]
 mod tests;
 
-use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, LOG_DIRS, NODE_ID};
+use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::{ReleaseLine, release_line};
+use kraft_bridge_migration::legacy::ConfigMap;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
@@ -17,7 +19,8 @@ use kraft_bridge_protocol::NodeId;
 use super::context::{Context, Scope};
 use super::definitions::{self, LAST_SOURCE};
 use super::file::{File, Mode};
-use super::{addresses, security, settings, sorted};
+use super::{addresses, dynamic_listeners, security, settings, sorted, threads};
+use crate::running::is_opaque;
 use crate::sequencer::Launch;
 use crate::{Manifest, Program, RunningConfig, Stage};
 
@@ -136,22 +139,37 @@ impl<'a> RunningNode<'a> {
         })
     }
 
-    /// Reports the settings that the node has started with instead of those in its `file`.
-    pub fn overrides(&self, file: &Properties) -> Vec<Finding> {
-        let running = self.config.properties_for(file);
-        let changes = self.changes(file, &running, self.release);
-        let with_effect = |finding: Finding| {
-            let change = changes.iter().find(|change| change.key() == finding.key())?;
-            Some(finding.with_severity(change.severity).with_advice(
-                "the node has started with this value. With a shorter retention, it begins to delete messages \
-                 30 seconds after its start",
-                "stop the node now, and remove the value from its start command or image",
-            ))
+    /// Reports the cluster's `dynamic` configs that a broker would reject at a start of `release` with the KRaft-mode
+    /// file `next`. It then applies none of the others either (KAFKA-20890).
+    pub fn rejected_dynamic_configs(
+        &self,
+        dynamic: &ConfigMap,
+        next: &Properties,
+        release: Release,
+    ) -> Vec<Finding> {
+        let mode = Mode::new(next);
+        // `preflight` reports an invalid file.
+        let config = KafkaConfig::decode(self.config.resolve(next)).ok();
+        let Some(config) = config.filter(|_| mode.is_broker && !mode.uses_zookeeper) else {
+            return Vec::new();
         };
-        let differences = self
-            .config
-            .differences(Code::RestartChangesSetting, self.id, file);
-        differences.into_iter().filter_map(with_effect).collect()
+        let mut comparable = dynamic.clone();
+        comparable.retain(|key, value| {
+            next.get(key)
+                .is_none_or(|own| !is_opaque(own) && !is_opaque(value))
+        });
+        let cluster = self.cluster(comparable);
+        let threads = threads::finding(&config, &cluster, release).into_iter();
+        threads
+            .chain(dynamic_listeners::finding(&config, &cluster))
+            .collect()
+    }
+
+    fn cluster(&self, dynamic: ConfigMap) -> LegacyCluster {
+        LegacyCluster {
+            broker_configs: [(Some(self.id), dynamic)].into(),
+            ..LegacyCluster::default()
+        }
     }
 
     /// Reports each `--override` in the start `command` that would shorten the retention in `file`.
@@ -194,10 +212,7 @@ impl<'a> RunningNode<'a> {
 
     fn changes(&self, old: &Properties, next: &Properties, release: ReleaseLine) -> Vec<Finding> {
         let (old, next) = (&self.config.resolve(old), &self.config.resolve(next));
-        let cluster = LegacyCluster {
-            broker_configs: [(Some(self.id), self.config.dynamic.clone())].into(),
-            ..LegacyCluster::default()
-        };
+        let cluster = self.cluster(self.config.dynamic.clone());
         let mut context = Context::new(Scope::Restart, &cluster, Vec::new());
         context.source = self.release;
         let file = self.file(next, release);

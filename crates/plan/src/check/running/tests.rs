@@ -266,3 +266,37 @@ fn revert_reports_no_default_that_the_node_overrides() {
     assert!(is_reported(""));
     assert!(!is_reported(&format!("{key}={}", i64::MAX)));
 }
+
+#[test]
+fn dropped_key_that_shortens_the_retention_is_harmful() {
+    let config = described("log.retention.hours=9");
+    let findings = node(&config).overrides(&file("log.retention.hours=9\nlog.retention.ms=-1"));
+    assert_eq!(
+        findings.iter().map(|it| it.code).collect_vec(),
+        [Code::RetentionShortened]
+    );
+}
+
+#[test]
+#[rustfmt::skip]
+fn dynamic_config_must_stay_in_effect() {
+    for (key, dynamic, before, now, expected) in [
+        ("log.retention.ms", "-1", "-1", "-1", None),
+        ("log.retention.ms", "-1", "-1", "", Some(Code::RetentionShortened)),
+        ("log.retention.ms", "1000", "1000", "", Some(Code::ChangedByRestart)),
+        ("log.cleanup.policy", "compact", "compact", "delete", Some(Code::RetentionShortened)),
+        // It was never in effect.
+        ("num.partitions", "9", "1", "1", None),
+        // `preflight` reports that Kafka 4 rejects it.
+        ("log.segment.bytes", "100", "100", "1073741824", None),
+    ] {
+        let [before, now] = [before, now].map(|value| {
+            let mut config = RunningConfig::default();
+            config.in_effect.insert(key.to_owned(), value.to_owned());
+            config
+        });
+        let dynamic = [(key.to_owned(), dynamic.to_owned())].into();
+        let findings = node(&now).dropped_dynamic_configs(&dynamic, &before, &file(""));
+        assert_eq!(findings.first().map(|it| it.code), expected, "{dynamic:?}");
+    }
+}

@@ -25,7 +25,8 @@ use kraft_bridge_protocol::properties::list_elements;
 use self::compared::{is_compared, is_per_listener, scopes};
 pub(super) use self::defaults::changed_defaults;
 pub(super) use self::disagreements::disagreements;
-use self::value::{Setting, Value, settings_of};
+pub(super) use self::value::settings_of;
+use self::value::{Setting, Value};
 use super::classes;
 use super::context::{Context, Scope};
 use super::definitions::{self, JMX_REPORTER, Key, LAST_SOURCE, is_listed};
@@ -305,6 +306,19 @@ fn retains_less(name: &str, was: &Value, now: &Value) -> bool {
         "log.cleanup.policy" => list_elements(&now.normalized).any(|policy| !was.normalized.contains(policy)),
         _ => RETENTION.contains(&name) && limit(now) < limit(was),
     }
+}
+
+/// Returns whether `key=value` retains more data than the settings that `get` returns do in release `line`.
+pub(crate) fn retains_more<'v>(
+    key: &str,
+    value: &str,
+    get: impl Fn(&str) -> Option<&'v str>,
+    line: ReleaseLine,
+) -> bool {
+    let setting = Setting::new(key);
+    let other = setting.lookup(line, get).unwrap_or_else(|| setting.default(line));
+    let own = setting.lookup(line, |name| (name == key).then_some(value));
+    own.is_some_and(|own| retains_less(key, &own, &other))
 }
 
 /// Reports a list of reporters without the one for JMX, which Kafka 4 no longer adds by itself.

@@ -37,7 +37,7 @@ pub(super) struct Value {
 }
 
 /// Returns the first configs of the settings that a config contributes to.
-pub(super) fn settings_of(name: &str) -> Vec<&str> {
+pub(crate) fn settings_of(name: &str) -> Vec<&str> {
     let replacements = DEPRECATED.iter().filter(|(_, deprecated)| *deprecated == name);
     let replacements: Vec<&str> = replacements.map(|(name, _)| *name).collect();
     if replacements.is_empty() {

@@ -41,13 +41,7 @@ impl Sequencer {
                 }
                 Ok(comparison)
             }
-            Decision::Record(Event::Ready { nodes }) => {
-                let launches = self.situation(observation).unchecked_starts(nodes);
-                self.done
-                    .checked
-                    .extend(launches.iter().map(|launch| launch.node));
-                Ok((!launches.is_empty()).then_some(Check::Started(launches)))
-            }
+            Decision::Record(Event::Ready { nodes }) => Ok(self.due_start_comparison(observation, nodes)),
             _ => Ok(None),
         }
     }

@@ -3,6 +3,7 @@
 mod checks;
 mod reconcile;
 mod restarts;
+mod started;
 mod waits;
 
 use std::mem;
@@ -45,6 +46,8 @@ enum Pending {
     Observe(Scope),
     FindProcesses(Vec<NodeId>),
     Execute(Action),
+    /// The stop that ends a run, with its reason.
+    Halt(String),
     Check,
     Confirm,
     Sleep(Scope),
@@ -240,6 +243,9 @@ impl Sequencer {
                 self.observe(Scope::Nodes);
             }
             (Pending::Check, Input::Executed(Err(problem)) | Input::Blocked(problem)) => self.fail(problem),
+            (Pending::Check, Input::Harmful(brokers)) => self.halt(&brokers),
+            (Pending::Halt(reason), Input::Executed(result)) => self.handle_halt(&reason, result),
+            (Pending::Halt(reason), Input::Blocked(problem)) => self.handle_halt(&reason, Err(problem)),
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false))
             | (Pending::Check | Pending::Execute(_), Input::Paused) => {
@@ -273,6 +279,10 @@ impl Sequencer {
                 return Ok(());
             }
             self.announce(step);
+            if let Some(check) = self.due_early_check(observation) {
+                self.check(check);
+                return Ok(());
+            }
             if self.history.is_program_check_due(step, self.programs_checked_at) {
                 self.programs_checked_at = Some(self.history.procedure().next);
                 self.check(Check::Programs(self.history.programs(&self.manifest)));
@@ -434,10 +444,13 @@ impl Sequencer {
         self.record(Event::Succeeded);
         match action {
             Action::Stop(nodes) => self.done.stopped.extend(nodes),
-            Action::Start(launches) => self
-                .done
-                .started
-                .extend(launches.iter().map(|launch| launch.node)),
+            Action::Start(launches) => {
+                for launch in launches {
+                    self.done.started.insert(launch.node);
+                    self.done.retaining.remove(&launch.node);
+                    self.done.checked.remove(&launch.node);
+                }
+            }
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,
             Action::Run(Task::Prepare, _) => self.done.has_prepared = true,
             Action::Run(Task::CheckPrepared | Task::CheckKraft, _) => {

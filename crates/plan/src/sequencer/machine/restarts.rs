@@ -48,7 +48,7 @@ struct OpenCheck {
 impl Sequencer {
     /// Returns an effect that changes nothing, as soon as no node is restarting.
     pub(super) fn begin_check(&mut self, effect: Effect) {
-        if matches!(effect, Effect::Check(Check::Started(_))) {
+        if matches!(effect, Effect::Check(Check::Retention(_) | Check::Started(_))) {
             // Its failure is urgent: a broker with a shorter retention soon deletes messages.
             return self.effects.push(effect);
         }

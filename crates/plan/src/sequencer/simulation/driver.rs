@@ -254,6 +254,13 @@ impl Driver {
             Effect::Check(Check::Settings(restarts)) => {
                 return Some(Input::Executed(self.cluster.settings.compare(&restarts, goal)));
             }
+            Effect::Check(Check::Retention(launches))
+                if launches
+                    .iter()
+                    .any(|it| Some(it.node) == self.cluster.settings.harmful) =>
+            {
+                return Some(Input::Harmful(Vec::from_iter(self.cluster.settings.harmful)));
+            }
             Effect::Check(Check::Unstarted) => {
                 return Some(Input::Executed(self.cluster.check_unstarted(goal)));
             }

@@ -22,6 +22,8 @@ pub(super) struct SettingsModel {
     /// One in this many waits and actions is followed by a change; 0 for none.
     pub(super) change_interval: u32,
     reported: usize,
+    /// A broker that starts with a shorter retention.
+    pub(super) harmful: Option<NodeId>,
 }
 
 impl SettingsModel {
@@ -142,5 +144,40 @@ fn dry_run_compares_every_node() {
         let mut driver = Driver::paused(&Scenario::standard(Method::Online)).dry();
         driver.cluster.settings.running.insert(NodeId(3), 1);
         assert_eq!(driver.fail(goal).0, DIFFERENCE);
+    }
+}
+
+#[test]
+fn shorter_retention_stops_the_broker_in_every_goal() {
+    for (mut driver, rolls_back) in drivers().take(12) {
+        let release = driver.cluster.manifest.revert_release(None).unwrap();
+        let mut goals = vec![Goal::Migrate, Goal::Revert(release)];
+        if rolls_back {
+            driver.answer = false;
+            driver.run(Goal::Migrate).unwrap();
+            goals = vec![Goal::RollBack];
+        }
+        for goal in goals {
+            driver.cluster.settings.harmful = Some(NodeId(2));
+            assert!(
+                driver
+                    .fail(goal)
+                    .0
+                    .starts_with("broker 2 started with a shorter retention")
+            );
+            let mut since_check = driver
+                .effects
+                .iter()
+                .rev()
+                .take_while(|it| !matches!(it, Effect::Check(_)));
+            assert!(since_check.all(|it| !matches!(it, Effect::Sleep(_) | Effect::Observe(_))));
+            assert!(!driver.cluster.is_listening(NodeId(2)));
+
+            // That stop passes no gate.
+            (driver.cluster.settings.harmful, driver.cluster.violation) = (None, None);
+            let ending = driver.run(goal).unwrap();
+            assert_eq!(driver.position().next, None, "{ending:?}");
+            assert_eq!(driver.cluster.violation, None);
+        }
     }
 }

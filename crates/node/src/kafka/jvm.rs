@@ -1,0 +1,261 @@
+//! The JVM of a node: its options, and its comparison before and after a restart.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
+use kraft_bridge_protocol::NodeId;
+use serde::{Deserialize, Serialize};
+
+/// Prefixes of the options that each release's start script sets, or that are specific to one release of Java.
+#[rustfmt::skip]
+pub const RELEASE_SPECIFIC: [&str; 12] = [
+    "-Xloggc", "-Xlog:gc", "-XX:+PrintGC", "-XX:+UseGCLog", "-XX:NumberOfGCLog", "-XX:GCLog", "-XX:SharedArchive",
+    "-Xbootclasspath/p", "-Djava.ext.dirs", "-Djava.endorsed.dirs", LOG_DIR, "-XX:+IgnoreUnrecognizedVMOptions",
+];
+/// Prefixes of the options that size the heap.
+#[rustfmt::skip]
+pub const HEAP_OPTIONS: [&str; 8] = [
+    "-Xmx", "-Xms", "-Xmn", "-XX:MaxRAM", "-XX:MinRAM", "-XX:InitialRAM", "-XX:MaxHeapSize", "-XX:InitialHeapSize",
+];
+/// The tuning that `kafka-run-class.sh` applies by default, in any release.
+pub const DEFAULT_TUNING: [&str; 7] = [
+    "-XX:+UseG1GC",
+    "-XX:MaxGCPauseMillis=20",
+    "-XX:InitiatingHeapOccupancyPercent=35",
+    "-XX:+ExplicitGCInvokesConcurrent",
+    "-XX:+DisableExplicitGC",
+    "-XX:MaxInlineLevel=15",
+    "-Djava.awt.headless=true",
+];
+/// Parts of the options that a migration makes obsolete, or whose loss shows in the log files or in a failed start.
+#[rustfmt::skip]
+const NOT_COMPARED: [&str; 12] = [
+    "-Dzookeeper.", "-Djute.", "-Djava.security.auth.login.config", "-Dlog4j", "-Xlog", "-Xshare", "CMS", "ConcMarkSweep",
+    "ParNew", "PermSize", "-XX:+Print", "-XX:+UseCompressedOops",
+];
+const AGENTS: [&str; 3] = ["-javaagent:", "-agentpath:", "-agentlib:"];
+const LOG_DIR: &str = "-Dkafka.logs.dir=";
+/// The end of the log directory that Kafka's start script chooses inside the installation.
+const LOG_DIR_DEFAULT: &str = "/../logs";
+
+/// The process of a node that runs Apache Kafka.
+#[derive(Clone, Default, Serialize, Deserialize, derive_more::Debug)]
+#[serde(rename_all = "camelCase")]
+pub struct Jvm {
+    pub(crate) uid: u32,
+    /// The soft limit on open files.
+    pub(crate) file_limit: u64,
+    /// The options from the environment and the command line; a later one takes precedence. They can contain secrets.
+    #[debug(skip)]
+    pub(crate) options: Vec<String>,
+    /// The files that it logs to, other than stdout and stderr.
+    pub log_files: BTreeSet<PathBuf>,
+}
+
+/// Parses a size such as `6G`.
+pub fn size_bytes(size: &str) -> Option<u64> {
+    let size = size.to_lowercase();
+    let mut units = [("k", 10), ("m", 20), ("g", 30), ("", 0)].into_iter();
+    units.find_map(|(unit, shift)| {
+        size.strip_suffix(unit)?
+            .parse::<u64>()
+            .ok()?
+            .checked_mul(1 << shift)
+    })
+}
+
+impl Jvm {
+    /// Reports what node `id` has lost in the process `next`. `has_own_files` is false if its log files vanish with it.
+    pub fn compare(&self, next: &Jvm, id: NodeId, has_own_files: bool) -> Vec<Finding> {
+        let finding = |key: &str, problem: String| {
+            Code::ChangedByRestart.at_key(format!("node {id}"), key, format!("node {id}: {problem}"))
+        };
+        let mut findings = Vec::new();
+        if next.uid != self.uid {
+            findings.push(finding(
+                "user",
+                format!("the user id was {}, and is now {}", self.uid, next.uid),
+            ));
+        }
+        if next.file_limit < self.file_limit {
+            let problem = format!(
+                "the limit on open files was {}, and is now {}",
+                self.file_limit, next.file_limit
+            );
+            findings.push(finding("file-limit", problem));
+        }
+        findings.extend(self.lost_heap(next).map(|problem| finding("heap", problem)));
+        findings.extend(
+            self.lost_options(next)
+                .into_iter()
+                .map(|(name, problem)| finding(&name, problem)),
+        );
+        if let Some((severity, problem)) = self.lost_logs(next).filter(|_| has_own_files) {
+            findings.push(finding("log-files", problem).with_severity(severity));
+        }
+        findings
+    }
+
+    fn last(&self, prefixes: &[&str]) -> Option<&str> {
+        let mut options = self.options.iter().rev();
+        options.find_map(|option| prefixes.iter().find_map(|prefix| option.strip_prefix(prefix)))
+    }
+
+    /// Returns the maximum size of the heap with its unit; `None` for the JVM's default.
+    fn heap(&self) -> Option<(u64, &'static str)> {
+        let bytes = self.last(&["-Xmx", "-XX:MaxHeapSize="]).and_then(size_bytes);
+        let percent = || {
+            self.last(&["-XX:MaxRAMPercentage="])?
+                .split('.')
+                .next()?
+                .parse()
+                .ok()
+        };
+        bytes
+            .map(|it| (it >> 20, " MiB"))
+            .or_else(|| Some((percent()?, "% of the memory")))
+    }
+
+    fn lost_heap(&self, next: &Jvm) -> Option<String> {
+        let (size, unit) = self.heap()?;
+        let now = match next.heap() {
+            Some((other, other_unit)) if other_unit == unit && other >= size => return None,
+            Some((other, other_unit)) => format!("{other}{other_unit}"),
+            None => "the JVM's default".to_owned(),
+        };
+        Some(format!(
+            "the maximum heap size was {size}{unit}, and is now {now}"
+        ))
+    }
+
+    /// Returns the name and the problem of each agent and option that is missing or differs. Values can be secrets.
+    fn lost_options(&self, next: &Jvm) -> Vec<(String, String)> {
+        let is_compared = |option: &&String| {
+            !RELEASE_SPECIFIC
+                .iter()
+                .chain(&HEAP_OPTIONS)
+                .chain(&DEFAULT_TUNING)
+                .any(|it| option.starts_with(it))
+                && !NOT_COMPARED
+                    .iter()
+                    .any(|part| option.split('=').take(1).any(|name| name.contains(part)))
+        };
+        let was = BTreeMap::from_iter(
+            self.options
+                .iter()
+                .filter(is_compared)
+                .filter_map(|it| identify(it)),
+        );
+        let now = BTreeMap::from_iter(next.options.iter().filter_map(|it| identify(it)));
+        let lost = was.into_iter().filter_map(|((kind, name), value)| {
+            let problem = match now.get(&(kind, name.clone())) {
+                Some(other) if *other == value => return None,
+                Some(_) => format!("the {kind} {name} has another value"),
+                None => format!("the process no longer has the {kind} {name}"),
+            };
+            Some((name, problem))
+        });
+        lost.collect()
+    }
+
+    fn lost_logs(&self, next: &Jvm) -> Option<(Severity, String)> {
+        let lost = |is_kept: &dyn Fn(&Path, &Path) -> bool| {
+            let files = self
+                .log_files
+                .iter()
+                .filter(|old| !next.log_files.iter().any(|new| is_kept(old, new)));
+            Some(files.map(|path| path.display()).join(", ")).filter(|list| !list.is_empty())
+        };
+        let has_same_name = |old: &Path, new: &Path| plain_name(old) == plain_name(new);
+        if let Some(files) = lost(&has_same_name) {
+            return Some((
+                Severity::Blocker,
+                format!("the process no longer writes {files}; Kafka 4 needs a Log4j 2 file"),
+            ));
+        }
+        let moved = lost(&|old, new| has_same_name(old, new) && old.parent() == new.parent())?;
+        let is_default = self
+            .last(&[LOG_DIR])
+            .is_some_and(|path| path.ends_with(LOG_DIR_DEFAULT));
+        let severity = if is_default {
+            Severity::Warning
+        } else {
+            Severity::Blocker
+        };
+        let directory = next.log_files.first()?.parent()?.display();
+        Some((
+            severity,
+            format!("the process now logs to {directory}, and no longer to {moved}; LOG_DIR sets that"),
+        ))
+    }
+}
+
+/// Returns the kind and the name of an option, and the part of its value that another installation must have too.
+fn identify(option: &str) -> Option<((&'static str, String), &str)> {
+    let (name, value) = option.split_once('=').unwrap_or((option, ""));
+    let value = value.split('/').next()?;
+    if let Some(path) = AGENTS.iter().find_map(|prefix| name.strip_prefix(prefix)) {
+        return Some((("agent", plain_name(Path::new(path))), value));
+    }
+    // A container's address changes, and the JVM's default is the current one.
+    let is_address = name == "-Djava.rmi.server.hostname" && value.parse::<std::net::IpAddr>().is_ok();
+    let is_option = name.starts_with("-D") || name.starts_with("-X");
+    (is_option && !is_address).then(|| (("JVM option", name.to_owned()), value))
+}
+
+/// Returns a file's name without its version, date and extension.
+fn plain_name(path: &Path) -> String {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let stem = name.split('.').next().unwrap_or_default();
+    stem.trim_end_matches(|it: char| !it.is_alphabetic()).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the keys and severities of the differences. A word that starts with a slash is a log file.
+    fn differences(old: &str, new: &str) -> String {
+        let [old, new] = [old, new].map(|words| {
+            let (files, options): (Vec<_>, _) = words
+                .split(' ')
+                .map(str::to_owned)
+                .partition(|it| it.starts_with('/'));
+            let log_files = files.into_iter().map(PathBuf::from).collect();
+            Jvm {
+                options,
+                log_files,
+                ..Jvm::default()
+            }
+        });
+        let findings = old.compare(&new, NodeId(1), true);
+        assert!(findings.iter().all(|it| !it.problem.contains("made-up")));
+        findings
+            .iter()
+            .map(|it| format!("{:?} {}", it.severity, it.key().unwrap()))
+            .join(", ")
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn losses_are_reported_but_not_the_changes_of_an_upgrade() {
+        for (old, new, expected) in [
+            ("-Xmx6G", "-Xmx1G -XX:MaxHeapSize=6144m", ""),
+            ("-Xmx6G", "-Xmx6G -Xmx1G", "Blocker heap"),
+            ("-XX:MaxRAMPercentage=75.0", "-Xmx1G", "Blocker heap"),
+            ("-javaagent:/a/jmx-0.20.0.jar=7071:/a/x.yml", "-javaagent:/b/jmx-1.0.1.jar=7071:/b/x.yml", ""),
+            ("-javaagent:/a/jmx-0.20.0.jar=7071:/a/x.yml", "-javaagent:/a/jmx-0.20.0.jar=7072:/a/x.yml", "Blocker jmx"),
+            ("-javaagent:/a/jmx.jar -Dtoken=made-up", "", "Blocker -Dtoken, Blocker jmx"),
+            ("-Dtoken=made-up", "-Dtoken=made-up-too", "Blocker -Dtoken"),
+            ("-server -XX:+UseParNewGC -XX:+DisableExplicitGC -Xloggc:/a -Dlog4j.configuration=a -Dzookeeper.sasl.client=false", "", ""),
+            ("/l/gc.log.0.current /l/server-2026-01-01.log", "/l/gc.log /l/server-2026-01-02.log", ""),
+            ("/l/gc.log /l/server.log", "/l/gc.log", "Blocker log-files"),
+            ("/l/server.log", "/new/logs/server.log", "Blocker log-files"),
+            ("-Dkafka.logs.dir=/old/bin/../logs /old/logs/server.log", "/new/logs/server.log", "Warning log-files"),
+        ] {
+            assert_eq!(differences(old, new), expected, "{old} -> {new}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The checks of a node that has started, and the stop of a broker that is about to delete data.
+
+use itertools::Itertools;
+use kraft_bridge_protocol::NodeId;
+
+use super::{Pending, Sequencer};
+use crate::sequencer::gates::named;
+use crate::sequencer::history::Process;
+use crate::sequencer::journal::Event;
+use crate::sequencer::step::{Group, Step};
+use crate::sequencer::{Action, Check, Launch, Observation};
+
+impl Sequencer {
+    /// Returns the check of the started brokers that must not wait until their replicas have caught up.
+    pub(super) fn due_early_check(&mut self, observation: &Observation) -> Option<Check> {
+        let (starting, situation) = (self.starting_brokers(), self.situation(observation));
+        let serves = |it: &Launch| situation.are_serving(&[it.node], it.stage).is_ok();
+        let are_up = starting.iter().all(serves);
+        let is_new = |it: &Launch| serves(it) && !self.done.retaining.contains(&it.node);
+        let new = starting.iter().copied().filter(is_new).collect_vec();
+        if !new.is_empty() {
+            self.done.retaining.extend(new.iter().map(|it| it.node));
+            return Some(Check::Retention(new));
+        }
+        // In an outage, a difference must not keep the other brokers down.
+        if !are_up || !matches!(self.history.step()?, Step::RestartBrokers(_)) {
+            return None;
+        }
+        self.due_start_comparison(observation, &starting.iter().map(|it| it.node).collect_vec())
+    }
+
+    /// Returns the comparison of those `nodes` with their records that have not had it since their start.
+    pub(super) fn due_start_comparison(
+        &mut self,
+        observation: &Observation,
+        nodes: &[NodeId],
+    ) -> Option<Check> {
+        let launches = self.situation(observation).unchecked_starts(nodes);
+        self.done.checked.extend(launches.iter().map(|it| it.node));
+        (!launches.is_empty()).then_some(Check::Started(launches))
+    }
+
+    /// Returns the launches of the current step whose brokers are not ready yet.
+    fn starting_brokers(&self) -> Vec<Launch> {
+        let history = &self.history;
+        let is_of_step = |id| match history.step() {
+            Some(Step::StartBrokers(setup) | Step::RestartBrokers(setup)) => history.has_launch(id, setup),
+            step => step == Some(Step::Resume(Group::Brokers)),
+        };
+        let brokers = Group::Brokers.ids(&self.manifest).into_iter();
+        brokers
+            .filter(|&id| is_of_step(id) && matches!(history.process(id), Process::Starting { .. }))
+            .filter_map(|id| history.launches.get(&id).copied())
+            .collect()
+    }
+
+    /// Stops `harmful` brokers without a gate, and those that are still booting, which no run would check.
+    pub(super) fn halt(&mut self, harmful: &[NodeId]) {
+        let starting = self.starting_brokers().into_iter().map(|it| it.node);
+        let booting = starting.filter(|id| !self.done.retaining.contains(id));
+        let brokers = booting.chain(harmful.iter().copied()).sorted().dedup().collect();
+        self.execute(Action::Stop(brokers));
+        self.pending = Pending::Halt(format!(
+            "{} started with a shorter retention",
+            named("broker", harmful)
+        ));
+    }
+
+    pub(super) fn handle_halt(&mut self, reason: &str, result: Result<(), String>) {
+        let outcome = match &result {
+            Ok(()) => "and must stay stopped until the errors above are fixed".to_owned(),
+            Err(problem) => {
+                format!("and MAY BE DELETING MESSAGES; stop it now, because this run could not: {problem}")
+            }
+        };
+        self.record(result.map_or_else(|problem| Event::Failed { problem }, |()| Event::Succeeded));
+        self.fail(format!("{reason}, {outcome}"));
+    }
+}
