@@ -1,4 +1,4 @@
-//! ListOffsets: the log start offset or high watermark of partitions. Only their leaders serve this API.
+//! ListOffsets: the log start offset or high watermark of partitions.
 //!
 //! Source: KIP-79; KIP-207 (`OFFSET_NOT_AVAILABLE`). Version 2 is the highest of Kafka 1.1; every broker
 //! from 3.5 on supports 8 (KIP-405).
@@ -12,6 +12,8 @@ pub const LATEST_TIMESTAMP: Timestamp = Timestamp(-1);
 pub const EARLIEST_TIMESTAMP: Timestamp = Timestamp(-2);
 /// Value of [`ListOffsetsPartition::timestamp`] that requests the first offset on the disk, from version 8 on.
 pub const EARLIEST_LOCAL_TIMESTAMP: Timestamp = Timestamp(-4);
+/// Value of [`ListOffsetsRequest::replica_id`] that followers serve too. The latest offset is then the log end offset.
+pub const DEBUGGING_REPLICA: NodeId = NodeId(-2);
 
 crate::messages! {
     /// Requests one offset of each partition.
