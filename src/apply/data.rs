@@ -1,7 +1,7 @@
 //! The data check in a run: stores the offsets and the listings of segments, and reports the result.
 //!
 //! ```text
-//! state/data/offsets.json    online: the offsets before the first restart
+//! state/data/offsets.json    the offsets before the first stop; offline, only a rollback uses them
 //! state/data/running.json    the segments before the first stop
 //! state/data/stopped.json    offline: the segments during the outage
 //! state/data/latest.json     the segments at the last check, which `verify PLAN` reads too
@@ -11,8 +11,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use itertools::Itertools;
-use kraft_bridge_diagnostics::{Code, Finding, accept};
+use kraft_bridge_diagnostics::{Code, Finding, accept, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, replace};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::offsets_file;
@@ -22,7 +21,9 @@ use kraft_bridge_network::clock::wall;
 use kraft_bridge_node::task::{ListSegments, Recorded};
 use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings, PlanInputs};
 use kraft_bridge_observe::source::Source;
+use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Method, Node, Plan};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::Outputs;
 
 use super::{Driver, files, plain_text, record};
@@ -46,23 +47,19 @@ impl Driver<'_> {
         let (plan, directory) = (self.plan, files::data(self.plan));
         files::recreate(&directory)?;
         files::write_json(&directory.join(RUNNING), &listing(segments))?;
-        if plan.manifest.method == Method::Offline {
-            return Ok(());
-        }
-        let read = || {
-            options(plan, None, &directory)?
-                .prepare()?
-                .record(&Source::for_plan(plan).read()?.cluster)
-        };
+        // Offline, only a rollback needs the offsets, and it reports those that are missing.
+        let is_online = plan.manifest.method == Method::Online;
+        let read = || checker(plan)?.record(&Source::for_plan(plan).read()?.cluster);
         match read() {
             Ok(recording) => {
                 files::write_json(&directory.join(OFFSETS), &recording)?;
-                if !recording.is_complete() {
+                if is_online && !recording.is_complete() {
                     let problem = "the offsets of some partitions or groups could not be recorded";
                     self.console.note(&[Code::DataNotChecked.at("brokers", problem)]);
                 }
             }
-            Err(error) => self.note_failure("the offsets could not be recorded", &error),
+            Err(error) if is_online => self.note_failure("the offsets could not be recorded", &error),
+            Err(_) => {}
         }
         Ok(())
     }
@@ -98,30 +95,39 @@ impl Driver<'_> {
                 .note(&[Code::StateMissing.at_file(directory, problem)]);
             return Ok(());
         }
-        let brokers = self.plan.manifest.brokers().collect_vec();
+        files::write_json(&directory.join(LATEST), &self.read_segments(&self.broker_ids())?)
+    }
+
+    /// Lists the segments of `brokers`, or reports why they will not be checked.
+    pub(super) fn read_segments(&mut self, brokers: &[NodeId]) -> anyhow::Result<Listing> {
+        let brokers = self.nodes(brokers.iter().copied())?;
         let segments = self.send(&brokers, |_| ListSegments).unwrap_or_else(|error| {
             self.note_failure("the segments could not be listed", &error);
             Vec::new()
         });
-        files::write_json(&directory.join(LATEST), &listing(segments))
+        Ok(listing(segments))
     }
 
-    /// Runs the data check of an online migration.
+    /// Runs the data check of an online migration, or of a rollback, which reports losses as warnings.
     ///
     /// # Errors
     ///
     /// Fails if a file of the plan is invalid or cannot be written.
     pub(super) fn check_data(&mut self) -> anyhow::Result<()> {
         let (plan, directory) = (self.plan, files::data(self.plan));
+        let is_rollback = self.position()?.goal == Goal::RollBack;
         let gap = if has_online_offsets(plan) {
             self.list_segments(&directory)?;
             match options(plan, None, &directory)?
                 .prepare()
-                .and_then(DataChecker::run_online)
+                .and_then(|checker| checker.run_online(is_rollback))
             {
                 Ok(result) => {
-                    self.console
-                        .note(&findings(&result.check, &result.gaps, &result.notices));
+                    let mut findings = findings(&result.check, &result.gaps, &result.notices);
+                    if is_rollback {
+                        downgrade_blockers(&mut findings);
+                    }
+                    self.console.note(&findings);
                     return record::save_data(plan, &result.check, result.gaps, result.notices);
                 }
                 Err(error) => {
@@ -141,7 +147,7 @@ impl Driver<'_> {
     }
 }
 
-/// Returns true if the plan has the offsets from before the first restart of an online migration.
+/// Returns true if the plan has the offsets from before the first stop.
 pub(super) fn has_online_offsets(plan: &Plan) -> bool {
     files::data(plan).join(OFFSETS).exists()
 }
@@ -156,17 +162,31 @@ pub(super) fn options(
     offsets: Option<PathBuf>,
     directory: &Path,
 ) -> anyhow::Result<DataCheckOptions> {
-    Ok(DataCheckOptions {
-        offsets: Vec::from_iter(offsets),
+    let mut options = without_recordings(plan);
+    options.plan.listings = read_listings(directory)?;
+    match offsets {
+        Some(offsets) => options.offsets.push(offsets),
+        None => options.plan.online = files::read_json(&directory.join(OFFSETS))?,
+    }
+    Ok(options)
+}
+
+/// Returns a checker for the plan's brokers that has read no recording.
+pub(super) fn checker(plan: &Plan) -> anyhow::Result<DataChecker> {
+    without_recordings(plan).prepare()
+}
+
+fn without_recordings(plan: &Plan) -> DataCheckOptions {
+    DataCheckOptions {
+        offsets: Vec::new(),
         bootstrap_servers: plan.manifest.bootstrap_servers(),
         command_config: Some(plan.broker_client()),
         plan: PlanInputs {
-            online: files::read_json(&directory.join(OFFSETS))?,
-            listings: read_listings(directory)?,
             accepted: plan.manifest.accepted.clone(),
             view: plan.view.clone(),
+            ..PlanInputs::default()
         },
-    })
+    }
 }
 
 /// Writes the offsets files of stopped brokers to `offsets`, and adds their segments to the recording in `directory`.
@@ -236,6 +256,8 @@ fn read_listings(directory: &Path) -> anyhow::Result<Listings> {
 
 #[cfg(test)]
 mod tests {
+    use itertools::Itertools;
+
     use super::*;
 
     #[test]

@@ -25,6 +25,7 @@ pub(crate) mod readiness;
 mod record;
 mod remedy;
 mod replacements;
+mod replicas;
 mod restart;
 mod revert;
 mod settings;
@@ -376,6 +377,8 @@ impl<'a> Driver<'a> {
             Check::TopicConfigs { with_batches } => self.check_topic_configs(with_batches),
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Activity => return self.check_activity(Extent::Frequent),
+            Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
+            Check::Replicas(brokers) => self.compare_replicas(goal, &brokers),
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
             Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),

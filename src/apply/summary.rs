@@ -93,6 +93,15 @@ impl<'a> Summary<'a> {
         format!("`{}{arguments}`", self.plan.command(Goal::Migrate))
     }
 
+    fn rolled_back(&self) -> Diagnostic {
+        let result = "the cluster runs in ZooKeeper mode";
+        let diagnostic = match &self.report {
+            Ok(report) => report.with_data_check(result),
+            Err(_) => Diagnostic::ok(result),
+        };
+        diagnostic.line("next", format!("{} starts another attempt", self.apply_command()))
+    }
+
     fn rollback_command(&self) -> String {
         let parallel = parallel_argument(self.options.pace.parallel);
         format!("`{}{parallel}`", self.plan.command(Goal::RollBack))
@@ -299,8 +308,7 @@ impl fmt::Display for Summary<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let diagnostic = match self.ending {
             Ending::Migrated { downtime_ms } => self.migrated(*downtime_ms),
-            Ending::RolledBack => Diagnostic::ok("the cluster runs in ZooKeeper mode")
-                .line("next", format!("{} starts another attempt", self.apply_command())),
+            Ending::RolledBack => self.rolled_back(),
             Ending::Reverted { release } => self.reverted(*release),
             Ending::RevertUndone => {
                 Diagnostic::ok("the revert is undone, and the cluster runs in KRaft mode").line(

@@ -293,7 +293,7 @@ mod tests {
         let text = text(&manifest(Method::Online, 100, &[3000, 3001, 3002]));
         let (steps, table) = text.split_once("## Nodes").unwrap();
         assert!(steps.contains("On nodes 1–100, 3000–3002."));
-        assert!(steps.split_whitespace().count() < 920);
+        assert!(steps.split_whitespace().count() < 940);
         assert!(table.contains("| 100 | host-100 | broker at host-100:9092 |"));
     }
 }

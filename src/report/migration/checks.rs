@@ -53,6 +53,21 @@ pub(crate) struct Check {
 }
 
 impl MigrationReport {
+    /// Returns the summary of a run that has reached `result`, whatever its data check has found.
+    pub(crate) fn with_data_check(&self, result: &str) -> Diagnostic {
+        let check = self
+            .checks
+            .iter()
+            .find(|it| it.name == DATA && it.status != Status::NotChecked);
+        let diagnostic = match check.map(|it| it.status) {
+            Some(Status::Failed) => {
+                Diagnostic::warning(format!("{result}, but the data check found problems"))
+            }
+            _ => Diagnostic::ok(result),
+        };
+        diagnostic.lines(DATA, check.map(|it| Escaped(&it.text)))
+    }
+
     /// Adds the results of the checks to a summary for the terminal.
     pub(crate) fn with_checks(&self, mut diagnostic: Diagnostic) -> Diagnostic {
         let (mut applications, mut missing) = (Vec::new(), Vec::new());

@@ -98,9 +98,16 @@ impl Evidence {
             .timeline
             .attempt_began
             .filter(|_| self.position.goal == Goal::Migrate);
-        let is_outdated = |time| began.is_none_or(|began| time < began);
-        self.parity.take_if(|(time, _)| is_outdated(*time));
-        self.data.take_if(|data| is_outdated(data.time));
+        self.parity
+            .take_if(|(time, _)| began.is_none_or(|began| *time < began));
+        let rollbacks = self
+            .runs
+            .iter()
+            .rev()
+            .take_while(|run| run.goal == Goal::RollBack);
+        let began = began.or(rollbacks.map(|run| run.began).min());
+        self.data
+            .take_if(|data| began.is_none_or(|began| data.time < began));
     }
 
     /// Returns the findings of checks that could not run, and all others, most severe first.

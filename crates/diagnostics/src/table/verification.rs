@@ -79,7 +79,8 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
             retention was lower for a time, accept this in `apply`, or add `messages TOPIC-*` to --ignore";
     SegmentLost = "segment-lost", Blocker(ByCode),
         summary: "a replica's segment or transaction index has disappeared or shrunk",
-        impact: "while that replica leads, consumers skip records or read aborted ones, without an error",
+        impact: "while that replica leads, consumers skip records or read aborted ones, without an error. \
+            If it lacks the oldest records, its followers delete them too",
         fix: "if another replica is intact and in sync, FIRST restart this broker, then reassign the partition away \
             from it with kafka-reassign-partitions.sh, and then back. Otherwise stop the broker and restore the file from a \
             backup, or pass `--accept segment-lost@TOPIC-PARTITION/BROKER`. Then run `apply` again, which lists the segments";
@@ -167,9 +168,17 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
             partition";
     LogStartLower = "log-start-lower", Warning,
         summary: "a partition starts at a lower offset than was recorded",
-        impact: "records that DeleteRecords had removed are readable again. Kafka 4.4 causes this if a broker \
-            shuts down because it cannot register with the controller",
+        impact: "records that DeleteRecords had removed are readable again. Kafka 4.4 causes this if a broker's \
+            start fails",
         fix: "delete the records again with kafka-delete-records.sh, up to the recorded offset";
+    LogStartRestored = "log-start-restored", Warning,
+        summary: "deleted records had returned after a restart, and were deleted again",
+        impact: "consumers could read them since the broker's start. Kafka 4.4 causes this if a start fails",
+        fix: "check the consumers that have started from the earliest offset since then";
+    ReplicaCopied = "replica-copied", Warning,
+        summary: "a replica's segments were replaced during a restart",
+        impact: "no record is missing, but the broker may have lost the files and fetched them from the leader",
+        fix: "unless you have replaced or moved them, find what deletes files when this broker stops or starts";
     LogStartAdvanced = "log-start-advanced", Info,
         summary: "retention has deleted old records",
         impact: "the log start offset has advanced",

@@ -79,6 +79,32 @@ impl ReplicaListing {
             })
     }
 
+    /// Returns true if `later` has committed records in a new file. The cleaner never replaces the active segment.
+    pub fn is_copied_in(&self, later: &ReplicaListing, may_compact: bool) -> bool {
+        let committed = self.first_offset().unwrap_or_default()..self.high_watermark;
+        let mut uncleaned = later
+            .segments
+            .iter()
+            .rev()
+            .take(if may_compact { 1 } else { usize::MAX });
+        uncleaned.any(|new| committed.contains(&new.base) && new.created.is_some() && !self.has_file(new))
+    }
+
+    /// Returns true if both listings are known to have a log file in common.
+    pub fn shares_file(&self, other: &ReplicaListing) -> bool {
+        other.segments.iter().any(|segment| self.has_file(segment))
+    }
+
+    /// Returns the base offset of the oldest segment.
+    pub fn first_offset(&self) -> Option<Offset> {
+        self.segments.first().map(|first| first.base)
+    }
+
+    /// Returns true if a segment has this base offset.
+    pub fn has_segment_at(&self, base: Offset) -> bool {
+        self.at(base).is_some()
+    }
+
     /// Returns the segments that `later` has caught up with, each with its minimum sizes and its exclusive end.
     fn required(&self, later: &ReplicaListing) -> Vec<(Segment, Offset)> {
         let reached = later

@@ -21,7 +21,7 @@ pub(crate) type TopicPartition = (String, PartitionId);
 #[derive(Debug, Default)]
 pub struct Baseline {
     pub(super) cluster_id: Option<String>,
-    /// True if the brokers stopped in KRaft mode, and now run in ZooKeeper mode.
+    /// True if the brokers have returned to ZooKeeper mode, by a revert or a rollback.
     pub(super) is_revert: bool,
     /// The origin of the offsets in an online migration; `None` if they are from stopped brokers.
     pub(super) online: Option<OnlineRecording>,
@@ -47,6 +47,8 @@ pub struct PartitionBaseline {
     pub replicas: Vec<NodeId>,
     pub(super) isr: Vec<NodeId>,
     pub(super) log_start_offset: Offset,
+    /// Highest log start offset of any recorded replica.
+    pub(super) highest_start: Offset,
     /// Exclusive end of the committed records.
     pub committed_end_offset: Offset,
     /// Highest log end offset of any recorded replica.
@@ -200,6 +202,11 @@ impl PartitionBaseline {
             replicas: partition.replicas.iter().copied().collect(),
             log_start_offset: in_sync()
                 .map(|replica| replica.log_start_offset)
+                .max()
+                .unwrap_or_default(),
+            highest_start: recorded
+                .values()
+                .map(|it| it.log_start_offset)
                 .max()
                 .unwrap_or_default(),
             committed_end_offset: high_watermark.max(replicated).unwrap_or_default(),

@@ -9,18 +9,23 @@ use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_plan::restart::hanging_problem;
 use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::text::counted;
-use kraft_bridge_protocol::{PartitionId, Timestamp};
+use kraft_bridge_protocol::{NodeId, PartitionId, Timestamp};
 
-use super::baseline::Baseline;
+use super::baseline::{Baseline, TopicPartition};
 use super::groups;
 use super::hanging::OpenTransactions;
 use super::live::{FetchError, Fetched, LiveCluster};
 use super::partitions::PartitionCheck;
+use super::replicas::name;
 
 /// The fix for lost records, instead of the one for the unprepared brokers of an offline migration.
 const ONLINE_LOSS_FIX: &str = "keep the partition's directories, including -stray ones, and search the \
     controllers' logs for an unclean election. If the topic was recreated, or the loss is known, accept this in \
     `apply`, or add `messages TOPIC-*` to --ignore";
+/// The fix for records that were lost between a broker's stop and its start.
+const RESTART_LOSS_FIX: &str = "stop the partition's producers, and keep its directories, including -stray ones. \
+    Check the broker's disks and what runs at its start. Then stop it, restore the files, and run the command again. \
+    If the loss is known, accept this finding";
 
 /// Effect of a rule on the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -58,6 +63,7 @@ rules! {
     PartitionMissing = PartitionMissing, Problem, retry: true;
     RecordsDeleted = RecordsDeleted, Problem, retry: false;
     SegmentLost = SegmentLost, Problem, retry: false;
+    ReplicaIncomplete = SegmentLost, Problem, retry: true;
     RemoteUnreadable = RemoteRecordsUnreadable, Problem, retry: true;
     NoLeader = PartitionWithoutLeader, Problem, retry: true;
     GroupOffsetsMissing = GroupOffsetsMissing, Problem, retry: false;
@@ -75,6 +81,8 @@ rules! {
     NotChecked = DataNotChecked, Reason, retry: false;
     RemoteNotReady = DataNotChecked, Reason, retry: true;
     LogStartLower = LogStartLower, Reason, retry: false;
+    LogStartRestored = LogStartRestored, Reason, retry: false;
+    Copied = ReplicaCopied, Reason, retry: false;
     Changed = DataChanged, Reason, retry: false;
     TransactionAtShutdown = TransactionOutcomeNotChecked, Reason, retry: false;
     BrokerOffline = BrokerOffline, Reason, retry: false;
@@ -88,7 +96,7 @@ pub(super) struct Observation {
     pub(super) rule: Rule,
     problem: String,
     /// The affected replica, so that accepting it does not cover the other copies.
-    pub(super) replica: Option<String>,
+    replica: Option<String>,
 }
 
 impl Rule {
@@ -98,6 +106,14 @@ impl Rule {
             rule: self,
             problem: problem.into(),
             replica: None,
+        }
+    }
+
+    /// Returns an observation of this rule for the replica of `partition` on `broker`.
+    pub(super) fn on_replica(self, broker: NodeId, partition: &str, problem: &str) -> Observation {
+        Observation {
+            replica: Some(format!("{partition}/{broker}")),
+            ..self.with(format!("broker {broker}: {problem}"))
         }
     }
 }
@@ -182,7 +198,7 @@ pub(super) fn compare(
     };
     for (key, expected) in &baseline.partitions {
         if !baseline.is_deleted(&key.0, live) {
-            let name = format!("{}-{}", key.0, key.1);
+            let name = name(key);
             let partition = PartitionCheck {
                 key,
                 expected,
@@ -233,6 +249,27 @@ pub(super) fn compare(
     }
     check.listed_at = (check.replicas > 0).then(|| baseline.listings.latest.time.clone());
     Comparison::new(check, all, baseline)
+}
+
+/// Returns the findings for the observations of a restart. A gap is a warning.
+pub(super) fn restart_findings(
+    found: impl IntoIterator<Item = (TopicPartition, Observation)>,
+) -> Vec<Finding> {
+    let mut all = Observations::new();
+    for (key, mut observation) in found {
+        if observation.rule.row().1 == Effect::Gap {
+            observation.rule = Rule::NotChecked;
+        }
+        all.entry((observation, PARTITIONS, false))
+            .or_default()
+            .push(name(&key));
+    }
+    let findings = Comparison::new(DataCheck::default(), all, &Baseline::default()).findings;
+    let with_fix = |finding: Finding| match finding.code {
+        Code::RecordsLost | Code::RecordsDeleted => finding.with_fix(RESTART_LOSS_FIX),
+        _ => finding,
+    };
+    findings.into_iter().map(with_fix).collect()
 }
 
 impl Comparison {

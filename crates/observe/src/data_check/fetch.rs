@@ -17,7 +17,7 @@ use kraft_bridge_protocol::rpc::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchResponseTopic,
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic, Request,
 };
-use kraft_bridge_protocol::{NodeId, Offset, Timestamp, Uuid};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 
 use super::baseline::{Baseline, GroupBaseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
@@ -58,6 +58,7 @@ pub(super) fn fetch(
     baseline: &Baseline,
 ) -> anyhow::Result<LiveCluster> {
     let (mut fetcher, mut live) = fetch_offsets(client, bootstrap, baseline)?;
+    fetcher.add_retained(&mut live, false);
     let leader = |partition: &TopicPartition| get(&live.partitions, partition).ok()?.leader;
     let groups = baseline.groups.iter();
     let coordinators = groups.filter_map(|(name, group)| Some((leader(&group.coordinator)?, name)));
@@ -94,15 +95,33 @@ pub(super) fn fetch_offsets<'a>(
     let mut live = partitions(client, server, baseline)?;
     live.brokers = endpoints.keys().copied().collect();
     let mut fetcher = Fetcher::new(client, endpoints);
-    // Deleting old records raises the end of an old epoch, so the log start offset is read after it.
-    live.epoch_end_offsets = fetcher.in_batches(live.leaders(), |fetcher, broker, keys| {
-        fetcher.epoch_end_offsets(broker, keys, baseline)
-    });
-    [live.log_start_offsets, live.high_watermarks] = [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP]
-        .map(|time| fetcher.list_offsets(live.leaders(), time, READ_UNCOMMITTED));
-    let topics = live.leaders().map(|(broker, (topic, _))| (broker, topic));
-    live.retention = fetcher.in_batches(topics.dedup_by(|a, b| a.1 == b.1), Fetcher::retention);
+    fetcher.add_offsets(&mut live, |_, key| baseline.partitions[key].leader_epoch);
     Ok((fetcher, live))
+}
+
+/// Finds all partitions and their leaders.
+pub(super) fn locate<'a>(
+    client: &'a mut BrokerClient,
+    bootstrap: &[Endpoint],
+) -> anyhow::Result<(Fetcher<'a>, LiveCluster)> {
+    let (server, endpoints) = connect(client, bootstrap, &Baseline::default())?;
+    ensure!(!endpoints.is_empty(), "{server} has no metadata yet");
+    let request = MetadataRequest {
+        topics: None,
+        ..Default::default()
+    };
+    let metadata = client
+        .send(server, &request)
+        .map_err(|error| anyhow::anyhow!("{server} {error}"))?;
+    let mut live = LiveCluster {
+        brokers: endpoints.keys().copied().collect(),
+        ..LiveCluster::default()
+    };
+    metadata
+        .topics
+        .into_iter()
+        .for_each(|topic| live.add_topic(topic));
+    Ok((Fetcher::new(client, endpoints), live))
 }
 
 /// Returns the first bootstrap server that responds, and the brokers that it lists.
@@ -201,6 +220,7 @@ impl LiveCluster {
         for partition in topic.partitions {
             let live = LivePartition {
                 leader: partition.leader_id,
+                leader_epoch: partition.leader_epoch,
                 replicas: partition.replica_nodes,
                 isr: partition.isr_nodes,
             };
@@ -269,15 +289,32 @@ impl<'a> Fetcher<'a> {
         })
     }
 
+    /// Adds the settings of the topics, the offsets of all replicas, and the end of each partition's `epoch`.
+    pub(super) fn add_offsets(
+        &mut self,
+        live: &mut LiveCluster,
+        epoch: impl Fn(&LiveCluster, &TopicPartition) -> LeaderEpoch,
+    ) {
+        // Deleting old records raises the end of an old epoch, so the log start offset is read after it.
+        live.epoch_end_offsets = self.in_batches(live.leaders(), |fetcher, broker, keys| {
+            fetcher.epoch_end_offsets(broker, keys, |key| epoch(live, key))
+        });
+        [live.log_start_offsets, live.high_watermarks] = [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP]
+            .map(|time| self.list_offsets(live.leaders(), time, READ_UNCOMMITTED));
+        let topics = live.leaders().map(|(broker, (topic, _))| (broker, topic));
+        live.retention = self.in_batches(topics.dedup_by(|a, b| a.1 == b.1), Fetcher::retention);
+        self.add_replicas(live);
+    }
+
     fn epoch_end_offsets(
         &mut self,
         broker: NodeId,
         keys: &[&TopicPartition],
-        baseline: &Baseline,
+        epoch: impl Fn(&TopicPartition) -> LeaderEpoch,
     ) -> Fetched<Results<TopicPartition, Offset>> {
         let partition = |key: &&TopicPartition| OffsetForLeaderPartition {
             partition: key.1,
-            leader_epoch: baseline.partitions[*key].leader_epoch,
+            leader_epoch: epoch(key),
             ..Default::default()
         };
         let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| OffsetForLeaderTopic {
@@ -323,9 +360,25 @@ impl<'a> Fetcher<'a> {
         isolation_level: i8,
         field: fn(&ListOffsetsPartitionResponse) -> T,
     ) -> Fetched<Results<TopicPartition, T>> {
+        let request = ListOffsetsRequest {
+            isolation_level,
+            ..Default::default()
+        };
+        self.search_each(broker, keys, request, |_| timestamp, field)
+    }
+
+    /// Sends `request` with a timestamp for each partition, and returns one field of each result.
+    pub(super) fn search_each<T>(
+        &mut self,
+        broker: NodeId,
+        keys: &[&TopicPartition],
+        mut request: ListOffsetsRequest,
+        timestamp: impl Fn(&TopicPartition) -> Timestamp,
+        field: fn(&ListOffsetsPartitionResponse) -> T,
+    ) -> Fetched<Results<TopicPartition, T>> {
         let partition = |key: &&TopicPartition| ListOffsetsPartition {
             partition_index: key.1,
-            timestamp,
+            timestamp: timestamp(key),
             ..Default::default()
         };
         let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| ListOffsetsTopic {
@@ -333,11 +386,7 @@ impl<'a> Fetcher<'a> {
             partitions: keys.iter().map(partition).collect(),
             ..Default::default()
         });
-        let request = ListOffsetsRequest {
-            isolation_level,
-            topics: topics.collect(),
-            ..Default::default()
-        };
+        request.topics = topics.collect();
         let topics = self.send(broker, &request)?.topics.into_iter();
         let results = topics.flat_map(|topic| {
             let partitions = topic.partitions.into_iter();
@@ -435,7 +484,7 @@ fn retention(topic: &DescribeConfigsResult) -> Fetched<Retention> {
     };
     Ok(Retention {
         milliseconds: limit(milliseconds),
-        ignores_age: limit(bytes).is_some(),
+        bytes: limit(bytes),
         is_compacted: policy.contains("compact"),
         is_tiered: tiered == "true",
     })

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_protocol::rpc::ErrorCode;
-use kraft_bridge_protocol::{NodeId, Offset, Uuid};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Uuid};
+use serde::{Deserialize, Serialize};
 
 use super::baseline::TopicPartition;
 use super::hanging::OpenTransactions;
+use super::replicas::Retained;
 
 /// A value from a broker, or the reason why it is unknown.
 pub(super) type Fetched<T> = Result<T, FetchError>;
@@ -40,6 +42,10 @@ pub(super) struct LiveCluster {
     pub(super) epoch_end_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) log_start_offsets: BTreeMap<TopicPartition, Fetched<Offset>>,
     pub(super) high_watermarks: BTreeMap<TopicPartition, Fetched<Offset>>,
+    /// The replicas of each unfenced broker.
+    pub(super) replicas: BTreeMap<NodeId, BTreeMap<TopicPartition, Fetched<LiveReplica>>>,
+    /// The records that no replica may have deleted yet.
+    pub(super) retained: BTreeMap<TopicPartition, Fetched<Retained>>,
     /// Ids of the topics that have one.
     pub(super) topic_ids: BTreeMap<String, Uuid>,
     /// Results of the fetches from tiered storage.
@@ -60,6 +66,13 @@ impl LiveCluster {
             .filter_map(|(key, partition)| Some((partition.as_ref().ok()?.leader?, key)))
     }
 
+    /// Returns the partitions that have a replica on `broker`.
+    pub(super) fn hosted_by(&self, broker: NodeId) -> impl Iterator<Item = &TopicPartition> + Clone {
+        self.partitions
+            .iter()
+            .filter_map(move |(key, it)| it.as_ref().ok()?.replicas.contains(&broker).then_some(key))
+    }
+
     /// Returns true if a topic is known to use tiered storage.
     pub(super) fn is_tiered(&self, topic: &str) -> bool {
         matches!(self.retention.get(topic), Some(Ok(retention)) if retention.is_tiered)
@@ -70,17 +83,29 @@ impl LiveCluster {
 #[derive(Clone, Debug)]
 pub(super) struct LivePartition {
     pub(super) leader: Option<NodeId>,
+    pub(super) leader_epoch: LeaderEpoch,
     pub(super) replicas: Vec<NodeId>,
     pub(super) isr: Vec<NodeId>,
 }
 
+/// The log of a leader or a follower.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LiveReplica {
+    pub(super) start: Offset,
+    /// The exclusive end, including uncommitted records.
+    pub(super) end: Offset,
+    /// The size; `None` unless the topic has `retention.bytes`.
+    pub(super) bytes: Option<i64>,
+}
+
 /// Settings that let a broker remove the oldest records of a topic.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct Retention {
     /// `retention.ms`; `None` if it is unlimited.
     pub(super) milliseconds: Option<i64>,
-    /// True if `retention.bytes` is set, so that records of any age may be removed.
-    pub(super) ignores_age: bool,
+    /// `retention.bytes`, which removes records of any age; `None` if it is unlimited.
+    pub(super) bytes: Option<i64>,
     pub(super) is_compacted: bool,
     pub(super) is_tiered: bool,
 }

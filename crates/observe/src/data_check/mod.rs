@@ -13,8 +13,8 @@
 //! After a revert, the metadata log takes the place of ZooKeeper. An online migration records its baseline
 //! from the running brokers (`online`).
 //!
-//! Offsets show only the two ends of the leader's log. `segments` covers the files of every replica, and `remote`
-//! covers tiered storage.
+//! `replicas` covers the offsets of the followers, `segments` the files of every replica, and `remote` tiered storage.
+//! `restart` compares one broker before and after a restart.
 
 mod baseline;
 mod compare;
@@ -26,6 +26,8 @@ mod online;
 mod partitions;
 mod recording;
 mod remote;
+mod replicas;
+mod restart;
 mod revert;
 mod sampler;
 mod segments;
@@ -52,6 +54,8 @@ use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use online::OnlineRecording;
 use recording::Recordings;
+pub use restart::Restart;
+pub use restart::record::{BrokerRecord, ReplicaRecord};
 pub use revert::{check_reverted, reverted_topics};
 pub use sampler::Sampler;
 pub use segments::{Listing, Listings};
@@ -77,7 +81,7 @@ pub struct DataCheckOptions {
 /// The recordings of `apply`, and the findings that its plan accepts.
 #[derive(Clone, Debug, Default)]
 pub struct PlanInputs {
-    /// The offsets before the first restart; `None` unless the migration is online.
+    /// The offsets before the first restart; `None` if the check uses those of stopped brokers.
     pub online: Option<OnlineRecording>,
     /// The recorded segment files.
     pub listings: Listings,
@@ -154,14 +158,18 @@ impl DataChecker {
         Ok(())
     }
 
-    /// Checks the brokers of an online migration, without ZooKeeper.
+    /// Checks the brokers of an online migration or after a rollback, without ZooKeeper.
     ///
     /// # Errors
     ///
     /// Fails if there is no recording, or if no broker of its cluster responds.
-    pub fn run_online(mut self) -> anyhow::Result<Comparison> {
+    pub fn run_online(mut self, is_rolled_back: bool) -> anyhow::Result<Comparison> {
         let recording = self.plan.online.take().context("no offsets are recorded")?;
-        self.compare(&mut recording.into_baseline(), &IgnoreList::default(), |result| {
+        let mut baseline = Baseline {
+            is_revert: is_rolled_back,
+            ..recording.into_baseline()
+        };
+        self.compare(&mut baseline, &IgnoreList::default(), |result| {
             if result.verdict_may_improve {
                 LOAD_TIMEOUT
             } else {

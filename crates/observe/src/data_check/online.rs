@@ -1,4 +1,4 @@
-//! The baseline of an online migration, which is recorded from the running brokers.
+//! The baseline of an online migration and of any rollback, which is recorded from the running brokers.
 
 use std::collections::BTreeMap;
 
@@ -42,6 +42,8 @@ pub struct OnlineRecording {
 struct RecordedPartition {
     leader_epoch: LeaderEpoch,
     log_start_offset: Offset,
+    /// The highest log start offset of any replica. Version 0.2.0 did not record it.
+    highest_start: Option<Offset>,
     /// The exclusive end of the committed records up to that epoch.
     end_offset: Offset,
     oldest_timestamp: Option<Timestamp>,
@@ -137,6 +139,7 @@ impl OnlineRecording {
             let recorded = ends.map(|(log_start_offset, end)| RecordedPartition {
                 leader_epoch: partition.leader_epoch,
                 log_start_offset,
+                highest_start: live.highest_start(key),
                 end_offset: epoch_end.unwrap_or(end).min(end),
                 oldest_timestamp: get(oldest, key).ok().copied().filter(|time| time.0 >= 0),
             });
@@ -189,7 +192,9 @@ impl OnlineRecording {
                 let partition = PartitionBaseline {
                     leader_epoch: offsets.leader_epoch,
                     log_start_offset: offsets.log_start_offset,
+                    highest_start: offsets.highest_start.unwrap_or(offsets.log_start_offset),
                     committed_end_offset: offsets.end_offset,
+                    log_end_offset: offsets.end_offset,
                     oldest_timestamp: offsets.oldest_timestamp,
                     gap: recorded.is_none().then_some(BaselineGap::NoResponse),
                     ..PartitionBaseline::default()

@@ -23,7 +23,8 @@ impl PartitionCheck<'_> {
     /// Returns the differences of the partition `name`, and counts it in `check`.
     pub(super) fn observe(&self, name: &str, check: &mut DataCheck) -> Vec<Observation> {
         let mut found = Vec::new();
-        if self.run(&mut found) {
+        let is_compared = self.run(&mut found);
+        if is_compared {
             check.partitions += 1;
             let (start, end) = (
                 self.expected.log_start_offset.0,
@@ -34,6 +35,16 @@ impl PartitionCheck<'_> {
                 .saturating_add_signed(end.saturating_sub(start).max(0));
         }
         check.replicas += self.check_segments(name, &mut found);
+        if is_compared
+            && !found.iter().any(|it| {
+                matches!(
+                    it.rule,
+                    Rule::RecordsLost | Rule::EndOffsetLower | Rule::SegmentLost
+                )
+            })
+        {
+            found.extend(self.check_followers());
+        }
         match self.live.remote_reads.get(self.key) {
             Some(Ok(())) => check.remote_reads += 1,
             Some(Err(error)) => found.push(remote::failure(error)),
@@ -108,6 +119,30 @@ impl PartitionCheck<'_> {
         replicas
             .map(|&broker| u64::from(self.baseline.listings.check(broker, name, changes, found)))
             .sum()
+    }
+
+    /// Returns the losses of the in-sync followers.
+    fn check_followers(&self) -> Vec<Observation> {
+        let PartitionCheck {
+            key,
+            expected,
+            live,
+            now,
+            ..
+        } = *self;
+        let Ok(partition) = get(&live.partitions, key) else {
+            return Vec::new();
+        };
+        let earlier = (expected.highest_start, Retention::default());
+        let check = |&broker: &NodeId| {
+            let start = live.lost_start(broker, key, earlier, now).transpose();
+            let loss = start.or(live
+                .lost_end(broker, key, expected.committed_end_offset)
+                .transpose())?;
+            Some(loss.unwrap_or_else(|error| Observation::unreadable("followers were not checked", &error)))
+        };
+        let followers = partition.isr.iter().filter(|&&id| Some(id) != partition.leader);
+        followers.filter_map(check).collect()
     }
 
     /// Returns the reason why a replica is not in the ISR.
@@ -212,7 +247,7 @@ impl PartitionCheck<'_> {
             .expected
             .oldest_timestamp
             .map(|time| self.now.0.saturating_sub(time.0));
-        retention.ignores_age
+        retention.bytes.is_some()
             || retention
                 .milliseconds
                 .is_some_and(|limit| age.is_none_or(|age| age > limit))

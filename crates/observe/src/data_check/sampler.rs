@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::{anyhow, ensure};
+use anyhow::anyhow;
 use kraft_bridge_admin::BrokerClient;
 use kraft_bridge_config::ClientConfig;
 use kraft_bridge_health::TRANSACTIONS_TOPIC;
@@ -12,10 +12,10 @@ use kraft_bridge_network::clock::{Clock, wall};
 use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::activity::{History, Reading, Sample, Subject};
 use kraft_bridge_protocol::endpoint::Endpoint;
-use kraft_bridge_protocol::rpc::{LATEST_TIMESTAMP, MetadataRequest};
+use kraft_bridge_protocol::rpc::LATEST_TIMESTAMP;
 
-use super::baseline::{Baseline, TopicPartition};
-use super::fetch::{Fetcher, READ_UNCOMMITTED, connect};
+use super::baseline::TopicPartition;
+use super::fetch::{READ_UNCOMMITTED, locate};
 use super::live::{LiveCluster, get};
 
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -72,7 +72,7 @@ impl Sampler {
     ) -> BTreeMap<Subject, History> {
         let mut histories = BTreeMap::from_iter(subjects.map(|it| (it.clone(), History::default())));
         if !histories.is_empty()
-            && let Ok((mut fetcher, mut live)) = self.locate()
+            && let Ok((mut fetcher, mut live)) = locate(&mut self.client, &self.bootstrap)
         {
             live.partitions
                 .retain(|key, _| histories.contains_key(&partition(key)));
@@ -93,29 +93,9 @@ impl Sampler {
         histories
     }
 
-    /// Finds all partitions and their leaders.
-    fn locate(&mut self) -> anyhow::Result<(Fetcher<'_>, LiveCluster)> {
-        let (server, endpoints) = connect(&mut self.client, &self.bootstrap, &Baseline::default())?;
-        ensure!(!endpoints.is_empty(), "{server} has no metadata yet");
-        let request = MetadataRequest {
-            topics: None,
-            ..Default::default()
-        };
-        let metadata = self
-            .client
-            .send(server, &request)
-            .map_err(|error| anyhow!("{server} {error}"))?;
-        let mut live = LiveCluster::default();
-        metadata
-            .topics
-            .into_iter()
-            .for_each(|topic| live.add_topic(topic));
-        Ok((Fetcher::new(&mut self.client, endpoints), live))
-    }
-
     /// Adds what can be read, and fails if that is not everything.
     fn read(&mut self, readings: &mut BTreeMap<Subject, Reading>) -> anyhow::Result<()> {
-        let (mut fetcher, mut live) = self.locate()?;
+        let (mut fetcher, mut live) = locate(&mut self.client, &self.bootstrap)?;
         live.high_watermarks = fetcher.list_offsets(live.leaders(), LATEST_TIMESTAMP, READ_UNCOMMITTED);
         let mut groups = BTreeMap::new();
         let mut result = fetcher

@@ -81,8 +81,6 @@ impl Listings {
         let mut recorded = [&self.stopped, &self.running].into_iter().zip(changes);
         let damage =
             recorded.find_map(|(listing, changes)| listing.get(broker, name)?.damage(latest, changes))?;
-        let mut observation = Rule::SegmentLost.with(format!("broker {broker}: {damage}"));
-        observation.replica = Some(format!("{name}/{broker}"));
-        Some(observation)
+        Some(Rule::SegmentLost.on_replica(broker, name, &damage))
     }
 }

@@ -94,6 +94,10 @@ pub enum Check {
     Started(Vec<Launch>),
     /// The clients are still active after a restart in KRaft mode.
     Activity,
+    /// Records the replicas of these running brokers. No follower that takes over has lost its oldest records.
+    RecordReplicas(Vec<NodeId>),
+    /// These brokers have the records that they had before their stops. Restores lost log start offsets.
+    Replicas(Vec<NodeId>),
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
     /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.

@@ -138,7 +138,7 @@ impl Situation<'_> {
     pub(super) fn suspected_changes(&self) -> Option<Event> {
         let (manifest, history) = (self.manifest, self.history);
         let live = &self.health().ok()?.brokers;
-        let is_idle = history.step().is_none();
+        let is_idle = history.remaining().into_iter().all(Step::is_check);
         let is_unrecorded = |node| is_idle || !history.attempt.handled.contains(&node);
         let mut nodes = select(&Group::Controllers.ids(manifest), |node| {
             is_unrecorded(node) && self.is_listening(node)

@@ -47,6 +47,10 @@ pub(super) struct Done {
     pub(super) checked: BTreeSet<NodeId>,
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
     pub(super) intact: BTreeSet<NodeId>,
+    /// The brokers whose replicas were recorded since their last start.
+    pub(super) recorded_replicas: BTreeSet<NodeId>,
+    /// The brokers whose replicas were compared since their last start.
+    pub(super) checked_replicas: BTreeSet<NodeId>,
     pub(super) has_ordered: bool,
     /// True once [`Task::Prepare`] has succeeded.
     pub(super) has_prepared: bool,

@@ -244,6 +244,7 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             (changes.has_written, Step::StopBrokers),
             (changes.has_written, Step::Run(Task::Undo, Group::All)),
             (changes.has_stopped_brokers, Step::StartBrokers(old)),
+            (changes.has_stopped_brokers, Step::Cluster(Operation::CheckData)),
         ]),
         Method::Online => included([
             (changes.has_kraft_brokers, Step::RestartBrokers(migration)),
@@ -252,6 +253,7 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             // Brokers in migration mode need the controllers for a controlled shutdown.
             (changes.has_controllers, Step::StopControllers),
             (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
+            (changes.has_stopped_brokers, Step::Cluster(Operation::CheckData)),
         ]),
     }
 }

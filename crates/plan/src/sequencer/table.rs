@@ -155,7 +155,7 @@ steps! {
     CheckFinalize = "check-finalize" => check("Check that the migration can be finalized")
         .details("All brokers must be in KRaft mode, and ZooKeeper must be in sync.")
         .retried(),
-    /// Online: check the brokers against the offsets and segments that were recorded with [`Task::Check`].
+    /// Online, and after any rollback: check the brokers against the offsets and segments from [`Task::Check`].
     CheckData = "check-data" => check("Verify the messages and group offsets")
         .details("Offsets and segment files are compared with those from before the first restart."),
     /// Online: finalize. Succeeds if the migration is already finalized.

@@ -14,6 +14,7 @@ mod online;
 mod pace;
 mod pairs;
 mod parallel;
+mod replicas;
 mod restarts;
 mod settings;
 mod transactions;

@@ -1,6 +1,7 @@
 //! The comparison on a cluster of two brokers, with one partition of `orders` and one of
 //! `__consumer_offsets`.
 
+mod replicas;
 mod running;
 
 use std::collections::BTreeMap;
@@ -17,7 +18,7 @@ use kraft_bridge_protocol::{
 
 use super::baseline::{Baseline, TopicPartition};
 use super::compare::{Comparison, compare};
-use super::live::{FetchError, LiveCluster, LivePartition, Retention};
+use super::live::{FetchError, LiveCluster, LivePartition, LiveReplica, Retention};
 
 const BROKERS: [NodeId; 2] = [NodeId(1), NodeId(2)];
 const TOPICS: [&str; 2] = ["orders", OFFSETS_TOPIC];
@@ -78,11 +79,20 @@ fn recording(broker_id: NodeId) -> BrokerOffsets {
     }
 }
 
+fn replica(start: i64) -> LiveReplica {
+    LiveReplica {
+        start: Offset(start),
+        end: Offset(900),
+        bytes: Some(500),
+    }
+}
+
 impl Fixture {
     fn new() -> Fixture {
         let at = |offset| TOPICS.map(|topic| (key(topic), Ok(Offset(offset)))).into();
         let partition = LivePartition {
             leader: Some(BROKERS[0]),
+            leader_epoch: LeaderEpoch(3),
             replicas: BROKERS.to_vec(),
             isr: BROKERS.to_vec(),
         };
@@ -98,6 +108,9 @@ impl Fixture {
                 epoch_end_offsets: at(100),
                 log_start_offsets: at(10),
                 high_watermarks: at(100),
+                replicas: BROKERS
+                    .map(|id| (id, TOPICS.map(|topic| (key(topic), Ok(replica(10)))).into()))
+                    .into(),
                 groups: [("g".to_owned(), Ok(group_at(50)))].into(),
                 ..LiveCluster::default()
             },
@@ -267,7 +280,7 @@ fn advanced_log_start_must_be_explained_by_retention() {
         let mut fixture = Fixture::new().with_log(200, 200, 200);
         let retention = Retention {
             milliseconds,
-            ignores_age,
+            bytes: ignores_age.then_some(1),
             ..Retention::default()
         };
         fixture.live.retention.insert("orders".to_owned(), Ok(retention));

@@ -27,6 +27,7 @@ impl Sequencer {
                 }
                 let comparison = self.due_comparison(observation, Some(action));
                 let check = comparison.or_else(|| self.due_precondition(observation, action));
+                let check = check.or_else(|| self.due_replica_record(observation, action));
                 if check.is_none() && self.is_dry_run {
                     self.situation(observation).are_hosts_reachable()?;
                     self.warn(self.situation(observation).later_gates()?);
@@ -41,7 +42,11 @@ impl Sequencer {
                 }
                 Ok(comparison)
             }
-            Decision::Record(Event::Ready { nodes }) => Ok(self.due_start_comparison(observation, nodes)),
+            Decision::Record(Event::Ready { nodes }) => {
+                let comparison = self.due_start_comparison(observation, nodes);
+                Ok(comparison.or_else(|| self.due_replica_check(nodes)))
+            }
+            Decision::Finish => Ok(self.due_outage_check()),
             _ => Ok(None),
         }
     }

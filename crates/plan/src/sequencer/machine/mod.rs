@@ -2,6 +2,7 @@
 
 mod checks;
 mod reconcile;
+mod replicas;
 mod restarts;
 mod started;
 mod waits;
@@ -449,6 +450,8 @@ impl Sequencer {
                     self.done.started.insert(launch.node);
                     self.done.retaining.remove(&launch.node);
                     self.done.checked.remove(&launch.node);
+                    self.done.recorded_replicas.remove(&launch.node);
+                    self.done.checked_replicas.remove(&launch.node);
                 }
             }
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,

@@ -21,6 +21,7 @@ mod preconditions;
 mod procedures;
 mod processes;
 mod programs;
+mod replicas;
 mod restarts;
 mod revert;
 mod reverts;

@@ -83,7 +83,9 @@ impl Driver {
         let needs_nodes = match effect {
             Effect::Execute(action) if action.is_check() => true,
             // It reports a node that does not respond as not checked.
-            Effect::Check(Check::Retention(_) | Check::Started(_)) => false,
+            Effect::Check(
+                Check::Retention(_) | Check::Started(_) | Check::RecordReplicas(_) | Check::Replicas(_),
+            ) => false,
             Effect::Check(_) => true,
             Effect::Sleep(_) => false,
             _ => return None,

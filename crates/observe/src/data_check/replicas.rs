@@ -1,0 +1,198 @@
+//! Reads the offsets of every replica, and finds the followers that lack records.
+//!
+//! Each replica applies retention independently, so a higher log start offset alone is no loss. It is one if the
+//! replica lacks a record that has not expired, and is smaller than `retention.bytes`.
+
+use std::collections::BTreeMap;
+
+use kraft_bridge_network::clock::wall;
+use kraft_bridge_protocol::rpc::{
+    DEBUGGING_REPLICA, DescribableLogDirTopic, DescribeLogDirsRequest, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP,
+    ListOffsetsRequest,
+};
+use kraft_bridge_protocol::{NodeId, Offset, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::baseline::TopicPartition;
+use super::compare::{Observation, Rule};
+use super::fetch::{Fetcher, Results};
+use super::live::{FetchError, Fetched, LiveCluster, LiveReplica, Retention, get};
+
+/// The time that a [`Retained`] record has left when it is chosen, in milliseconds.
+const LIFETIME_MS: i64 = 24 * 60 * 60 * 1000;
+/// The tolerated difference between this host's clock and a broker's, in milliseconds.
+const CLOCK_SKEW_MS: i64 = 5 * 60 * 1000;
+
+/// The first record of a partition that is not about to expire. Both fields are −1 if there is none.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Retained {
+    pub(super) offset: Offset,
+    pub(super) timestamp: Timestamp,
+}
+
+impl Retention {
+    /// Returns the timestamp from which records are not about to expire.
+    fn retained_since(self, now: Timestamp) -> Timestamp {
+        let age = self
+            .milliseconds
+            .map_or(now.0, |limit| limit - LIFETIME_MS.min(limit / 8));
+        Timestamp(now.0.saturating_sub(age).max(0))
+    }
+
+    /// Returns true if `replica` starts after `record`, and these settings do not explain that.
+    pub(super) fn is_violated(self, replica: &LiveReplica, record: Retained, now: Timestamp) -> bool {
+        let age = now.0.saturating_sub(record.timestamp.0);
+        let is_below = |limit| !self.is_compacted && replica.bytes.is_some_and(|bytes| bytes < limit);
+        (Offset(0)..replica.start).contains(&record.offset)
+            && !self.is_tiered
+            && self
+                .milliseconds
+                .is_none_or(|limit| age < limit - CLOCK_SKEW_MS.min(limit / 16))
+            && self.bytes.is_none_or(is_below)
+    }
+}
+
+impl LiveCluster {
+    /// Returns the replica of a partition on `broker`.
+    pub(super) fn replica(&self, broker: NodeId, key: &TopicPartition) -> Fetched<&LiveReplica> {
+        get(self.replicas.get(&broker).ok_or(FetchError::Missing)?, key)
+    }
+
+    /// Returns the highest log start offset of a partition's replicas.
+    pub(super) fn highest_start(&self, key: &TopicPartition) -> Option<Offset> {
+        let brokers = get(&self.partitions, key).ok()?.replicas.iter();
+        brokers
+            .filter_map(|&id| Some(self.replica(id, key).ok()?.start))
+            .max()
+    }
+
+    /// Returns the loss of a follower that has deleted records which its leader retains. It started at `earlier_start`
+    /// when the topic had `earlier_retention`.
+    pub(super) fn lost_start(
+        &self,
+        broker: NodeId,
+        key: &TopicPartition,
+        (earlier_start, earlier_retention): (Offset, Retention),
+        now: Timestamp,
+    ) -> Fetched<Option<Observation>> {
+        let replica = self.replica(broker, key)?;
+        let leader_start = *get(&self.log_start_offsets, key)?;
+        if replica.start <= earlier_start.max(leader_start) || self.is_tiered(&key.0) {
+            return Ok(None);
+        }
+        let (retention, record) = (*get(&self.retention, &key.0)?, *get(&self.retained, key)?);
+        let is_lost = [earlier_retention, retention]
+            .iter()
+            .all(|it| it.is_violated(replica, record, now));
+        Ok(is_lost.then(|| {
+            let problem = format!(
+                "the log starts at offset {}, but the leader's at {leader_start}, which retention does not explain",
+                replica.start
+            );
+            Rule::ReplicaIncomplete.on_replica(broker, &name(key), &problem)
+        }))
+    }
+
+    /// Returns the loss of an in-sync replica that ends before the offset `committed`.
+    pub(super) fn lost_end(
+        &self,
+        broker: NodeId,
+        key: &TopicPartition,
+        committed: Offset,
+    ) -> Fetched<Option<Observation>> {
+        let end = self.replica(broker, key)?.end;
+        let is_lost = end < committed && get(&self.partitions, key)?.isr.contains(&broker);
+        Ok(is_lost.then(|| {
+            let problem =
+                format!("the log ends at offset {end}, but records were committed up to {committed}");
+            Rule::ReplicaIncomplete.on_replica(broker, &name(key), &problem)
+        }))
+    }
+}
+
+/// Returns the name of a partition, such as `orders-0`.
+pub(super) fn name((topic, index): &TopicPartition) -> String {
+    format!("{topic}-{index}")
+}
+
+impl Fetcher<'_> {
+    /// Adds the replicas on the live brokers.
+    pub(super) fn add_replicas(&mut self, live: &mut LiveCluster) {
+        for broker in self.brokers() {
+            let replicas = self.replicas(broker, live);
+            live.replicas.insert(broker, replicas);
+        }
+    }
+
+    fn replicas(
+        &mut self,
+        broker: NodeId,
+        live: &LiveCluster,
+    ) -> BTreeMap<TopicPartition, Fetched<LiveReplica>> {
+        let keys = live.hosted_by(broker).map(|key| (broker, key));
+        let [starts, ends] = [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map(|time| {
+            self.in_batches(keys.clone(), |fetcher, _, keys| {
+                fetcher.search_each(broker, keys, any_replica(), |_| time, |found| found.offset)
+            })
+        });
+        let is_limited =
+            |key: &TopicPartition| get(&live.retention, &key.0).is_ok_and(|it| it.bytes.is_some());
+        let sizes = self.in_batches(keys.clone().filter(|(_, key)| is_limited(key)), Fetcher::sizes);
+        let replica = |key: &TopicPartition| {
+            Ok(LiveReplica {
+                start: *get(&starts, key)?,
+                end: *get(&ends, key)?,
+                bytes: is_limited(key).then(|| get(&sizes, key).copied()).transpose()?,
+            })
+        };
+        keys.map(|(_, key)| (key.clone(), replica(key))).collect()
+    }
+
+    fn sizes(&mut self, broker: NodeId, keys: &[&TopicPartition]) -> Fetched<Results<TopicPartition, i64>> {
+        let topics = keys
+            .chunk_by(|a, b| a.0 == b.0)
+            .map(|keys| DescribableLogDirTopic {
+                topic: keys[0].0.clone(),
+                partitions: keys.iter().map(|key| key.1).collect(),
+                ..Default::default()
+            });
+        let request = DescribeLogDirsRequest {
+            topics: topics.collect(),
+            ..Default::default()
+        };
+        let directories = self.send(broker, &request)?.results.into_iter();
+        let results = directories.flat_map(|it| it.topics).flat_map(|topic| {
+            let current = topic.partitions.into_iter().filter(|it| !it.is_future_key);
+            current.map(move |it| ((topic.name.clone(), it.partition_index), Ok(it.partition_size)))
+        });
+        Ok(results.collect())
+    }
+
+    /// Adds the [`Retained`] records of the partitions in which a follower starts after its leader, or `of_all`.
+    /// Call it after reading the replicas, so that a concurrent DeleteRecords request does not resemble a loss.
+    pub(super) fn add_retained(&mut self, live: &mut LiveCluster, of_all: bool) {
+        let now = wall();
+        // A search by time would read from tiered storage.
+        let retention = |key: &TopicPartition| get(&live.retention, &key.0).ok().filter(|it| !it.is_tiered);
+        let differs = |key| live.highest_start(key) > get(&live.log_start_offsets, key).ok().copied();
+        let leaders = live
+            .leaders()
+            .filter(|&(_, key)| retention(key).is_some() && (of_all || differs(key)));
+        let since = |key: &TopicPartition| retention(key).map_or(now, |it| it.retained_since(now));
+        live.retained = self.in_batches(leaders, |fetcher, broker, keys| {
+            fetcher.search_each(broker, keys, ListOffsetsRequest::default(), since, |found| {
+                Retained {
+                    offset: found.offset,
+                    timestamp: found.timestamp,
+                }
+            })
+        });
+    }
+}
+
+fn any_replica() -> ListOffsetsRequest {
+    ListOffsetsRequest {
+        replica_id: Some(DEBUGGING_REPLICA),
+        ..Default::default()
+    }
+}

@@ -1,0 +1,55 @@
+//! The recording and the comparison of the brokers' replicas.
+
+use itertools::Itertools;
+use kraft_bridge_protocol::NodeId;
+
+use super::Scenario;
+use super::driver::Driver;
+use super::runs::{METHODS, REVERT, migrated};
+use crate::Method;
+use crate::sequencer::{Action, Check, Effect, Goal};
+
+/// Returns the recordings, stops and comparisons of broker 1.
+fn events(driver: &Driver) -> String {
+    let event = |effect: &Effect| {
+        let (name, brokers) = match effect {
+            Effect::Check(Check::RecordReplicas(brokers)) => ("record", brokers),
+            Effect::Execute(Action::Stop(brokers)) => ("stop", brokers),
+            Effect::Check(Check::Replicas(brokers)) => ("compare", brokers),
+            _ => return None,
+        };
+        brokers.contains(&NodeId(1)).then_some(name)
+    };
+    driver.effects.iter().filter_map(event).dedup().join(" ")
+}
+
+#[test]
+fn every_stop_is_between_a_record_and_a_comparison() {
+    for method in METHODS {
+        let mut reverted = migrated(&Scenario::standard(method));
+        reverted.assert_reaches(REVERT);
+        let mut rolled_back = Driver::standard(method);
+        rolled_back.answer = false;
+        rolled_back.complete(Goal::RollBack).unwrap();
+
+        assert!(rolled_back.transcript().ends_with("CheckData"));
+        for events in [&reverted, &rolled_back].map(events) {
+            assert_eq!(events.replace("record stop compare", "").trim(), "", "{events}");
+        }
+    }
+}
+
+#[test]
+fn failed_comparison_is_repeated_with_the_same_record() {
+    let mut driver = Driver::standard(Method::Online);
+    driver.failing_check = Some(Check::Replicas(vec![NodeId(1)]));
+    driver.fail(Goal::Migrate);
+    driver.effects.clear();
+
+    driver.fail(Goal::Migrate);
+    assert_eq!(driver.transcript(), "");
+
+    driver.failing_check = None;
+    driver.assert_reaches(Goal::RollBack);
+    assert_eq!(events(&driver), "compare stop compare");
+}

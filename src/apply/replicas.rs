@@ -1,0 +1,141 @@
+//! Stores each broker's replicas before its stop, and reports their differences after its start.
+//!
+//! ```text
+//! state/data/replicas-ID.pending.json    a record that awaits its comparison
+//! state/data/replicas-ID.passed.json     the last record whose comparison has passed
+//! ```
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers, downgrade_blockers};
+use kraft_bridge_files::atomic_file::{FileError, rename};
+use kraft_bridge_observe::data_check::{BrokerRecord, Restart};
+use kraft_bridge_plan::sequencer::Goal;
+use kraft_bridge_plan::{Method, Plan};
+use kraft_bridge_protocol::NodeId;
+
+use super::{Driver, data, files, plain_text};
+
+const PENDING: &str = "pending";
+const PASSED: &str = "passed";
+
+impl Driver<'_> {
+    /// Records the replicas of running brokers.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a record is invalid or cannot be written.
+    pub(super) fn record_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<()> {
+        let plan = self.plan;
+        // The operator may have started one of them after a failed run.
+        let unchecked = pending(plan, brokers);
+        if !unchecked.is_empty() {
+            self.compare_replicas(goal, &unchecked)?;
+        }
+        if !pending(plan, brokers).is_empty() {
+            return Ok(());
+        }
+        let (listing, records) = (
+            &self.read_segments(brokers)?,
+            &read_records(plan, &self.broker_ids())?,
+        );
+        let result = data::checker(plan)?.record_replicas(&Restart {
+            brokers,
+            listing,
+            records,
+        });
+        let (records, findings) =
+            result.unwrap_or_else(|error| (BTreeMap::new(), vec![gap("recorded", &error)]));
+        if self.note_replicas(goal, findings) {
+            let directory = files::data(plan);
+            fs::create_dir_all(&directory).map_err(FileError::at(&directory, "create"))?;
+            for (broker, record) in records {
+                files::write_json(&path(plan, broker, PENDING), &record)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Compares the replicas of brokers that have started with their records, and restores lost log start offsets.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a record is invalid or cannot be renamed.
+    pub(super) fn compare_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<()> {
+        let (plan, records) = (self.plan, &read_records(self.plan, brokers)?);
+        let unrecorded = brokers.iter().filter(|id| !records.contains_key(id));
+        let problem = "its replicas were not checked: they were not recorded before its stop";
+        let mut findings = unrecorded
+            .map(|id| Code::DataNotChecked.at(format!("broker {id}"), problem))
+            .collect_vec();
+        if !records.is_empty() {
+            let listing = &self.read_segments(brokers)?;
+            let restart = Restart {
+                brokers,
+                listing,
+                records,
+            };
+            let result = data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none());
+            findings.extend(result.unwrap_or_else(|error| vec![gap("checked", &error)]));
+        }
+        if matches!(goal, Goal::Revert(_) | Goal::UndoRevert) {
+            // Both replace the coordinators' segments.
+            findings.retain(|it| it.code != Code::ReplicaCopied);
+        }
+        if goal != Goal::Migrate {
+            // `record_replicas` prevents the stop that would spread a loss.
+            downgrade_blockers(&mut findings);
+        }
+        if self.note_replicas(goal, findings) {
+            for broker in pending(plan, brokers) {
+                rename(&path(plan, broker, PENDING), &path(plan, broker, PASSED))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reports findings, and returns true if none is a blocker.
+    fn note_replicas(&mut self, goal: Goal, mut findings: Vec<Finding>) -> bool {
+        if self.plan.manifest.method == Method::Offline || matches!(goal, Goal::Revert(_)) {
+            // The data check follows before any other stop. It does not need offsets from running brokers, which
+            // releases before 1.1 cannot return.
+            findings.retain(|it| it.code != Code::DataNotChecked);
+        }
+        accept(&mut findings, &self.plan.manifest.accepted);
+        self.console.note(&findings);
+        count_blockers(&findings) == 0
+    }
+}
+
+fn gap(verb: &str, error: &anyhow::Error) -> Finding {
+    Code::DataNotChecked.at(
+        "brokers",
+        format!("the replicas were not {verb}: {}", plain_text(error)),
+    )
+}
+
+fn path(plan: &Plan, broker: NodeId, state: &str) -> PathBuf {
+    files::data(plan).join(format!("replicas-{broker}.{state}.json"))
+}
+
+fn pending(plan: &Plan, brokers: &[NodeId]) -> Vec<NodeId> {
+    brokers
+        .iter()
+        .copied()
+        .filter(|&id| path(plan, id, PENDING).exists())
+        .collect()
+}
+
+/// Reads the last record of those `brokers` that have one.
+fn read_records(plan: &Plan, brokers: &[NodeId]) -> anyhow::Result<BTreeMap<NodeId, BrokerRecord>> {
+    let read = |&id: &NodeId| {
+        let record = [PENDING, PASSED]
+            .iter()
+            .find_map(|state| files::read_json(&path(plan, id, state)).transpose());
+        Some(record?.map(|record| (id, record)))
+    };
+    brokers.iter().filter_map(read).collect()
+}

@@ -1,0 +1,186 @@
+//! Replicas that change between a broker's stop and its start.
+
+use std::fs;
+use std::time::Duration;
+
+use kraft_bridge_harness::tools::WITNESS;
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, wait_for};
+
+use crate::plan::migration::{APPLY, Migration};
+
+const ROLLBACK: &str = "rollback plan --apply --hook ./hook --timeout 4m";
+/// The effect of a failed start of Kafka 4.4.
+const FORGET_STARTS: &str = r"printf '0\n0\n' >log-start-offset-checkpoint";
+
+/// Starts a cluster whose `topics` have three segments each. The topic `trimmed` starts at offset 60.
+fn start(name: &str, brokers: usize, trimmed: &str, topics: &[(&str, &str)]) -> Migration {
+    let additional = Properties::new()
+        .with("log.segment.bytes", 1 << 20)
+        .with("replica.high.watermark.checkpoint.interval.ms", 200)
+        .with("auto.leader.rebalance.enable", false);
+    let options = HookedOptions {
+        min_isr: 1,
+        is_populated: false,
+        additional,
+        ..HookedOptions::new(KAFKA_3_9, brokers)
+    };
+    let migration = Migration::start(name, options, &[3000]);
+    let clients = &migration.cluster.clients;
+    let mut calls = vec![clients.await_isr()];
+    for (topic, replicas) in [("trimmed", trimmed)].iter().chain(topics) {
+        calls.push(clients.witness("admin", &format!("assign {topic} {replicas}")));
+        calls.push(clients.witness("admin", &format!("produce {topic} 250 10000 10")));
+    }
+    let file = migration.cluster.dir.join("delete.json");
+    fs::write(
+        &file,
+        r#"{"version":1,"partitions":[{"topic":"trimmed","partition":0,"offset":60}]}"#,
+    )
+    .unwrap();
+    calls.push(clients.admin(
+        Tool::DeleteRecords,
+        &format!("--offset-json-file {}", file.display()),
+    ));
+    Tools::new(WITNESS).unwrap().run(&calls).unwrap();
+
+    for program in ["programs/kafka-old", "programs/kafka-new"] {
+        let dir = &migration.cluster.dir;
+        let once = format!(
+            r#"id=$(sed -nE 's/^(broker|node)\.id=//p' "$1" | head -1)
+            (cd {}; [ ! -e damage-$id ] || {{ mv damage-$id done-$id; cd data/broker-$id; sh ../../done-$id; }})"#,
+            dir.display()
+        );
+        let launcher = fs::read_to_string(dir.join(program)).unwrap();
+        migration.write_script(
+            program,
+            &launcher.replacen("\nexec", &format!("\n{once}\nexec"), 1),
+        );
+    }
+    migration
+}
+
+/// Runs `script` in a broker's log directory before its next start.
+fn damage(migration: &Migration, broker: i32, script: &str) {
+    migration.write_script(&format!("damage-{broker}"), script);
+}
+
+/// Returns the command that deletes a segment. The oldest has number 1.
+fn delete_segment(topic: &str, number: usize) -> String {
+    format!("rm $(ls {topic}-0/*.log | sed -n '{number}s/log$/*/p')\n")
+}
+
+/// Returns the topics' records as a consumer reads them.
+fn contents(migration: &Migration) -> Vec<String> {
+    let call = migration.cluster.clients.witness("admin", "contents");
+    Tools::new(WITNESS).unwrap().run(&[call]).unwrap()
+}
+
+#[track_caller]
+fn assert_finding(output: &str, code: &str, subject: &str) {
+    let mut findings = output.split("\n\n");
+    assert!(
+        findings.any(|it| it.contains(code) && it.contains(subject)),
+        "{code} {subject}"
+    );
+}
+
+#[track_caller]
+fn assert_repaired(output: &str) {
+    assert_finding(output, "[log-start-restored]", "trimmed-0");
+    assert!(output.contains("no committed record") && !output.contains("data-not-checked"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn lost_files_are_reported_before_the_next_stop() {
+    let single = ["oldest", "middle", "newest", "removed"].map(|topic| (topic, "1"));
+    let topics = [&single[..], &[("follower", "2,1"), ("refilled", "2,1")]].concat();
+    let migration = start("plan-replicas-lost", 2, "1,2", &topics);
+    // Broker 2 becomes the controller, which restarts last.
+    let hook = &migration.cluster.hook;
+    hook.stop(&[1]).unwrap();
+    migration.cluster.start_brokers().unwrap();
+    migration.cluster.clients.wait_until_in_sync().unwrap();
+    migration.plan("online", "");
+    let segments = [("oldest", 1), ("middle", 2), ("newest", 3), ("follower", 1)];
+    let script = segments
+        .map(|(topic, number)| delete_segment(topic, number))
+        .concat();
+    damage(
+        &migration,
+        1,
+        &format!("{script}rm -r removed-0 refilled-0/*\n{FORGET_STARTS}"),
+    );
+
+    for _ in 0..2 {
+        let output = migration.run(APPLY, 1);
+        assert_finding(&output, "error[records-deleted]", "oldest-0");
+        assert_finding(&output, "error[segment-lost]", "middle-0/1");
+        assert_finding(&output, "error[segment-lost]", "follower-0/1");
+        assert_finding(&output, "error[records-lost]", "newest-0");
+        assert_finding(&output, "error[records-lost]", "removed-0");
+        assert_finding(&output, "warning[replica-copied]", "refilled-0");
+    }
+    assert!(migration.run("verify plan", 1).contains("follower-0/1"));
+
+    let output = migration.run(ROLLBACK, 0);
+    assert_finding(&output, "warning[segment-lost]", "follower-0/1");
+    assert!(output.contains("the data check found problems"));
+    assert_eq!(migration.starts_of(2).len(), 1);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn rollback_after_a_failed_start_restores_log_start_offsets() {
+    let migration = start("plan-replicas-failed-start", 1, "1", &[]);
+    let before = contents(&migration);
+    migration.plan("online", "");
+    let (dir, program) = (&migration.cluster.dir, "programs/kafka-new");
+    let launcher = fs::read_to_string(dir.join(program)).unwrap();
+    let no_time_to_register = "--override initial.broker.registration.timeout.ms=1";
+    migration.write_script(
+        program,
+        &format!("{} {no_time_to_register}\n", launcher.trim_end()),
+    );
+
+    migration.run("apply plan --hook ./hook --timeout 90s", 1);
+    wait_for(Duration::from_secs(60), || {
+        let checkpoint = fs::read_to_string(dir.join("data/broker-1/log-start-offset-checkpoint")).unwrap();
+        (!checkpoint.contains("trimmed")).then_some(()).ok_or(checkpoint)
+    })
+    .unwrap();
+
+    assert_repaired(&migration.run(ROLLBACK, 0));
+    assert_eq!(contents(&migration), before);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn outage_restores_log_start_offsets_and_verify_reads_followers() {
+    let migration = start("plan-replicas-offline", 2, "1,2", &[("follower", "1,2")]);
+    let before = contents(&migration);
+    migration.plan("offline", "");
+    for command in [ROLLBACK, &format!("{APPLY} --yes")] {
+        migration.reach_confirmation("");
+        damage(&migration, 1, FORGET_STARTS);
+        damage(&migration, 2, FORGET_STARTS);
+        assert_repaired(&migration.run(command, 0));
+    }
+    assert_eq!(contents(&migration), before);
+    migration.run("verify plan", 0);
+
+    // Retention leaves one empty segment.
+    damage(
+        &migration,
+        2,
+        &format!("rm follower-0/0*; touch follower-0/{:020}.log", 250),
+    );
+    let (hook, dir) = (&migration.cluster.hook, &migration.cluster.dir);
+    hook.stop(&[2]).unwrap();
+    hook.start(2, "kafka-new", &dir.join("plan/nodes/2/server.properties"))
+        .unwrap();
+    hook.wait_until_started(2).unwrap();
+    migration.cluster.clients.wait_until_in_sync().unwrap();
+    assert!(migration.run("verify plan", 1).contains("follower-0/2"));
+}
