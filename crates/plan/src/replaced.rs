@@ -82,7 +82,12 @@ impl Replaced {
         let (mut config, old) = (running.clone(), running.properties());
         for key in changed_keys(&old, file) {
             // A controller's values are those of the brokers.
-            let is_allowed = !Mode::new(file).is_broker || is_harmless(key, old.get(key), file.get(key));
+            let is_allowed = !Mode::new(file).is_broker
+                || running
+                    .dynamic
+                    .get(key)
+                    .is_some_and(|it| file.get(key) == Some(it))
+                || is_harmless(key, old.get(key), file.get(key));
             if is_allowed && self.contains(key, &old) && self.contains(key, file) {
                 config.assign(key, file.get(key));
             }

@@ -10,7 +10,7 @@ use kraft_bridge_diagnostics::{Code, Finding, Severity, accept, downgrade_blocke
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_files::private::FILE_MODE;
 use kraft_bridge_node::task::ProcessConfig;
-use kraft_bridge_plan::check::RunningNode;
+use kraft_bridge_plan::check::{RunningNode, is_retention};
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Launch, Restart};
 use kraft_bridge_plan::{Replaced, RunningConfig};
@@ -32,13 +32,10 @@ impl Driver<'_> {
             findings.extend(self.start_blockers(restart, &reading)?);
             if goal == Goal::RollBack && unready.contains(&launch.node) && !restart.is_interrupted {
                 // What this start has changed can be the reason for the rollback.
-                let reduced = Code::RetentionReduced.info().impact;
-                for finding in findings
+                findings
                     .iter_mut()
-                    .filter(|it| it.code == Code::RestartChangesSetting && it.impact != reduced)
-                {
-                    finding.severity = Severity::Warning;
-                }
+                    .filter(|it| keeps_data(it))
+                    .for_each(|it| it.severity = Severity::Warning);
             }
             if reading.is_assumed {
                 findings.extend(self.reduced_since_stop(restart, reading.process.as_ref())?);
@@ -219,4 +216,13 @@ impl Driver<'_> {
 fn not_checked(path: String, problem: String, impact: &'static str) -> Finding {
     let finding = Code::SettingsNotChecked.at(path, problem);
     finding.with_severity(Severity::Warning).with_advice(impact, "")
+}
+
+/// Returns true for a changed or unknown setting with which no broker deletes data.
+fn keeps_data(finding: &Finding) -> bool {
+    match finding.code {
+        Code::RestartChangesSetting => finding.impact != Code::RetentionReduced.info().impact,
+        Code::SettingsNotChecked => !finding.key().is_some_and(is_retention),
+        _ => false,
+    }
 }

@@ -69,9 +69,8 @@ pub fn size_bytes(size: &str) -> Option<u64> {
 impl Jvm {
     /// Reports what node `id` has lost in the process `next`. `has_own_files` is false if its log files vanish with it.
     pub fn compare(&self, next: &Jvm, id: NodeId, has_own_files: bool) -> Vec<Finding> {
-        let finding = |key: &str, problem: String| {
-            Code::ChangedByRestart.at_key(format!("node {id}"), key, format!("node {id}: {problem}"))
-        };
+        let finding =
+            |key: &str, problem: String| Code::ChangedByRestart.at_key(format!("node {id}"), key, problem);
         let mut findings = Vec::new();
         if next.uid != self.uid {
             findings.push(finding(

@@ -55,7 +55,8 @@ pub(crate) use self::file::{Mode, warning_if};
 pub(crate) use self::keys::entry;
 pub use self::running::{RunningNode, reverted_broker};
 pub use self::security::access_control_evidence;
-pub(crate) use self::settings::{is_critical, is_retention, retains_more};
+pub use self::settings::is_retention;
+pub(crate) use self::settings::{is_critical, retains_more};
 use crate::{Node, Plan, Stage};
 
 /// Checks every file of a plan, and that the plan matches the cluster. Of the stores that the brokers already

@@ -147,7 +147,8 @@ pub(crate) fn is_critical(key: &str) -> bool {
     is_retention(key) || SECURITY.iter().any(|part| key.contains(part))
 }
 
-pub(crate) fn is_retention(key: &str) -> bool {
+/// Returns true if a key decides which messages or offsets a broker deletes.
+pub fn is_retention(key: &str) -> bool {
     key.contains("retention") || key == "log.cleanup.policy"
 }
 

@@ -68,7 +68,9 @@ impl Sequencer {
 
     pub(super) fn handle_halt(&mut self, reason: &str, result: Result<(), String>) {
         let outcome = match &result {
-            Ok(()) => "and must stay stopped until the errors above are fixed".to_owned(),
+            Ok(()) => {
+                "so this run has ordered its stop; fix the errors above before it starts again".to_owned()
+            }
             Err(problem) => {
                 format!("and MAY BE DELETING MESSAGES; stop it now, because this run could not: {problem}")
             }
