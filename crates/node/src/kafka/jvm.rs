@@ -35,6 +35,8 @@ const NOT_COMPARED: [&str; 12] = [
     "-Dzookeeper.", "-Djute.", "-Djava.security.auth.login.config", "-Dlog4j", "-Xlog", "-Xshare", "CMS", "ConcMarkSweep",
     "ParNew", "PermSize", "-XX:+Print", "-XX:+UseCompressedOops",
 ];
+/// The option that a node gets in Compose, until a rollback restores its original definition.
+pub const NO_DNS_CACHE: &str = "-Dsun.net.inetaddr.ttl=0";
 const AGENTS: [&str; 3] = ["-javaagent:", "-agentpath:", "-agentlib:"];
 const LOG_DIR: &str = "-Dkafka.logs.dir=";
 /// The end of the log directory that Kafka's start script chooses inside the installation.
@@ -136,6 +138,7 @@ impl Jvm {
                 .iter()
                 .chain(&HEAP_OPTIONS)
                 .chain(&DEFAULT_TUNING)
+                .chain([&NO_DNS_CACHE])
                 .any(|it| option.starts_with(it))
                 && !NOT_COMPARED
                     .iter()

@@ -6,7 +6,9 @@
 use std::collections::BTreeMap;
 
 use itertools::Itertools;
-use kraft_bridge_node::kafka::jvm::{DEFAULT_TUNING, HEAP_OPTIONS, RELEASE_SPECIFIC, size_bytes};
+use kraft_bridge_node::kafka::jvm::{
+    DEFAULT_TUNING, HEAP_OPTIONS, NO_DNS_CACHE, RELEASE_SPECIFIC, size_bytes,
+};
 
 /// Names and values of environment variables.
 pub(super) type Variables = BTreeMap<String, String>;
@@ -157,6 +159,16 @@ pub(super) fn for_node(broker: &Variables, is_broker: bool) -> Variables {
     let carried = variables.keys().filter(|name| is_inheritable(name)).join(",");
     variables.insert(CARRIED.to_owned(), carried);
     variables
+}
+
+/// Disables Java's DNS cache, unless the user has configured it. Docker reuses addresses, so a cached one can lead to
+/// another broker. A follower keeps such a connection, and never returns to the ISR.
+pub(super) fn disable_dns_cache(variables: &mut Variables) {
+    let prefix = NO_DNS_CACHE.trim_end_matches('0');
+    if !variables.values().any(|it| it.contains(prefix)) {
+        let options = variables.entry(OPTIONS.to_owned()).or_default();
+        *options = format!("{options} {NO_DNS_CACHE}").trim_start().to_owned();
+    }
 }
 
 /// Returns the rest of the last option that starts with `prefix`.

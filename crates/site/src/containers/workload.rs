@@ -71,6 +71,10 @@ impl<'a> Cluster<'a> {
         }
         let is_rendered =
             properties::decode(&config).is_ok_and(|settings| settings == broker.origin.settings);
+        let mut environment = environment(broker, program, is_broker);
+        if !matches!(self.deployment.location, Location::StatefulSet(_)) {
+            variables::disable_dns_cache(&mut environment);
+        }
         Ok(Workload {
             node,
             is_broker,
@@ -80,7 +84,7 @@ impl<'a> Cluster<'a> {
             image: self.image(broker, program)?,
             user: broker.user.clone(),
             config,
-            environment: environment(broker, program, is_broker),
+            environment,
             files,
         })
     }

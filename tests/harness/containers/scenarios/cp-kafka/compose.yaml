@@ -28,8 +28,6 @@ x-settings: &settings
   KAFKA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: 2
   KAFKA_LOG_CLEANER_DEDUPE_BUFFER_SIZE: 2097152
   KAFKA_HEAP_OPTS: -Xmx320m
-  # A restarted container can have a new address.
-  KAFKA_OPTS: -Dsun.net.inetaddr.ttl=0
 
 services:
   zookeeper:
