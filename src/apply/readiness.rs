@@ -4,7 +4,7 @@ use anyhow::ensure;
 use kraft_bridge_diagnostics::name_brokers;
 use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_observe::cluster::current_journal;
-use kraft_bridge_observe::cluster::once::is_open;
+use kraft_bridge_observe::cluster::once::broker_responds;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::{Goal, Options, Rejection, Sequencer, position, require_no_revert};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
@@ -84,12 +84,10 @@ pub(crate) fn revert_goal(
 
 /// Returns a problem if brokers are down although the journal has no revert to undo, because it may have been lost.
 pub(crate) fn unrecorded_revert(plan: &Plan) -> Option<String> {
-    let down = plan.manifest.brokers().filter(|node| {
-        !node
-            .broker
-            .as_ref()
-            .is_some_and(|it| is_open(it, &plan.view.route))
-    });
+    let down = plan
+        .manifest
+        .brokers()
+        .filter(|node| !node.broker.as_ref().is_some_and(|it| broker_responds(plan, it)));
     let down = Vec::from_iter(down.map(|node| node.id));
     (!down.is_empty()).then(|| {
         format!(

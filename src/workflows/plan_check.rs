@@ -11,7 +11,7 @@ use kraft_bridge_diagnostics::{
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_observe::cluster::describe_nodes;
-use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open};
+use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, has_exited};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
 use kraft_bridge_plan::clients::{Assessment, topic_findings};
@@ -309,7 +309,7 @@ fn connection_findings(plan: &Plan, running: &[NodeId], is_started: bool) -> Vec
         let finding = unreachable(format!("broker {} at {endpoint}: {error}", node.id));
         // A broker that `apply` has just stopped stays registered until its session expires.
         Some(
-            if is_started && !is_open(endpoint, route) && route.require_reliable_probes().is_ok() {
+            if is_started && !broker_responds(plan, endpoint) && route.require_reliable_probes().is_ok() {
                 finding.with_severity(Severity::Warning)
             } else {
                 finding

@@ -71,7 +71,7 @@ impl ClusterStatus {
                 host: node.map(|node| node.host.to_string()),
                 is_listening: node
                     .filter(|_| !seen.unreachable.contains(&id))
-                    .map(|_| seen.listening.contains(&id)),
+                    .map(|_| seen.is_running(id)),
                 voter: voters.get(&id).copied(),
             }
         });

@@ -167,6 +167,16 @@ impl ClientConnection {
         }
     }
 
+    /// Waits for the response to one ApiVersions request, without SASL authentication.
+    ///
+    /// # Errors
+    ///
+    /// [`ConnectionError`] if there is none.
+    pub async fn ping(server: &Endpoint, settings: &ConnectionSettings) -> Result<(), ConnectionError> {
+        let mut connection = ClientConnection::connect(server, settings).await?;
+        connection.send_api_versions(0).await.map(drop)
+    }
+
     async fn connect(
         server: &Endpoint,
         settings: &ConnectionSettings,

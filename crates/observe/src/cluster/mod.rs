@@ -20,6 +20,8 @@ mod running_config;
 mod zookeeper;
 
 use std::collections::BTreeMap;
+use std::iter::repeat;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -161,7 +163,7 @@ impl Observer {
         if let Err(error) = self.runtime.block_on(self.route.opened()) {
             seen.problems.push(error.to_string());
         }
-        let (leader, is_broker_listening) = self.read_nodes(wait, &mut seen);
+        let leader = self.read_nodes(wait, &mut seen);
         if let Some(leader) = &leader {
             self.read_quorum(leader, &mut seen, &mut metadata);
         }
@@ -179,6 +181,10 @@ impl Observer {
             let read = planned.read_zookeeper(scope, wait, &mut seen, &mut metadata);
             self.runtime.block_on(read);
         }
+        let is_broker_listening = self
+            .planned
+            .as_mut()
+            .is_some_and(|planned| self.runtime.block_on(planned.find_silent(&metadata, &mut seen)));
         if let (None, None, Some(cluster)) = (&leader, seen.phase, &metadata.zookeeper) {
             match interpret::phase_in_zookeeper(cluster, is_broker_listening) {
                 Ok(phase) => seen.phase = Some(phase),
@@ -210,17 +216,17 @@ impl Observer {
         Some(entries.map(|(key, value)| (key.clone(), value.clone())).collect())
     }
 
-    /// Probes the ports and the controllers. Returns the leader, and whether any broker port is open.
-    fn read_nodes(&mut self, wait: Duration, seen: &mut Observation) -> (Option<Leader>, bool) {
+    /// Probes the ports and the controllers. Returns the leader.
+    fn read_nodes(&mut self, wait: Duration, seen: &mut Observation) -> Option<Leader> {
         self.runtime.block_on(async {
             let ports = self.planned.iter_mut().flat_map(|planned| &mut planned.ports);
             ports.for_each(|port| port.start(wait));
             let leader = self.quorum.find_leader(wait).await;
             let leader = leader.map_err(|problem| seen.problems.push(problem)).ok();
-            match &mut self.planned {
-                Some(planned) => (leader, planned.read_ports(seen).await),
-                None => (leader, false),
+            if let Some(planned) = &mut self.planned {
+                planned.read_ports(seen).await;
             }
+            leader
         })
     }
 
@@ -275,14 +281,17 @@ impl Planned {
         let load = |node| Properties::load(&plan.config(node, stage), &plan.view);
         let files: Vec<Properties> = manifest.brokers().map(load).collect::<Result<_, _>>()?;
         let brokers = endpoints(&manifest, |node| &node.broker);
+        let connect =
+            |file: PathBuf| anyhow::Ok(ConnectionSettings::new(&ClientConfig::load(&file, &plan.view)?)?);
+        let settings = connect(plan.broker_client())?;
         let ports = endpoints(&manifest, |node| &node.controller)
             .into_iter()
-            .chain(brokers.clone());
-        let settings = ConnectionSettings::new(&ClientConfig::load(&plan.broker_client(), &plan.view)?)?;
+            .zip(repeat(connect(plan.controller_client())?))
+            .chain(brokers.clone().into_iter().zip(repeat(settings.clone())));
         Ok(Planned {
             config: StaticConfig::decode(&files, &manifest.source_release)?,
             ports: ports
-                .map(|(id, endpoint)| Port::new(id, endpoint, plan.view.route.clone()))
+                .map(|((id, endpoint), settings)| Port::new(id, endpoint, plan.view.route.clone(), settings))
                 .collect(),
             zookeeper: Zookeeper::new(options, old.delete_topic_enable),
             brokers: BrokerProbes::new(settings, brokers),
@@ -299,20 +308,11 @@ impl Planned {
         brokers.any(|node| seen.listening.contains(&node.id) && !live.contains_key(&node.id))
     }
 
-    /// Completes the probes of the ports, and returns whether any broker port is open.
-    async fn read_ports(&mut self, seen: &mut Observation) -> bool {
-        let mut is_broker_listening = false;
+    /// Completes the probes of the ports.
+    async fn read_ports(&mut self, seen: &mut Observation) {
         for port in &mut self.ports {
             match port.is_open().await {
-                Ok(true) => {
-                    seen.listening.insert(port.node);
-                    let broker = self
-                        .manifest
-                        .node(port.node)
-                        .and_then(|node| node.broker.as_ref());
-                    is_broker_listening |= broker == Some(&port.endpoint);
-                }
-                Ok(false) => {}
+                Ok(is_open) => seen.listening.extend(is_open.then_some(port.node)),
                 Err(reason) => {
                     let problem = format!("{UNREACHABLE} {} at {}: {reason}", port.node, port.endpoint);
                     seen.problems.push(problem);
@@ -322,6 +322,39 @@ impl Planned {
         }
         // A combined node has two ports.
         seen.unreachable.retain(|node| !seen.listening.contains(node));
+    }
+
+    /// Moves the nodes that respond on none of their open ports to `silent`. Returns whether any broker port responds.
+    async fn find_silent(&mut self, metadata: &Metadata, seen: &mut Observation) -> bool {
+        let is_broker = |port: &Port| {
+            self.manifest
+                .brokers()
+                .any(|it| it.broker.as_ref() == Some(&port.endpoint))
+        };
+        let znode = |port: &Port| {
+            metadata
+                .zookeeper
+                .as_ref()?
+                .brokers
+                .get(&port.node)
+                .filter(|_| is_broker(port))
+        };
+        // The oldest releases log the request as an error.
+        let is_old =
+            |port: &Port| znode(port).is_some_and(|it| it.release_line_without_api_versions().is_some());
+        let mut open = Vec::from_iter(self.ports.iter_mut().filter(|port| port.is_connected()));
+        for port in open.iter_mut().filter(|port| !is_old(port)) {
+            port.start_request(znode(port).is_some());
+        }
+        seen.silent = std::mem::take(&mut seen.listening);
+        let mut is_broker_listening = false;
+        for port in open {
+            if is_old(port) || port.responds(znode(port).is_some()).await {
+                seen.silent.remove(&port.node);
+                seen.listening.insert(port.node);
+                is_broker_listening |= is_broker(port);
+            }
+        }
         is_broker_listening
     }
 

@@ -1,5 +1,7 @@
 //! Single readings of ports and of the quorum, for the commands that write or check a plan.
 
+use std::path::Path;
+
 use itertools::Itertools;
 use kraft_bridge_admin::{QuorumStatus, QuorumUri, ReplicaStatus, describe_quorum};
 use kraft_bridge_config::ClientConfig;
@@ -9,12 +11,13 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
+use kraft_bridge_network::client::ConnectionSettings;
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_tunnel::Route;
 use rayon::prelude::*;
 
-use super::interpret;
+use super::{interpret, port};
 use crate::metadata::KraftMetadata;
 
 const ZOOKEEPER_PORT: u16 = 2181;
@@ -31,7 +34,29 @@ pub struct QuorumState {
     pub is_dynamic: bool,
 }
 
-/// Returns true if a port accepts connections.
+/// Returns true if a broker of a plan responds at `endpoint`. For a release without ApiVersions, an open port suffices.
+pub fn broker_responds(plan: &Plan, endpoint: &Endpoint) -> bool {
+    let is_old = ["0.8", "0.9"]
+        .iter()
+        .any(|it| plan.manifest.source_release.starts_with(it));
+    is_open(endpoint, &plan.view.route) && (is_old || !is_silent(plan, &plan.broker_client(), endpoint))
+}
+
+/// Returns true if a controller of a plan responds at `endpoint`.
+pub fn controller_responds(plan: &Plan, endpoint: &Endpoint) -> bool {
+    is_open(endpoint, &plan.view.route) && !is_silent(plan, &plan.controller_client(), endpoint)
+}
+
+/// Returns true if a request with the `client` properties has no response. They can be invalid until a refresh.
+fn is_silent(plan: &Plan, client: &Path, endpoint: &Endpoint) -> bool {
+    let send = || {
+        let settings = ConnectionSettings::new(&ClientConfig::load(client, &plan.view)?)?;
+        anyhow::Ok(kraft_bridge_admin::runtime()?.block_on(port::ping(endpoint, &settings)))
+    };
+    send().is_ok_and(|response| response.is_err())
+}
+
+/// Returns true if a port accepts connections, which a proxy also does while its node is down.
 pub fn is_open(endpoint: &Endpoint, route: &Route) -> bool {
     route.probe(&endpoint.host, endpoint.port) == Some(true)
 }

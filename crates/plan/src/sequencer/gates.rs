@@ -115,19 +115,26 @@ impl<'a> Situation<'a> {
         self.observation.controllers.as_ref()?.get(&node)
     }
 
-    /// Returns true if the port is open. False means that the node is down only after [`Self::are_ports_known`].
+    /// Returns true if the node responds. False means that the node is down only after [`Self::are_ports_known`].
     pub(super) fn is_listening(&self, node: NodeId) -> bool {
         self.observation.listening.contains(&node)
     }
 
     pub(super) fn are_listening(&self, noun: &str, nodes: &[NodeId]) -> Gate {
-        let closed = nodes.iter().copied().filter(|&node| !self.is_listening(node));
-        none_are(noun, closed, "not accepting connections")
+        let down = nodes.iter().copied().filter(|&node| !self.is_listening(node));
+        let (silent, closed): (Vec<_>, Vec<_>) =
+            down.partition(|node| self.observation.silent.contains(node));
+        none_are(noun, closed, "not accepting connections")?;
+        none_are(noun, silent, "not responding to requests")
     }
 
     pub(super) fn are_closed(&self, noun: &str, nodes: &[NodeId]) -> Gate {
         let open = nodes.iter().copied().filter(|&node| self.is_listening(node));
-        none_are(noun, open, "still accepting connections")
+        none_are(noun, open, "still accepting connections")?;
+        let silent = select(nodes, |node| self.observation.silent.contains(&node));
+        self.have_exited(&silent, |nodes| {
+            Wait::new(format!("{nodes} may still be running behind an open port"))
+        })
     }
 
     pub(super) fn have_left_zookeeper(&self, brokers: &[NodeId]) -> Gate {

@@ -140,7 +140,7 @@ impl Situation<'_> {
         let is_unknown = (seen.phase.is_none() || may_be_reverting)
             && seen.cluster_id.is_some()
             && self.history.attempt.handled.is_empty();
-        let are_down = !controllers.is_empty() && self.are_closed("controller", &controllers).is_ok();
+        let are_down = !controllers.is_empty() && !controllers.iter().any(|&id| self.is_listening(id));
         let problem = "no broker is known to be live, and the journal records no change. Start the brokers if the migration \
                        has not begun; otherwise, only the controllers can show the progress";
         (is_unknown && are_down)

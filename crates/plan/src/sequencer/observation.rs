@@ -23,8 +23,11 @@ pub struct Observation {
     pub cluster_id: Option<String>,
     /// The phase, according to the controllers, or to ZooKeeper if they do not respond and have not taken over.
     pub phase: Option<Phase>,
-    /// The plan's nodes whose broker or controller port accepts connections.
+    /// The plan's nodes that respond on their broker or controller port.
     pub listening: BTreeSet<NodeId>,
+    /// The other nodes with an open port. Such a node boots, hangs, or is down behind a proxy.
+    #[serde(skip)]
+    pub silent: BTreeSet<NodeId>,
     /// The other nodes with a port that neither accepts nor refuses connections. The rest have closed ports.
     pub unreachable: BTreeSet<NodeId>,
     /// The nodes according to whatever restarts them. A node whose state is unknown is missing.
@@ -97,7 +100,7 @@ impl Observation {
         )
     }
 
-    /// Returns true if the node's port is open, or if it is unreachable and the cluster counts the node as live.
+    /// Returns true if the node responds, or if the cluster counts it as live and its port is not known to be closed.
     pub fn is_running(&self, node: NodeId) -> bool {
         let voter = self.controllers.as_ref().and_then(|voters| voters.get(&node));
         let is_live = voter.is_some_and(|voter| voter.is_caught_up)
@@ -105,7 +108,12 @@ impl Observation {
                 .health
                 .iter()
                 .any(|health| health.brokers.contains_key(&node));
-        self.listening.contains(&node) || (is_live && self.unreachable.contains(&node))
+        self.listening.contains(&node) || (is_live && self.is_uncertain(node))
+    }
+
+    /// Returns true if the node does not respond, but its port is not known to be closed.
+    pub(super) fn is_uncertain(&self, node: NodeId) -> bool {
+        self.unreachable.contains(&node) || self.silent.contains(&node)
     }
 }
 

@@ -1,7 +1,8 @@
 //! The gates for which a port is not enough, so that a node's process has to be looked up on its host.
 //!
 //! A broker that recovers its logs can have a closed port for hours. An unreachable port can belong to a running
-//! node behind a network fault, or to a stopped container whose address is gone.
+//! node behind a network fault, or to a stopped container whose address is gone. A port that is open without a response
+//! can belong to a node that hangs, or to a proxy.
 
 use std::time::Duration;
 
@@ -13,6 +14,8 @@ use super::step::{Group, Step};
 
 /// The interval at which a running process is looked up again.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
+/// That interval for a node that is shutting down.
+const SHUTDOWN_INTERVAL: Duration = Duration::from_secs(3);
 
 impl Situation<'_> {
     /// Opens if each node that `step` may stop or start has an open port, a closed port, or no process.
@@ -73,7 +76,7 @@ impl Situation<'_> {
         self.done.running_at.get(&node) == Some(&None)
     }
 
-    fn have_exited(&self, nodes: &[NodeId], wait: impl FnOnce(String) -> Wait) -> Gate {
+    pub(super) fn have_exited(&self, nodes: &[NodeId], wait: impl FnOnce(String) -> Wait) -> Gate {
         let mut nodes = select(nodes, |node| !self.has_exited(node));
         if nodes.is_empty() {
             return Ok(());
@@ -81,7 +84,12 @@ impl Situation<'_> {
         let wait = wait(named("node", &nodes));
         nodes.retain(|node| {
             let running_at = self.done.running_at.get(node).copied().flatten();
-            running_at.is_none_or(|at| self.has_passed(LOOKUP_INTERVAL, at))
+            let interval = if self.done.stopped.contains(node) {
+                SHUTDOWN_INTERVAL
+            } else {
+                LOOKUP_INTERVAL
+            };
+            running_at.is_none_or(|at| self.has_passed(interval, at))
         });
         Err(Wait {
             lookups: nodes,

@@ -157,7 +157,7 @@ impl Situation<'_> {
             written = select(&all, |node| !history.attempt.written.contains(&node));
             // Their directories are reverted, and only a closed port shows that they do not run.
             nodes.extend(select(&Group::Controllers.ids(manifest), |node| {
-                is_unrecorded(node) && self.observation.unreachable.contains(&node)
+                is_unrecorded(node) && self.observation.is_uncertain(node)
             }));
         }
         (!nodes.is_empty() || !written.is_empty()).then_some(Event::Suspected { nodes, written })

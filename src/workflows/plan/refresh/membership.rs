@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, anyhow, bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::ReplicaStatus;
-use kraft_bridge_observe::cluster::once::{QuorumState, is_open, voter_address};
+use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, controller_responds, voter_address};
 use kraft_bridge_plan::check::known_brokers;
 use kraft_bridge_plan::sequencer::{Goal, Position};
 use kraft_bridge_plan::{Method, Plan, Stage, quoted};
@@ -64,7 +64,7 @@ pub(super) fn check_removed(
                 .any(|it| it.host == own.host && it.port == own.port)
         });
         let is_running = seen.cluster.brokers.contains_key(id)
-            || request.from.is_none() && address.is_some_and(|it| is_open(it, &plan.view.route));
+            || request.from.is_none() && address.is_some_and(|it| broker_responds(plan, it));
         ensure!(
             !is_running,
             "--remove-broker {id}: the broker is running; move its replicas and stop it, or wait until its \
@@ -95,7 +95,7 @@ pub(super) fn controllers(
         return Ok(voters);
     }
     let runs = |id: NodeId, old: &Endpoint| {
-        request.from.is_none() && is_running(seen, id, old, given.get(&id), &plan.view.route)
+        request.from.is_none() && is_running(seen, id, old, given.get(&id), plan)
     };
     let is_rolled_back = position.goal == Goal::RollBack && position.next.is_none();
     let has_started =
@@ -148,7 +148,7 @@ fn actual_voters(
 }
 
 /// If the old host does not respond to this one, the leader shows whether the controller fetches.
-fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>, route: &Route) -> bool {
+fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>, plan: &Plan) -> bool {
     let fetch_age = || {
         let status = &seen.quorum.as_ref()?.status;
         let voter = status.voters.iter().find(|voter| voter.node_id == id)?;
@@ -159,9 +159,13 @@ fn is_running(seen: &Seen, id: NodeId, old: &Endpoint, new: Option<&Endpoint>, r
                 .saturating_sub(voter.last_fetch_timestamp?.0),
         )
     };
-    route.probe(&old.host, old.port).unwrap_or_else(|| {
-        fetch_age().is_some_and(|age| age <= FETCH_AGE_MAX_MS) && !new.is_some_and(|it| is_open(it, route))
-    })
+    let is_open = plan.view.route.probe(&old.host, old.port);
+    is_open
+        .filter(|&is_open| !is_open || controller_responds(plan, old))
+        .unwrap_or_else(|| {
+            fetch_age().is_some_and(|age| age <= FETCH_AGE_MAX_MS)
+                && !new.is_some_and(|it| controller_responds(plan, it))
+        })
 }
 
 /// Returns true if no broker of an offline migration is known to have run in KRaft mode. The rollback checks that.
@@ -208,7 +212,7 @@ pub(super) fn voter_commands(plan: &Plan, seen: &Seen) -> Vec<String> {
     let client = quoted(&plan.controller_client());
     let commands = voters.filter_map(|voter| {
         let (id, node) = (voter.node_id, plan.manifest.node(voter.node_id)?);
-        let has_moved = voter.addresses().all(|old| node.controller.as_ref() != Some(&old) && !is_open(&old, &plan.view.route));
+        let has_moved = voter.addresses().all(|old| node.controller.as_ref() != Some(&old) && !controller_responds(plan, &old));
         let directory = voter.directory_id.filter(|_| has_moved)?;
         let file = quoted(&plan.config(node, Stage::Final));
         Some([

@@ -7,7 +7,7 @@ use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
-use kraft_bridge_observe::cluster::once::{QuorumState, has_exited, is_open};
+use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, controller_responds, has_exited};
 use kraft_bridge_observe::cluster::{RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::generate::{Changes, Draft};
@@ -53,8 +53,11 @@ impl Reader<'_, '_> {
             cluster_id: Some(id.clone()),
             ..LegacyCluster::default()
         };
-        let is_up = |endpoint: &_| is_open(endpoint, route);
-        let is_running = |node: &&Node| is_live && node.broker.iter().chain(&node.controller).any(is_up);
+        let is_running = |node: &&Node| {
+            is_live
+                && (node.broker.iter().any(|it| broker_responds(plan, it))
+                    || node.controller.iter().any(|it| controller_responds(plan, it)))
+        };
         let running: Vec<&Node> = plan.manifest.nodes.par_iter().filter(is_running).collect();
         let processes = (self.processes)(plan, &running);
         changes.running = known(processes.clone());
@@ -222,7 +225,7 @@ impl Reader<'_, '_> {
         let mut brokers = seen.preview.broker_endpoints(&seen.cluster);
         let mut controllers = changes.controllers.clone().unwrap_or_default();
         controllers
-            .retain(|id, endpoint| !brokers.contains_key(id) && is_open(endpoint, &self.plan.view.route));
+            .retain(|id, endpoint| !brokers.contains_key(id) && controller_responds(self.plan, endpoint));
         brokers.retain(|id, _| seen.cluster.brokers.contains_key(id) || seen.processes.contains_key(id));
         let mut described = RunningConfigs::new();
         for draft in [&seen.preview, self.draft] {

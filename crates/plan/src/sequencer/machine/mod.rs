@@ -448,6 +448,7 @@ impl Sequencer {
             Action::Start(launches) => {
                 for launch in launches {
                     self.done.started.insert(launch.node);
+                    self.done.running_at.remove(&launch.node);
                     self.done.retaining.remove(&launch.node);
                     self.done.checked.remove(&launch.node);
                     self.done.recorded_replicas.remove(&launch.node);

@@ -85,6 +85,8 @@ pub(super) struct Cluster {
     pub(super) unreachable: BTreeSet<NodeId>,
     /// True if a closed port is unreachable, like that of a stopped container.
     pub(super) hides_closed_ports: bool,
+    /// True if the ports stay open while the nodes are down.
+    pub(super) has_proxies: bool,
     pub(super) changes: ChangeModel,
     pub(super) restarts: RestartModel,
     pub(super) revert: RevertModel,
@@ -134,6 +136,7 @@ impl Cluster {
             recovery_ms: BTreeMap::new(),
             unreachable: BTreeSet::new(),
             hides_closed_ports: false,
+            has_proxies: false,
             changes: ChangeModel::default(),
             restarts: RestartModel::default(),
             revert: RevertModel::default(),
@@ -350,6 +353,11 @@ impl Cluster {
         Observation {
             cluster_id: Some(self.manifest.cluster_id.clone()),
             phase,
+            silent: reachable
+                .iter()
+                .copied()
+                .filter(|&id| self.has_proxies && !self.is_listening(id))
+                .collect(),
             listening: reachable
                 .into_iter()
                 .filter(|&id| self.is_listening(id))

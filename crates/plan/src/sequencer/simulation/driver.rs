@@ -323,6 +323,7 @@ impl Driver {
             5 => {
                 observation = Observation {
                     listening: observation.listening,
+                    silent: observation.silent,
                     unreachable: observation.unreachable,
                     ..Observation::default()
                 };

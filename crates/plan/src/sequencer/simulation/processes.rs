@@ -77,10 +77,14 @@ fn unreachable_broker_does_not_count_as_stopped() {
 }
 
 #[test]
-fn stopped_nodes_may_be_unreachable() {
-    for (method, answer, is_manual) in iproduct!(METHODS, [true, false], [true, false]) {
+fn stopped_nodes_may_be_unreachable_or_behind_proxies() {
+    for (method, answer, is_manual, has_proxies) in
+        iproduct!(METHODS, [true, false], [true, false], [true, false])
+    {
         let mut driver = Driver::standard(method);
-        (driver.cluster.hides_closed_ports, driver.answer, driver.is_manual) = (true, answer, is_manual);
+        (driver.cluster.hides_closed_ports, driver.answer, driver.is_manual) =
+            (!has_proxies, answer, is_manual);
+        driver.cluster.has_proxies = has_proxies;
         let ending = driver.complete(Goal::RollBack).unwrap();
         assert_eq!(ending == Ending::RolledBack, !answer);
     }
