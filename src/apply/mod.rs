@@ -32,6 +32,7 @@ mod settings;
 mod summary;
 mod tasks;
 pub(crate) mod verification;
+mod watch;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -67,6 +68,7 @@ pub(crate) use self::remedy::parallel_argument;
 use self::revert::{Revert, RevertChanges};
 pub(crate) use self::settings::process_settings;
 use self::summary::Summary;
+use self::watch::Watcher;
 
 /// The build of this program. A node rejects the requests of another one.
 pub(crate) const BUILD: &str = env!("KRAFT_BRIDGE_BUILD_ID");
@@ -109,6 +111,7 @@ struct Driver<'a> {
     /// The activity of the clients since the beginning of the run, until its step has saved it.
     recording: Option<Recording>,
     has_stopped_clients: bool,
+    watcher: Watcher,
 }
 
 /// A failure that the sequencer may retry, and the state that then replaces the attempt's findings.
@@ -230,6 +233,7 @@ impl<'a> Driver<'a> {
             failed: None,
             recording: None,
             has_stopped_clients: false,
+            watcher: Watcher::default(),
             journal,
             observer: Observer::for_stage(plan, revert.as_ref().map_or(Stage::Original, Revert::stage))?,
             site,
@@ -284,6 +288,7 @@ impl<'a> Driver<'a> {
                     Effect::Observe(scope) => {
                         let mut seen = self.observer.observe(scope);
                         seen.add_states(self.site.states(scope));
+                        seen.processes = self.watch(&sequencer.watched())?;
                         input = Some(Input::Observed(seen));
                     }
                     Effect::FindProcesses(nodes) => {
@@ -406,7 +411,7 @@ impl<'a> Driver<'a> {
             Action::Stop(nodes) => self.stop(&nodes),
             Action::Start(launches) => self
                 .keep_started_files(&launches)
-                .and_then(|()| self.control(Verb::Start, &launches)),
+                .and_then(|()| self.start_watched(&launches)),
             Action::Run(task, nodes) => self.run_task(task, nodes),
             Action::Cluster(Operation::CheckTransactions(point)) => return self.check_transactions(point),
             Action::Cluster(Operation::CheckActivity) => return self.check_activity(Extent::All),

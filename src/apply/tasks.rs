@@ -10,7 +10,7 @@ use kraft_bridge_diagnostics::{Finding, count_blockers};
 use kraft_bridge_files::atomic_file;
 use kraft_bridge_node::task::{self, BLOCKED, Checked, NodeTask, Prepared, Request, Response};
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::sequencer::{Capture, Task};
+use kraft_bridge_plan::sequencer::{Capture, ProcessReports, Task};
 use kraft_bridge_plan::{Method, Node, Plan};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::{Outputs, exchange};
@@ -127,16 +127,15 @@ impl<'a> Driver<'a> {
         Ok(outputs)
     }
 
-    /// Returns those of the nodes whose processes run.
+    /// Looks for the processes of the nodes.
     ///
     /// # Errors
     ///
     /// Fails if the task cannot run on one of their hosts.
-    pub(super) fn find_processes(&mut self, ids: Vec<NodeId>) -> anyhow::Result<Vec<NodeId>> {
-        let found = self.send(&self.nodes(ids)?, |_| task::FindProcess);
-        let mut found = found.context("cannot check whether a node that does not respond is running")?;
-        found.retain(|(_, is_running)| *is_running);
-        Ok(found.iter().map(|(node, _)| node.id).collect())
+    pub(super) fn find_processes(&mut self, ids: Vec<NodeId>) -> anyhow::Result<ProcessReports> {
+        let found = self.send(&self.nodes(ids)?, |_| task::FindProcess(None));
+        let found = found.context("cannot check whether a node that does not respond is running")?;
+        Ok(found.into_iter().map(|(node, it)| (node.id, it.report)).collect())
     }
 }
 

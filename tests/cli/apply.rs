@@ -168,13 +168,13 @@ fn controller_tasks_can_be_repeated_and_undone() {
 fn node_is_running_while_its_directory_is_locked() {
     let dir = tempfile::tempdir().unwrap();
     let request = request(&offline_plan(dir.path()), "find-process");
-    assert_eq!(run_task(&request)["result"]["Ok"], false);
+    assert_eq!(run_task(&request)["result"]["Ok"]["report"]["isRunning"], false);
 
     let log_dir = dir.path().join("controllers/3000");
     fs::create_dir_all(&log_dir).unwrap();
     let _lock = DirLock::try_acquire(&log_dir).unwrap();
 
-    assert_eq!(run_task(&request)["result"]["Ok"], true);
+    assert_eq!(run_task(&request)["result"]["Ok"]["report"]["isRunning"], true);
 }
 
 #[test]

@@ -21,6 +21,8 @@ macro_rules! embed {
 }
 
 const PROGRAM: &str = "ansible-playbook";
+/// The name of a playbook's directory and log in the plan.
+const NAME: &str = "ansible";
 const PLAYBOOK: &str = "apply.yml";
 const FILES: &[(&str, &str)] = &embed![
     "apply.yml",
@@ -43,7 +45,7 @@ pub(crate) struct Ansible<'a> {
 impl Site for Ansible<'_> {
     fn control(&self, verb: Verb, services: &[Service<'_>]) -> anyhow::Result<()> {
         let nodes = services.iter().map(variables).collect();
-        play(self, verb.name(), nodes, services.len())
+        play(self, NAME, verb.name(), nodes, services.len())
     }
 
     fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
@@ -54,7 +56,7 @@ impl Site for Ansible<'_> {
             variables["response"] = json!(service.check_output(plan));
             variables
         });
-        play(self, "check", nodes.collect(), CONCURRENCY_MAX)?;
+        play(self, NAME, "check", nodes.collect(), CONCURRENCY_MAX)?;
         services.iter().map(|it| it.read_check_output(plan)).collect()
     }
 
@@ -63,7 +65,12 @@ impl Site for Ansible<'_> {
             let (node, request, response) = (exchange.node, &exchange.request, &exchange.response);
             json!({"id": node.id, "host": node.host, "request": request, "response": response})
         });
-        let played = play(self, "run", nodes.collect(), CONCURRENCY_MAX);
+        // The lookups that watch a start run beside other playbooks.
+        let is_watch = exchanges
+            .iter()
+            .any(|it| it.request.starts_with(files::watch(self.hosts.plan)));
+        let name = if is_watch { "ansible-watch" } else { NAME };
+        let played = play(self, name, "run", nodes.collect(), CONCURRENCY_MAX);
         // A playbook continues on the other hosts after one has failed.
         let result = |exchange: &Exchange<'_>| match &played {
             Err(error) if exchange.read_response().is_err() => bail!(error_message(error)),
@@ -91,7 +98,13 @@ fn literal(value: Value) -> Value {
     }
 }
 
-fn play(site: &Ansible<'_>, action: &str, nodes: Vec<Value>, concurrency: usize) -> anyhow::Result<()> {
+fn play(
+    site: &Ansible<'_>,
+    name: &str,
+    action: &str,
+    nodes: Vec<Value>,
+    concurrency: usize,
+) -> anyhow::Result<()> {
     if nodes.is_empty() {
         return Ok(());
     }
@@ -112,7 +125,7 @@ fn play(site: &Ansible<'_>, action: &str, nodes: Vec<Value>, concurrency: usize)
         "kraft_bridge_zookeeper_jaas": plan.existing_zookeeper_jaas(),
         "kraft_bridge_nodes": nodes,
     });
-    let (directory, variables) = (plan.state().join("ansible"), literal(variables).to_string());
+    let (directory, variables) = (plan.state().join(name), literal(variables).to_string());
     for (name, content) in FILES.iter().copied().chain([("vars.json", variables.as_str())]) {
         let path = directory.join(name);
         let written =
@@ -132,7 +145,7 @@ fn play(site: &Ansible<'_>, action: &str, nodes: Vec<Value>, concurrency: usize)
     let job = Job {
         title,
         command,
-        log: files::logs(plan).join("ansible.log"),
+        log: files::logs(plan).join(format!("{name}.log")),
         output: None,
     };
     site.hosts.supervisor.run(job)

@@ -1,6 +1,6 @@
-//! Carries requests to the nodes and their responses back, through the directory [`files::tasks`].
+//! Carries requests to the nodes and their responses back, through a directory of the plan.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use kraft_bridge_files::private::write_transient;
@@ -36,9 +36,24 @@ pub fn exchange<'a, T: NodeTask>(
     nodes: &[&'a Node],
     request: impl Fn(&Node) -> anyhow::Result<Request<T>>,
 ) -> anyhow::Result<Outputs<'a, Response<T::Output>>> {
-    let (directory, mut exchanges, mut responses) = (files::tasks(plan), Vec::new(), Vec::new());
+    exchange_in(&files::tasks(plan), site, plan, nodes, request)
+}
+
+/// Like [`exchange`], through a `directory` of its own, so that another task can run at the same time.
+///
+/// # Errors
+///
+/// Same as [`exchange`].
+pub fn exchange_in<'a, T: NodeTask>(
+    directory: &Path,
+    site: &dyn Site,
+    plan: &Plan,
+    nodes: &[&'a Node],
+    request: impl Fn(&Node) -> anyhow::Result<Request<T>>,
+) -> anyhow::Result<Outputs<'a, Response<T::Output>>> {
+    let (mut exchanges, mut responses) = (Vec::new(), Vec::new());
     std::fs::create_dir_all(files::logs(plan))?;
-    files::recreate(&directory)?;
+    files::recreate(directory)?;
     for node in nodes {
         let (request, path) = (
             request(node)?,
@@ -65,7 +80,7 @@ pub fn exchange<'a, T: NodeTask>(
         responses.push((node, Response { id, result, notes }));
     }
     // The requests contain copies of the capture.
-    files::recreate(&directory)?;
+    files::recreate(directory)?;
     Ok(responses)
 }
 

@@ -15,13 +15,18 @@ pub fn logs(plan: &Plan) -> PathBuf {
 }
 
 /// Returns the log of a node's hooks and tasks.
-pub(crate) fn node_log(plan: &Plan, node: &Node) -> PathBuf {
+pub fn node_log(plan: &Plan, node: &Node) -> PathBuf {
     logs(plan).join(format!("node-{}.log", node.id))
 }
 
 /// Returns the directory with the requests and responses of the current task.
 pub fn tasks(plan: &Plan) -> PathBuf {
     plan.state().join("tasks")
+}
+
+/// Returns the directory with the requests and responses that watch a start.
+pub fn watch(plan: &Plan) -> PathBuf {
+    plan.state().join("watch")
 }
 
 /// Reads a file.

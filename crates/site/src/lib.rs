@@ -19,7 +19,7 @@ use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
 
 use self::containers::Deliverables;
-pub use self::exchange::{Exchange, Outputs, exchange};
+pub use self::exchange::{Exchange, Outputs, exchange, exchange_in};
 pub use self::local::local_hosts;
 pub use self::manual::{Instruct, Instruction};
 pub use self::options::ExecutorOptions;

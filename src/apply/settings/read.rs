@@ -11,7 +11,7 @@ use std::path::Path;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
 use kraft_bridge_diagnostics::{Code, Finding};
-use kraft_bridge_node::task::ProcessConfig;
+use kraft_bridge_node::task::{Logs, ProcessConfig};
 use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_plan::RunningConfig;
 use kraft_bridge_plan::sequencer::{Launch, Restart};
@@ -80,6 +80,7 @@ impl Reading {
                 self.config.apply_edits(&before.settings, &after.settings);
                 *before = ProcessConfig {
                     jvm: before.jvm.take(),
+                    logs: before.logs.clone(),
                     ..after
                 };
                 return;
@@ -237,8 +238,14 @@ impl Driver<'_> {
         let read = read.remove(&launch.node).and_then(Result::ok);
         Ok(read.map(|read| ProcessConfig {
             jvm: process.jvm,
+            logs: process.logs,
             ..read
         }))
+    }
+
+    /// Returns the logs that a node had before its last stop; `None` if its process was not read.
+    pub(in crate::apply) fn recorded_logs(&self, launch: Launch) -> anyhow::Result<Option<Logs>> {
+        Ok(self.saved(launch)?.process.map(|it| it.logs))
     }
 
     /// Returns the last reading of a node, or its file if it has never been ready.
@@ -264,6 +271,7 @@ mod tests {
 
     fn process(entries: &[(&str, &str)]) -> Result<ProcessConfig, String> {
         Ok(ProcessConfig {
+            logs: Logs::default(),
             jvm: None,
             command_line: serde_json::from_str(r#"{"path": "/file", "overrides": []}"#).unwrap(),
             settings: RunningConfig::from_file(

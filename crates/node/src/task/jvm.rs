@@ -42,7 +42,7 @@ pub(super) fn read(pid: u32) -> io::Result<Option<Jvm>> {
     }))
 }
 
-fn log_files(pid: u32) -> io::Result<BTreeSet<PathBuf>> {
+pub(super) fn log_files(pid: u32) -> io::Result<BTreeSet<PathBuf>> {
     let mut files = BTreeSet::new();
     for entry in fs::read_dir(format!("/proc/{pid}/fd"))? {
         let link = entry?.path();

@@ -9,9 +9,12 @@
 
 mod broker;
 mod directories;
+mod excerpt;
 mod format;
 mod inputs;
 mod jvm;
+mod logs;
+mod lookup;
 mod owner;
 mod process;
 pub mod revert;
@@ -42,6 +45,8 @@ use serde_json::value::RawValue;
 
 pub use self::broker::Recorded;
 pub use self::format::Content;
+pub use self::logs::Logs;
+pub use self::lookup::{Found, WatchedStart};
 use self::runner::Runner;
 pub use self::runner::{BLOCKED, Checked, Prepared};
 pub use self::settings::{CommandLine, ProcessConfig};

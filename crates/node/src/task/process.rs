@@ -31,6 +31,8 @@ use crate::kafka::command_line::parse;
 #[derive(Debug)]
 pub(super) struct NodeProcess {
     pub(super) pid: u32,
+    /// False for a start script or a wrapper, which has the same arguments.
+    pub(super) is_program: bool,
     /// The configuration file as the command line names it. `None` if the command line has an unknown form, in
     /// which case the overrides are unknown too.
     pub(super) config_path: Option<PathBuf>,
@@ -114,13 +116,18 @@ pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProce
 }
 
 impl NodeProcess {
-    fn read(pid: u32) -> io::Result<NodeProcess> {
+    pub(super) fn read(pid: u32) -> io::Result<NodeProcess> {
         let command_line = fs::read(format!("/proc/{pid}/cmdline"))?;
         let command_line = String::from_utf8_lossy(&command_line);
         let arguments: Vec<&str> = command_line.split_terminator('\0').collect();
         let (file, overrides) = parse(&arguments).unzip();
+        let program = arguments
+            .first()
+            .and_then(|it| it.rsplit('/').next())
+            .unwrap_or_default();
         Ok(NodeProcess {
             pid,
+            is_program: program == "java" || program.starts_with("kraft-bridge"),
             config_path: file.map(PathBuf::from),
             overrides: overrides.unwrap_or_default(),
         })

@@ -178,12 +178,6 @@ impl Runner<'_> {
         }
     }
 
-    pub(super) fn is_running(&mut self) -> anyhow::Result<bool> {
-        let (is_running, text) = process::status(&self.load(Stage::Final)?)?;
-        self.log(&format!("{text}\n"));
-        Ok(is_running)
-    }
-
     /// Removes what an earlier `Prepare` or `Format` of this node wrote.
     pub(super) fn clear_controller(&mut self, config: &KafkaConfig) -> anyhow::Result<()> {
         if self.node.broker.is_some() {

@@ -15,13 +15,13 @@ use serde::{Deserialize, Serialize};
 
 use super::inputs::unresolved;
 use super::runner::Runner;
-use super::{jvm, process};
+use super::{Logs, jvm, process};
 use crate::kafka::jvm::Jvm;
 
 /// The file system type of tmpfs.
 const TMPFS_MAGIC: FsWord = 0x0102_1994;
 /// `USER_HZ`, the unit of the times in `/proc`.
-const TICKS_PER_SECOND: i64 = 100;
+pub(super) const TICKS_PER_SECOND: i64 = 100;
 /// The start time of a process is the sum of two rounded values.
 const ROUNDING_SECONDS: i64 = 2;
 
@@ -37,6 +37,9 @@ pub struct ProcessConfig {
     pub is_modified: bool,
     /// Its process; `None` if it is stopped, or is a kraft-bridge controller.
     pub jvm: Option<Jvm>,
+    /// The files that its process writes its output to.
+    #[serde(default)]
+    pub logs: Logs,
 }
 
 /// The arguments that configure a node. They can contain secrets.
@@ -53,6 +56,7 @@ impl Runner<'_> {
     /// Reads the configuration of the node's process, or else the file in its `last` command line.
     pub(super) fn read_settings(&self, last: Option<CommandLine>) -> anyhow::Result<ProcessConfig> {
         let found = process::search(&log_dir_paths(&self.load(Stage::Final)?));
+        let mut logs = Logs::default();
         let (command_line, file, is_modified, jvm) = match (found, last) {
             (Ok(Some(process)), _) => {
                 let (pid, overrides) = (process.pid, process.overrides);
@@ -68,6 +72,8 @@ impl Runner<'_> {
                 let is_modified = start_time(pid).is_none_or(|start| modified > start + ROUNDING_SECONDS);
                 let path = directory.join(path);
                 let jvm = jvm::read(pid).with_context(|| format!("cannot read process {pid}"))?;
+                logs.add_process(pid)?;
+                logs.skip_to_end();
                 (CommandLine { path, overrides }, file, is_modified, jvm)
             }
             (_, Some(last)) => (last.clone(), process::read_config(None, &last.path)?, true, None),
@@ -89,6 +95,7 @@ impl Runner<'_> {
             settings,
             is_modified,
             jvm,
+            logs,
         })
     }
 }

@@ -10,7 +10,7 @@ use serde_json::value::{RawValue, to_raw_value};
 
 use super::revert::{DirectoryChanges, RevertInput, Stamps};
 use super::runner::Runner;
-use super::{Checked, CommandLine, Content, Prepared, ProcessConfig, Recorded};
+use super::{Checked, CommandLine, Content, Found, Prepared, ProcessConfig, Recorded, WatchedStart};
 
 /// A task with its input.
 pub trait NodeTask: Serialize {
@@ -59,7 +59,7 @@ tasks! {
     Join = Join: join(may_format: bool) -> Content;
     CheckKraft = CheckKraft: check_kraft() -> ();
     Undo = Undo: undo() -> ();
-    FindProcess = FindProcess: is_running() -> bool;
+    FindProcess = FindProcess: find_process(start: Option<WatchedStart>) -> Found;
     ReadSettings = ReadSettings: read_settings(last_command_line: Option<CommandLine>) -> ProcessConfig;
     Export = Revert(Export): export(revert: RevertInput) -> String;
     CheckRevert = Revert(Check): check_revert(revert: RevertInput) -> Vec<DirectoryChanges>;

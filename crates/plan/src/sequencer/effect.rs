@@ -6,7 +6,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Entry, Launch, Observation, Programs, Remedy, Restart, Scope};
+use super::{Action, Entry, Launch, Observation, ProcessReports, Programs, Remedy, Restart, Scope};
 use crate::restart::RestartPoint;
 
 /// The direction of a run.
@@ -40,8 +40,8 @@ pub enum Input {
     Begin,
     /// The result of [`Effect::Observe`].
     Observed(Observation),
-    /// The result of [`Effect::FindProcesses`]: the nodes whose processes run.
-    Found(Result<Vec<NodeId>, String>),
+    /// The result of [`Effect::FindProcesses`].
+    Found(Result<ProcessReports, String>),
     /// The result of [`Effect::Execute`] or [`Effect::Check`].
     Executed(Result<(), String>),
     /// The result of an [`Effect::Execute`] that failed, and that no further attempt can change.

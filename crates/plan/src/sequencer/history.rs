@@ -223,6 +223,10 @@ impl History {
                     self.set(&nodes, Process::Starting { since, has_failed });
                 }
             }
+            Event::Exited { nodes } => {
+                let (since, has_failed) = (entry.time, true);
+                self.set(nodes, Process::Starting { since, has_failed });
+            }
             Event::Ready { nodes } => self.set(nodes, Process::Ready),
             Event::Ordered(order) => {
                 self.attempt.order = Some(order.clone());

@@ -48,6 +48,8 @@ pub(super) enum Event {
     Failed { problem: String },
     /// The nodes were observed to be ready.
     Ready { nodes: Vec<NodeId> },
+    /// The nodes were observed to exit before they were ready.
+    Exited { nodes: Vec<NodeId> },
     /// The order of an offline migration was chosen.
     Ordered(Order),
     /// The state of the stopped brokers requires them to start in these batches.

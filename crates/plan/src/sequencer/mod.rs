@@ -55,7 +55,10 @@ pub use comparisons::Restart;
 pub use effect::{Check, Effect, Ending, Goal, Input, Options, Progress};
 pub use journal::{Entry, Position, Rejection, RevertState, position, require_no_revert};
 pub use machine::Sequencer;
-pub use observation::{ControllerState, MigrationState, NodeState, NodeStates, Observation, Scope};
+pub use observation::{
+    ControllerState, MigrationState, NodeState, NodeStates, Observation, ProcessReport, ProcessReports,
+    Scope, StartReport,
+};
 pub use pace::Pace;
 pub use programs::Programs;
 pub use remedy::Remedy;

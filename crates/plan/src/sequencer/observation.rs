@@ -1,10 +1,11 @@
 //! The live cluster as the sequencer and `status` see it. Anything that could not be read is `None`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use kraft_bridge_health::{BrokerMode, ClusterHealth, LiveBroker, Phase};
 use kraft_bridge_protocol::NodeId;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The parts of the cluster to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,6 +34,9 @@ pub struct Observation {
     /// The nodes according to whatever restarts them. A node whose state is unknown is missing.
     #[serde(skip)]
     pub states: NodeStates,
+    /// The reports on the [watched](super::Sequencer::watched) nodes that have arrived since the last observation.
+    #[serde(skip)]
+    pub processes: ProcessReports,
     /// The brokers that have an ephemeral znode in `/brokers/ids`; `None` if ZooKeeper was not read.
     pub zookeeper_brokers: Option<BTreeSet<NodeId>>,
     /// Those of them that have responded, with the mode that they report. The controllers may reject them.
@@ -67,6 +71,37 @@ pub enum NodeState {
     Replacing,
     /// Its program has exited or cannot start, for this reason.
     Exited(String),
+}
+
+/// The reports of several nodes.
+pub type ProcessReports = BTreeMap<NodeId, ProcessReport>;
+
+/// A node's process according to its host.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ProcessReport {
+    /// True if the node has a process, which may still be its start script.
+    pub is_running: bool,
+    /// The details of its start; `None` unless the node is watched.
+    pub start: Option<StartReport>,
+}
+
+/// The traces of a node's last start on its host.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StartReport {
+    /// The time from the executor's return until the lookup.
+    pub age: Duration,
+    /// The id of the JVM or the controller, if this start has created it.
+    pub pid: Option<u32>,
+    /// True if another process may yet become the node, or start it.
+    pub has_launcher: bool,
+    /// True if the node's own logs have lines of this start.
+    pub has_logged: bool,
+    /// True if a line of this start announces an exit.
+    pub has_fatal_error: bool,
+    /// The name of a log and its significant lines of this start, without secrets; `None` if there are none.
+    pub excerpt: Option<String>,
 }
 
 impl Observation {

@@ -72,7 +72,7 @@ steps! {
     /// After an online migration, make a broker's directories valid for ZooKeeper mode and for another attempt.
     Undo = "undo" => change("Revert the changes to the directories")
         .details("What the controllers wrote is set aside."),
-    /// Any node: report whether its process runs.
+    /// Any node: report whether its process runs, and the traces of its start.
     FindProcess = "find-process" => check("Look for the processes of the nodes"),
     /// Any node: read the command line and the configuration file of its process.
     ReadSettings = "read-settings" => Task::FindProcess.row(),

@@ -1,6 +1,7 @@
 //! Turns decisions into effects: journal entries, actions and progress.
 
 mod checks;
+mod exits;
 mod reconcile;
 mod replicas;
 mod restarts;
@@ -11,8 +12,8 @@ use std::mem;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::span;
-use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::reconcile::Reconciled;
 use self::restarts::Watch;
@@ -28,8 +29,8 @@ use super::preconditions::Preconditions;
 use super::situation::{Decision, Done, Situation, elapsed};
 use super::step::{Group, Step};
 use super::{
-    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, Progress, Rejection,
-    Remedy, Scope, Task,
+    Action, Check, Effect, Ending, Entry, Goal, Input, Observation, Operation, Options, ProcessReports,
+    Progress, Rejection, Remedy, Scope, Task,
 };
 use crate::{Manifest, Method};
 
@@ -45,7 +46,7 @@ const CONFIRMATION_TIMEOUT: Duration = Duration::from_mins(10);
 enum Pending {
     Begin,
     Observe(Scope),
-    FindProcesses(Vec<NodeId>),
+    FindProcesses,
     Execute(Action),
     /// The stop that ends a run, with its reason.
     Halt(String),
@@ -229,8 +230,8 @@ impl Sequencer {
                     self.wait(wait, scope);
                 }
             }
-            (Pending::FindProcesses(nodes), Input::Found(Ok(running))) => self.handle_lookup(nodes, &running),
-            (Pending::FindProcesses(_), Input::Found(Err(problem))) => self.fail(problem),
+            (Pending::FindProcesses, Input::Found(Ok(reports))) => self.handle_lookup(reports),
+            (Pending::FindProcesses, Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
             (Pending::Execute(action), Input::Reordered(batches)) => {
                 self.record(Event::Reordered { batches });
@@ -448,6 +449,7 @@ impl Sequencer {
             Action::Start(launches) => {
                 for launch in launches {
                     self.done.started.insert(launch.node);
+                    self.watch.starts.remove(&launch.node);
                     self.done.running_at.remove(&launch.node);
                     self.done.retaining.remove(&launch.node);
                     self.done.checked.remove(&launch.node);
@@ -473,11 +475,11 @@ impl Sequencer {
         }
     }
 
-    fn handle_lookup(&mut self, nodes: Vec<NodeId>, running: &[NodeId]) {
-        for node in nodes {
+    fn handle_lookup(&mut self, reports: ProcessReports) {
+        for (node, report) in reports {
             self.done
                 .running_at
-                .insert(node, running.contains(&node).then_some(self.now));
+                .insert(node, report.is_running.then_some(self.now));
         }
         self.observe(Scope::Nodes);
     }

@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use itertools::Itertools;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::Sequencer;
+use super::exits::Start;
 use super::waits::RETRY_INTERVAL;
 use crate::sequencer::gates::named;
 use crate::sequencer::history::Process;
@@ -24,7 +24,7 @@ const ATTEMPTS_MAX: usize = 6;
 /// The nodes as this run has observed them.
 #[derive(Debug, Default)]
 pub(super) struct Watch {
-    states: NodeStates,
+    pub(super) states: NodeStates,
     /// True if any observation had states.
     has_states: bool,
     /// The nodes that were up in this run. One that failed earlier is repaired instead of awaited.
@@ -32,6 +32,12 @@ pub(super) struct Watch {
     /// The time at which each node that was ready went missing.
     missing: BTreeMap<NodeId, Timestamp>,
     check: Option<OpenCheck>,
+    /// The nodes that are up in the last observation.
+    pub(super) up: BTreeSet<NodeId>,
+    /// The last start of each node whose host has reported on it.
+    pub(super) starts: BTreeMap<NodeId, Start>,
+    /// The time at which the current exits were first seen.
+    pub(super) exited_at: Option<Timestamp>,
 }
 
 /// A check without a final result.
@@ -64,6 +70,7 @@ impl Sequencer {
     pub(super) fn watch(&mut self, input: Input) -> Option<Input> {
         if let Input::Observed(seen) = &input {
             self.find_missing(seen);
+            self.find_exits(seen);
         }
         let Some(mut check) = self.watch.check.take() else {
             return Some(input);
@@ -104,6 +111,7 @@ impl Sequencer {
     fn find_missing(&mut self, seen: &Observation) {
         self.watch.states.clone_from(&seen.states);
         self.watch.has_states |= !seen.states.is_empty();
+        self.watch.up.clear();
         for node in &self.manifest.nodes {
             // Waiting does not help a rejected broker. A repair restarts it.
             let has_started = node.broker.is_none()
@@ -112,6 +120,7 @@ impl Sequencer {
             let since = self.watch.missing.remove(&node.id).unwrap_or(self.now);
             if has_started && seen.listening.contains(&node.id) {
                 self.watch.were_up.insert(node.id);
+                self.watch.up.insert(node.id);
             } else if self.history.process(node.id) == Process::Ready {
                 self.watch.missing.insert(node.id, since);
             }
@@ -132,16 +141,16 @@ impl Sequencer {
         recent.map(|(id, _)| *id).filter(may_return).collect()
     }
 
-    /// Returns the problem that makes waiting futile, if a node has exited during this run.
-    pub(super) fn exits(&self) -> Option<String> {
+    /// Returns the nodes that have exited during this run, with the reasons. Waiting for them is futile.
+    pub(super) fn exits(&self) -> BTreeMap<NodeId, String> {
         let is_expected_up = |id: &NodeId| match self.watch.missing.get(id) {
             Some(since) => self.watch.were_up.contains(id) && elapsed(*since, self.now) >= EXIT_GRACE_PERIOD,
-            None => self.done.started.contains(id) && self.history.process(*id) != Process::Ready,
+            None => self.is_starting(*id),
         };
-        let mut reasons = self.watch.states.iter().filter_map(|(id, state)| match state {
-            NodeState::Exited(reason) if is_expected_up(id) => Some(reason),
+        let reasons = self.watch.states.iter().filter_map(|(id, state)| match state {
+            NodeState::Exited(reason) if is_expected_up(id) => Some((*id, reason.clone())),
             _ => None,
         });
-        Some(reasons.join("\n")).filter(|text| !text.is_empty())
+        reasons.collect()
     }
 }

@@ -41,7 +41,7 @@ impl Sequencer {
     }
 
     /// Returns the launches of the current step whose brokers are not ready yet.
-    fn starting_brokers(&self) -> Vec<Launch> {
+    pub(super) fn starting_brokers(&self) -> Vec<Launch> {
         let history = &self.history;
         let is_of_step = |id| match history.step() {
             Some(Step::StartBrokers(setup) | Step::RestartBrokers(setup)) => history.has_launch(id, setup),

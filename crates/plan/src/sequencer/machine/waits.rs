@@ -54,17 +54,21 @@ impl Sequencer {
     }
 
     pub(super) fn sleep(&mut self, wait: Wait, interval_min: Duration) {
-        if let Some(problem) = self.exits() {
-            return self.fail(problem);
+        if self.fail_after_exits().is_break() {
+            return;
         }
         let waited = elapsed(self.progress_at, self.now);
-        if self.options.timeout.is_some_and(|timeout| waited >= timeout) {
+        if self.has_timed_out() {
             let waited = span(self.now.0.saturating_sub(self.progress_at.0));
-            return self.fail(format!("timed out after {waited}: {}", wait.reason));
+            return self.fail(format!(
+                "timed out after {waited}: {}{}",
+                wait.reason,
+                self.absent_processes()
+            ));
         }
-        self.report_wait(wait.reason);
+        self.report_wait(wait.reason + &self.absent_processes());
         if !wait.lookups.is_empty() && waited >= LOOKUP_DELAY {
-            self.pending = Pending::FindProcesses(wait.lookups.clone());
+            self.pending = Pending::FindProcesses;
             return self.effects.push(Effect::FindProcesses(wait.lookups));
         }
         // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
@@ -72,6 +76,12 @@ impl Sequencer {
         let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
         self.pending = Pending::Sleep(wait.scope);
         self.effects.push(Effect::Sleep(interval));
+    }
+
+    pub(super) fn has_timed_out(&self) -> bool {
+        self.options
+            .timeout
+            .is_some_and(|timeout| elapsed(self.progress_at, self.now) >= timeout)
     }
 
     pub(super) fn report_wait(&mut self, reason: String) {

@@ -217,6 +217,9 @@ impl Driver {
                 }
                 let takes_time = matches!(effect, Effect::Sleep(_) | Effect::Execute(_) | Effect::Confirm(_));
                 input = self.disturb(&effect).or_else(|| self.perform(effect, goal));
+                if let (Some(Input::Observed(seen)), true) = (&mut input, self.cluster.restarts.is_watched) {
+                    seen.processes = self.cluster.reports(sequencer.watched());
+                }
                 if takes_time {
                     self.maybe_change_setting();
                     self.maybe_change_cluster();
@@ -239,10 +242,9 @@ impl Driver {
             Effect::Report(Progress::Started { .. }) => self.context.warnings.clear(),
             Effect::Report(_) | Effect::Exit(_) => {}
             Effect::Observe(scope) => return Some(Input::Observed(self.observe(scope))),
-            Effect::FindProcesses(mut nodes) => {
+            Effect::FindProcesses(nodes) => {
                 let reached = self.cluster.reach_hosts(&nodes);
-                nodes.retain(|node| self.cluster.processes.contains_key(node));
-                return Some(Input::Found(reached.map(|()| nodes)));
+                return Some(Input::Found(reached.map(|()| self.cluster.reports(nodes))));
             }
             Effect::Execute(Action::Cluster(Operation::CheckTransactions(point)))
                 if self.reorders_at == Some(point) =>

@@ -1,5 +1,6 @@
 //! A platform that evicts pods, and a service manager that restarts crashed nodes, during a run.
 
+use itertools::iproduct;
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
@@ -8,13 +9,17 @@ use super::cluster::Cluster;
 use super::driver::Driver;
 use super::runs::{METHODS, throughout_each_run};
 use crate::sequencer::step::Group;
-use crate::sequencer::{Check, Effect, Goal, Input, Launch, NodeState, NodeStates};
+use crate::sequencer::{
+    Check, Effect, Goal, Input, Launch, NodeState, NodeStates, ProcessReport, ProcessReports, StartReport,
+};
 use crate::{Method, Stage};
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct RestartModel {
     /// True for pods, which have states and a grace period. A process on a host just crashes.
     has_pods: bool,
+    /// True if the hosts report on the starts.
+    pub(super) is_watched: bool,
     /// The node that restarts during the first sleep or check from this index in the effects on.
     next: Option<(usize, NodeId)>,
     current: Option<Restart>,
@@ -70,6 +75,22 @@ impl Cluster {
             .filter(|_| self.restarts.has_pods)
             .map(|id| (id, state(id)))
             .collect()
+    }
+
+    pub(super) fn reports(&self, nodes: Vec<NodeId>) -> ProcessReports {
+        let report = |id| ProcessReport {
+            is_running: self.processes.contains_key(&id),
+            start: Some(StartReport {
+                pid: self
+                    .processes
+                    .get(&id)
+                    .map(|it| it.listens_at.try_into().unwrap()),
+                has_fatal_error: self.broken.is_some_and(|it| it.0 == id),
+                excerpt: Some("exited with status 1".to_owned()),
+                ..StartReport::default()
+            }),
+        };
+        nodes.into_iter().map(|id| (id, report(id))).collect()
     }
 
     fn is_up(&self, node: NodeId) -> bool {
@@ -138,11 +159,15 @@ fn run_completes_while_a_crashed_node_is_restarted() {
 
 #[test]
 fn exit_at_the_start_fails_the_step_without_a_timeout() {
-    for method in METHODS {
+    for (method, node, has_pods) in iproduct!(METHODS, [2, 3000], [true, false]) {
         let mut driver = Driver::standard(method);
-        driver.cluster.restarts.has_pods = true;
-        driver.cluster.broken = Some((NodeId(2), Stage::Final));
-        assert_eq!(driver.fail(Goal::Migrate).0, "exited with status 1");
+        (
+            driver.cluster.restarts.has_pods,
+            driver.cluster.restarts.is_watched,
+        ) = (has_pods, !has_pods);
+        driver.cluster.broken = Some((NodeId(node), Stage::Final));
+        let (problem, _) = driver.fail(Goal::Migrate);
+        assert!(problem.ends_with("exited with status 1"), "{problem}");
 
         driver.cluster.broken = None;
         driver.assert_migrates();
