@@ -4,7 +4,7 @@
 #
 # The name of a sensor contains the tags but not the group. A broker in ZooKeeper mode gives all of its channels to the
 # controller the same tag. After a rollback, the thread of one such channel has died on a duplicate metric, and the
-# broker changed no ISR until its restart. `apply` and `rollback` name such a broker.
+# broker changed no ISR until its restart. `apply` and `rollback` restart such a broker.
 #
 # Control: the same Selectors with different tags.
 #

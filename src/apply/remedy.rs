@@ -29,10 +29,6 @@ pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyO
             "if the host of controller {id} is lost, make sure that its service cannot start again, and name another \
              host: `{refresh} --controller {id}@HOST:PORT`. A rollback needs one too, and can use a broker's host"
         ),
-        Remedy::StopLeader(id) => format!(
-            "if the log of broker {id} says that its alter-partition-channel-manager has stopped, it cannot change its \
-             ISRs; shut it down, and the next run starts it again"
-        ),
         Remedy::StartContainers => "start the containers of the controllers".to_owned(),
         Remedy::StartControllers => format!(
             "start each controller as it last ran: in dual write with `kraft-bridge serve --config \

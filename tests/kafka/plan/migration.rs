@@ -6,7 +6,6 @@ use std::process::Stdio;
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, free_port, hooked, timed};
 
-use super::stalled_leader::{AFTER_STOP, confirmed_leader};
 use crate::{PROGRAM, fresh_dir};
 
 /// `apply` without `--yes`. Its gates expire early, so that a stuck migration fails the test.
@@ -28,16 +27,9 @@ impl Migration {
     }
 
     /// Runs kraft-bridge with an empty stdin and returns its stdout and stderr. It must exit with `status`, and
-    /// print no secret. A rollback that a stalled leader ends is resumed once, with the printed remedy.
+    /// print no secret.
     pub(crate) fn run(&self, arguments: &str, status: i32) -> String {
-        let (mut actual, mut text) = self.try_run(arguments);
-        if (status, actual) == (0, Some(1))
-            && arguments.starts_with("rollback")
-            && let Some(id) = confirmed_leader(&text, |id| self.cluster.hook.output(id).unwrap())
-        {
-            self.cluster.hook.stop(&[id]).unwrap();
-            (actual, text) = self.try_run(&format!("{arguments} {AFTER_STOP}"));
-        }
+        let (actual, text) = self.try_run(arguments);
         assert_eq!(actual, Some(status), "kraft-bridge {arguments}");
         text
     }

@@ -7,7 +7,6 @@ mod closed_terminal;
 pub(crate) mod migration;
 mod own_output;
 mod soak;
-pub(crate) mod stalled_leader;
 
 use kraft_bridge_harness::HookedOptions;
 use kraft_bridge_harness::versions::KAFKA_3_9;

@@ -43,6 +43,7 @@ mod row;
 #[cfg(test)]
 mod simulation;
 mod situation;
+mod stalled;
 pub(crate) mod step;
 mod table;
 #[cfg(test)]

@@ -1,9 +1,6 @@
 //! The commands that a failed run recommends before it is repeated.
 
-use std::collections::BTreeSet;
-
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_health::{BrokerMode, Phase};
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -21,8 +18,6 @@ pub enum Remedy {
     RemoveBroker(NodeId),
     /// Move a controller to another host, if its own is permanently gone.
     MoveController(NodeId),
-    /// Stop a leader in migration mode, if it can no longer change its ISRs.
-    StopLeader(NodeId),
     /// Start the controllers by hand, because their program is unknown.
     StartControllers,
     /// Start the containers of the controllers, whose definitions have their program.
@@ -81,30 +76,7 @@ impl Situation<'_> {
                     .any(|id| self.manifest.removed_brokers.contains(id))
             });
         remedies.extend(has_orphans.then_some(Remedy::Reassign));
-        remedies.extend(self.suspect_leaders().into_iter().map(Remedy::StopLeader));
         remedies
-    }
-
-    /// Returns the leaders in migration mode that keep a live replica out of an ISR for no known reason. Once the kind
-    /// of controller has changed, the thread that sends their AlterPartition requests may have died (seen on 3.9.2).
-    fn suspect_leaders(&self) -> BTreeSet<NodeId> {
-        let (Ok(Phase::DualWrite | Phase::RolledBack), Ok(health)) = (self.phase(), self.health()) else {
-            return BTreeSet::new();
-        };
-        let stalled = health.partitions.iter().flatten().filter(|it| {
-            let is_left_out = |id| !it.isr.contains(id) && health.brokers.contains_key(id);
-            !it.is_reassigning && it.throttle.is_none() && it.replicas.iter().any(is_left_out)
-        });
-        let is_migrating = |id: &NodeId| {
-            health
-                .brokers
-                .get(id)
-                .is_some_and(|it| it.mode == BrokerMode::Migration)
-        };
-        stalled
-            .filter_map(|partition| partition.leader)
-            .filter(is_migrating)
-            .collect()
     }
 
     /// Returns true if a node's host does not respond, or if it is down although the plan has not stopped it.

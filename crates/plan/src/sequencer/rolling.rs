@@ -30,6 +30,9 @@ impl Situation<'_> {
             return Ok(Decision::Finish);
         }
         self.can_run(setup.stage)?;
+        if let Some(stop) = self.stop_stalled_leader()? {
+            return Ok(stop);
+        }
         let live = &self.health()?.brokers;
         // A broker that is down for another reason would otherwise keep the gates of a rollback closed.
         let is_lost = |id: &NodeId| {
@@ -100,7 +103,7 @@ impl Situation<'_> {
 
     /// Opens if stopping `brokers` takes no partition below `min.insync.replicas` that waiting could save.
     /// Returns a warning for the other partitions.
-    fn can_stop_brokers(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
+    pub(super) fn can_stop_brokers(&self, brokers: &[NodeId]) -> Gate<Option<String>> {
         if brokers.iter().all(|&broker| self.is_down(broker)) {
             return self.degraded_warning(brokers);
         }
@@ -136,8 +139,9 @@ impl Situation<'_> {
     /// Opens if waiting cannot reduce the risk of stopping `brokers`. Returns a warning for the risk that remains.
     pub(super) fn can_take_risk(&self, brokers: &[NodeId], risk: &RestartRisk) -> Gate<Option<String>> {
         let stopped = named("broker", brokers);
-        if !risk.lagging.is_empty() {
-            let (partitions, causes) = (partition_list(&risk.lagging), self.lag_causes(&risk.lagging)?);
+        let lagging = self.catching_up(&risk.lagging);
+        if !lagging.is_empty() {
+            let (partitions, causes) = (partition_list(&lagging), self.lag_causes(lagging)?);
             let reason = format!(
                 "stopping {stopped} would take {partitions} below min.insync.replicas, because other \
                  replicas are out of sync{causes}"

@@ -11,6 +11,7 @@ use super::history::{History, Process};
 use super::journal::Event;
 use super::pace::Pacer;
 use super::policy::Policy;
+use super::stalled::Stalls;
 use super::step::{Group, Step};
 use super::table::Condition;
 use super::{Action, Goal, Observation, Options, Task};
@@ -51,6 +52,7 @@ pub(super) struct Done {
     pub(super) recorded_replicas: BTreeSet<NodeId>,
     /// The brokers whose replicas were compared since their last start.
     pub(super) checked_replicas: BTreeSet<NodeId>,
+    pub(super) stalls: Stalls,
     pub(super) has_ordered: bool,
     /// True once [`Task::Prepare`] has succeeded.
     pub(super) has_prepared: bool,

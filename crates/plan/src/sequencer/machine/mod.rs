@@ -12,8 +12,8 @@ use std::mem;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::span;
+use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use self::reconcile::Reconciled;
 use self::restarts::Watch;
@@ -47,6 +47,8 @@ enum Pending {
     Begin,
     Observe(Scope),
     FindProcesses,
+    /// The lookup of these leaders, which may be stalled.
+    Inspect(Vec<NodeId>),
     Execute(Action),
     /// The stop that ends a run, with its reason.
     Halt(String),
@@ -230,6 +232,9 @@ impl Sequencer {
                     self.wait(wait, scope);
                 }
             }
+            (Pending::Inspect(leaders), Input::Found(reports)) => {
+                self.handle_inspection(leaders, &reports.unwrap_or_default())
+            }
             (Pending::FindProcesses, Input::Found(Ok(reports))) => self.handle_lookup(reports),
             (Pending::FindProcesses, Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
@@ -270,6 +275,9 @@ impl Sequencer {
         }
         if self.reconcile(observation)?.is_break() {
             return Ok(());
+        }
+        if let Some(leaders) = self.situation(observation).suspect_leaders() {
+            self.done.stalls.update(leaders, self.now);
         }
         while let Some(step) = self.history.step() {
             if self.is_activity_check_due(observation) {
@@ -445,7 +453,13 @@ impl Sequencer {
     fn handle_success(&mut self, action: Action) {
         self.record(Event::Succeeded);
         match action {
-            Action::Stop(nodes) => self.done.stopped.extend(nodes),
+            Action::Stop(nodes) => {
+                for node in nodes {
+                    self.done.stopped.insert(node);
+                    self.done.started.remove(&node);
+                    self.done.stalls.note_stop(node);
+                }
+            }
             Action::Start(launches) => {
                 for launch in launches {
                     self.done.started.insert(launch.node);

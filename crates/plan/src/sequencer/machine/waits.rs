@@ -3,14 +3,14 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::text::span;
+use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::{Pending, Sequencer};
 use crate::Method;
 use crate::sequencer::gates::Wait;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{Effect, Ending, Observation, Progress, Scope};
+use crate::sequencer::{Effect, Ending, Observation, ProcessReports, Progress, Scope};
 
 /// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
 const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -71,11 +71,28 @@ impl Sequencer {
             self.pending = Pending::FindProcesses;
             return self.effects.push(Effect::FindProcesses(wait.lookups));
         }
+        if wait.scope == Scope::Partitions
+            && let leaders @ [_, ..] = &self.done.stalls.take_due(self.options, self.now)[..]
+        {
+            self.pending = Pending::Inspect(leaders.to_vec());
+            return self.effects.push(Effect::FindProcesses(leaders.to_vec()));
+        }
         // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
         let request = elapsed(self.pending_since, self.now);
         let interval = request.max(waited / 100).clamp(interval_min, INTERVAL_MAX);
         self.pending = Pending::Sleep(wait.scope);
         self.effects.push(Effect::Sleep(interval));
+    }
+
+    pub(super) fn handle_inspection(&mut self, leaders: Vec<NodeId>, reports: &ProcessReports) {
+        for id in leaders {
+            let warning = self
+                .done
+                .stalls
+                .inspect(id, reports.get(&id).and_then(|it| it.has_lost_thread));
+            self.warn(Vec::from_iter(warning));
+        }
+        self.observe(Scope::Partitions);
     }
 
     pub(super) fn has_timed_out(&self) -> bool {

@@ -123,7 +123,8 @@ impl Cluster {
         let is_gated = is_online && !context.down.contains(&broker);
         for partition in self.partitions.clone() {
             let in_sync = partition.isr.iter().filter(|&&id| self.is_serving(id)).count();
-            let is_complete = in_sync == partition.replicas.len();
+            let is_stalled = partition.leader == Some(broker) && self.is_stalled(broker);
+            let is_complete = is_stalled || in_sync == partition.replicas.len();
             if partition.isr.contains(&broker) && in_sync <= partition.min_isr {
                 let name = if is_online {
                     partition.name.as_str()
@@ -137,7 +138,7 @@ impl Cluster {
             // An interrupted restart is repeated, and a rollback does not wait for it.
             let is_behind =
                 |id: &NodeId| *id != broker && !partition.isr.contains(id) && !self.changes.has_touched(*id);
-            let has_overlap = !context.is_rollback && partition.replicas.iter().any(is_behind);
+            let has_overlap = !context.is_rollback && !is_stalled && partition.replicas.iter().any(is_behind);
             self.check(!is_gated || !has_overlap, Violation::OverlappingRestart);
         }
         if is_gated {
@@ -152,6 +153,9 @@ impl Cluster {
 
     /// Ends a process. Its session ends at once, as after a controlled shutdown, or it times out.
     pub(super) fn kill(&mut self, node: NodeId) {
+        if self.is_stalled(node) {
+            self.stalled = None;
+        }
         self.processes.remove(&node);
         let timeout = if self.rng.bool() { 0 } else { self.rng.i64(0..4000) };
         if let Some(session) = self.sessions.get_mut(&node) {

@@ -77,7 +77,7 @@ pub(super) struct Cluster {
     pub(super) is_confirmed: bool,
     /// A node that exits when it is started with this stage.
     pub(super) broken: Option<(NodeId, Stage)>,
-    /// A broker that cannot expand its ISRs while it is in migration mode, in this phase.
+    /// A broker that cannot expand its ISRs while it is in migration mode, in this phase, until it exits.
     pub(super) stalled: Option<(NodeId, Phase)>,
     /// The duration of the log recovery at a node's next start.
     pub(super) recovery_ms: BTreeMap<NodeId, i64>,
@@ -161,6 +161,14 @@ impl Cluster {
         self.sessions
             .get(&id)
             .is_some_and(|session| session.expires_at.is_none())
+    }
+
+    pub(super) fn is_stalled(&self, id: NodeId) -> bool {
+        self.stalled == Some((id, self.phase))
+            && self
+                .sessions
+                .get(&id)
+                .is_some_and(|it| it.mode == BrokerMode::Migration)
     }
 
     pub(super) fn are_all_brokers_in(&self, mode: BrokerMode) -> bool {
@@ -277,12 +285,9 @@ impl Cluster {
                     self.violation.get_or_insert(Violation::UncleanElection);
                 }
             }
-            let is_stalled = |id| {
-                self.stalled == Some((id, self.phase)) && self.sessions[&id].mode == BrokerMode::Migration
-            };
             if partition
                 .leader
-                .is_some_and(|id| self.is_serving(id) && !is_stalled(id))
+                .is_some_and(|id| self.is_serving(id) && !self.is_stalled(id))
             {
                 for &id in &partition.replicas {
                     let can_join = self.is_serving(id) && self.processes[&id].catches_up_at <= self.now;

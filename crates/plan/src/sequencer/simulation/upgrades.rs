@@ -7,7 +7,7 @@ use kraft_bridge_protocol::NodeId;
 use super::Scenario;
 use super::driver::Driver;
 use crate::restart::RestartPoint;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation, Remedy};
+use crate::sequencer::{Action, Check, Effect, Ending, Goal, Operation, Progress};
 use crate::{Manifest, Method, Program, Stage, Upgrade};
 
 const UPGRADES: [Upgrade; 4] = [
@@ -167,32 +167,38 @@ fn order_can_change_during_dual_write() {
 }
 
 #[test]
-fn leader_that_cannot_expand_its_isr_is_named_and_restarted() {
-    for (goal, phase) in [
-        (Goal::Migrate, Phase::DualWrite),
-        (Goal::RollBack, Phase::RolledBack),
+fn stalled_leader_is_restarted_even_if_the_run_is_killed() {
+    let scenario = direct(Upgrade::None);
+    let is_repair =
+        |it: &Effect| matches!(it, Effect::Report(Progress::Warning(text)) if text.contains("lost a thread"));
+    for (base, goal, phase) in [
+        (Driver::new(&scenario, 1), Goal::Migrate, Phase::DualWrite),
+        (Driver::paused(&scenario), Goal::RollBack, Phase::RolledBack),
     ] {
-        let scenario = direct(Upgrade::None);
-        let mut failures = 0;
+        let mut repairs = 0;
         for leader in [1, 2, 3].map(NodeId) {
-            let mut driver = if goal == Goal::Migrate {
-                Driver::new(&scenario, 1)
-            } else {
-                Driver::paused(&scenario)
+            let mut stalled = base.clone();
+            stalled.cluster.stalled = Some((leader, phase));
+            let mut whole = stalled.clone();
+            whole.assert_reaches(goal);
+            let Some(index) = whole
+                .effects
+                .iter()
+                .positions(is_repair)
+                .at_most_one()
+                .ok()
+                .unwrap()
+            else {
+                continue;
             };
-            driver.cluster.stalled = Some((leader, phase));
-            if let Ending::Failed { remedies, .. } = driver.finish(goal) {
-                assert_eq!(remedies, [Remedy::StopLeader(leader)]);
-                driver.cluster.kill(leader);
-                driver.cluster.stalled = None;
-                driver.advance(10_000);
-                assert!(matches!(
-                    driver.finish(goal),
-                    Ending::Migrated { .. } | Ending::RolledBack
-                ));
-                failures += 1;
+            repairs += 1;
+            for kill in index..whole.effects.len().min(index + 30) {
+                let mut driver = stalled.clone();
+                driver.kills = vec![kill];
+                assert_eq!(driver.run(goal), Ok(None));
+                driver.assert_reaches(goal);
             }
         }
-        assert!(failures > 0);
+        assert!(repairs > 0);
     }
 }

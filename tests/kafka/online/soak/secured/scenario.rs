@@ -18,7 +18,6 @@ use super::changes::{self, SCRAM_PASSWORD};
 use super::setup::{CONTROLLER_JAAS, CREDENTIAL_LIFETIME, Issuer, KEY_PASSWORD, STORE_PASSWORD};
 use crate::online::bridge::{BRIDGE, assert_shadow_is_equal, finalize, rehearse, run_json, run_with_zk};
 use crate::online::soak::rolling::{try_wait_for_replicas, upgrade, wait_for_replicas};
-use crate::plan::stalled_leader::has_stalled;
 use crate::verify::support::{DUAL_WRITE, equal_report, zookeeper_jaas};
 
 /// Timeout for background progress.
@@ -141,6 +140,14 @@ fn roll_back(mut cluster: DualWrite) -> LegacyCluster {
     stop_controller(&mut cluster.kraft);
     std::fs::remove_dir_all(cluster.controller_dir()).unwrap();
     cluster.legacy
+}
+
+/// Returns true if a broker's AlterPartition thread has died since its latest start. Without a plan, the operator
+/// restarts such a broker (`findings/selectors-share-sensors.sh`).
+fn has_stalled(log: &str) -> bool {
+    let thread = "alter-partition-channel-manager]: ";
+    log.rsplit_once(&format!("{thread}Starting"))
+        .is_some_and(|(_, rest)| rest.contains(&format!("{thread}Error due to")))
 }
 
 fn assert_newest_metadata_version(brokers: &Brokers) {

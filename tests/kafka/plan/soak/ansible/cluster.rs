@@ -18,7 +18,6 @@ use kraft_bridge_harness::{
 use super::hosts::Hosts;
 use super::repository;
 use crate::plan::migration::assert_no_loss;
-use crate::plan::stalled_leader::{AFTER_STOP, confirmed_leader};
 use crate::{PROGRAM, fresh_dir};
 
 const BINARY: &str = "kraft-bridge";
@@ -163,20 +162,9 @@ impl Cluster {
         );
     }
 
-    /// Rolls back. If a stalled leader ends the run, it is resumed once, with the printed remedy.
+    /// Rolls back.
     pub(super) fn roll_back(&self) {
-        let arguments = "rollback plan --apply --timeout 8m";
-        let output = self.command(arguments).output().unwrap();
-        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-        print!("{text}");
-        if output.status.success() {
-            return;
-        }
-        let run = |id, script| self.hosts.run(&format!("broker-{id}"), script);
-        let id =
-            confirmed_leader(&text, |id| run(id, "cat /var/log/kafka.log")).expect("the rollback failed");
-        run(id, "systemctl stop kafka");
-        self.kraft_bridge(&format!("{arguments} {AFTER_STOP}"), 0);
+        self.kraft_bridge("rollback plan --apply --timeout 8m", 0);
     }
 
     /// Asserts which unit runs and is enabled on the brokers' and on the controllers' hosts.

@@ -9,7 +9,6 @@ use super::{
     assert_exit_fails_at_once, assert_missing_image_is_rejected, assert_none_deleted, latest_version,
     wait_for_output, wait_until_rejected,
 };
-use crate::plan::stalled_leader::{AFTER_STOP, confirmed_leader};
 
 const PROJECT: &str = "--compose compose.yaml";
 const PLAN_ONLINE: &str =
@@ -93,7 +92,7 @@ fn tls_brokers_migrate_online_after_a_rollback() {
     host.kraft_bridge("verify plan", 0);
 
     let mut traffic = Traffic::start(&host, "second-attempt", &writers);
-    roll_back_from_dual_write(&host);
+    host.kraft_bridge(ROLLBACK, 0);
     assert_version(&host, &brokers, KAFKA_3_9);
     traffic.wait_for_progress();
 
@@ -202,18 +201,6 @@ fn dual_write_is_rolled_back_after_the_file_was_overwritten() {
 
     assert_served(&host, &[sends]);
     assert!(!host.kraft_bridge("status plan", 0).contains(OVERWRITTEN));
-}
-
-/// Rolls back. If a stalled leader ends the run, it is resumed once, with the printed remedy.
-fn roll_back_from_dual_write(host: &Host) {
-    let (status, output) = host.try_kraft_bridge(ROLLBACK);
-    if status == Some(0) {
-        return;
-    }
-    let log = |id| host.script(&format!("run docker compose logs kafka-{id}"));
-    let id = confirmed_leader(&output, log).expect("the rollback failed");
-    host.run(&format!("docker compose stop kafka-{id}"));
-    host.kraft_bridge(&format!("{ROLLBACK} {AFTER_STOP}"), 0);
 }
 
 /// Rolls back while nodes are held whose stop the journal does not show, so that their settings are unknown.
