@@ -17,4 +17,5 @@ mod parallel;
 mod replicas;
 mod restarts;
 mod settings;
+mod starts;
 mod transactions;
