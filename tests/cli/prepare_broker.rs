@@ -415,10 +415,20 @@ fn running_brokers_are_a_blocker_before_dual_write() {
         )
     };
     let host = BrokerHost::new();
-    for (offset, code) in [(None, 1), (Some(-1), 1), (Some(700), 0)] {
+    for (offset, epoch, code) in [
+        (None, -1, 1),
+        (Some(-1), 4, 1),
+        (Some(700), 4, 0),
+        (Some(700), -1, 1),
+    ] {
+        let controller =
+            format!(r#"{{"version":2,"brokerid":9,"timestamp":"1","kraftControllerEpoch":{epoch}}}"#);
         let migration = offset.map(migration);
         let migration = migration.iter().map(|migration| ("/migration", &**migration));
-        let extra: Vec<_> = [RUNNING_BROKER].into_iter().chain(migration).collect();
+        let extra: Vec<_> = [RUNNING_BROKER, ("/controller", &*controller)]
+            .into_iter()
+            .chain(migration)
+            .collect();
         fs::remove_file(host.path("cluster.capture")).unwrap();
         host.capture(&extra, None);
         let (output, _) = printed(host.prepare(&[]), code);

@@ -145,10 +145,7 @@ pub(crate) fn is_shadow(observed: &LegacyCluster, wanted: &MetadataImage) -> boo
 
 /// Returns whether a KRaft controller has ever controlled the ZooKeeper-mode brokers.
 fn had_kraft_controller(observed: &LegacyCluster) -> bool {
-    let has_kraft_epoch = observed
-        .controller
-        .is_some_and(|controller| controller.kraft_epoch.is_some());
-    has_kraft_epoch || was_dual_written(observed)
+    observed.has_kraft_controller() || was_dual_written(observed)
 }
 
 /// Returns whether a KRaft controller has written to ZooKeeper, according to `/migration`.

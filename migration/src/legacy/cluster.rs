@@ -113,6 +113,18 @@ impl LegacyCluster {
             .map(|(name, _)| name)
     }
 
+    /// Returns true if a KRaft controller holds `/controller`. It keeps that znode while it is down, and after
+    /// finalizing.
+    pub fn has_kraft_controller(&self) -> bool {
+        self.controller.is_some_and(|znode| znode.kraft_epoch.is_some())
+    }
+
+    /// Reports the `/migration` of a takeover that was rolled back by deleting only `/controller` (KAFKA-17146).
+    pub fn abandoned_migration(&self) -> Option<Finding> {
+        let is_abandoned = self.migration?.is_claimed() && !self.has_kraft_controller();
+        is_abandoned.then(|| Code::MigrationAbandoned.summary_at("/migration"))
+    }
+
     /// Returns the highest dynamic `min.insync.replicas`, whether per-broker or cluster-wide.
     pub(crate) fn highest_min_insync_replicas(&self) -> Option<u32> {
         let configs = self.broker_configs.values();
@@ -185,6 +197,11 @@ impl MigrationZnode {
             kraft_controller_epoch: epoch.0,
             ..MigrationZnode::INITIAL
         }
+    }
+
+    /// Returns whether a KRaft controller has recorded its takeover.
+    pub(crate) fn is_claimed(&self) -> bool {
+        self.kraft_metadata_offset > 0 || self.kraft_controller.is_some()
     }
 
     /// Returns whether this is the [`MigrationZnode::rolled_back`] marker.

@@ -104,7 +104,11 @@ fn existing_migration(preflight: &Preflight<'_>, findings: &mut Findings) {
     let Some(migration) = preflight.cluster.migration else {
         return;
     };
-    if migration.kraft_metadata_offset > 0 || migration.kraft_controller.is_some() {
+    if let Some(finding) = preflight.cluster.abandoned_migration()
+        && !findings.is_unknown("/controller")
+    {
+        findings.push(finding);
+    } else if migration.is_claimed() {
         let problem = format!(
             "a KRaft quorum has taken over the metadata (written to ZooKeeper up to offset {})",
             migration.kraft_metadata_offset

@@ -81,8 +81,9 @@ pub(super) fn adopt(
         None,
     )
     .context(
-        "cannot adopt the migration that these files belong to; start its controllers, or pass the brokers' \
-         ZooKeeper-mode files if it was rolled back",
+        "cannot adopt the migration that these files belong to. If it was rolled back, so that the znode \
+         /controller names a broker, never start its controllers again: see \"An earlier attempt was rolled back by \
+         hand\" in docs/troubleshooting.md. Otherwise, start them",
     )?;
     let voters = voters(&quorum, &configured, &request.options.controllers, &view.route)?;
     let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));

@@ -45,6 +45,7 @@ cases! {
     listeners_differ_from_registration,
     log_directory_offline,
     long_zookeeper_session,
+    migration_znode_after_manual_rollback,
     old_config_with_stores_elsewhere,
     plugin_keys_on_controllers,
     principal_builder_without_serde,

@@ -73,6 +73,14 @@ macro_rules! cluster { ($($earlier:tt)*) => { codes! { $($earlier)*
         note: "during dual write, brokers prepare their own log directories, so `prepare-broker --apply` is \
             not needed and would prevent a rollback",
         in_plan: CausedByApply;
+    MigrationAbandoned = "migration-abandoned", Blocker(ByCode),
+        summary: "a manual rollback has left `/migration` behind, and ZooKeeper is the source of truth",
+        impact: "Apache Kafka's controllers of that attempt would take over again, and delete the topics that \
+            were created since",
+        fix: "stop the controllers of that attempt, and never start them again. Once all brokers have their \
+            ZooKeeper-mode files, delete /migration with zookeeper-shell.sh. See \"An earlier attempt was rolled \
+            back by hand\" in docs/troubleshooting.md",
+        in_plan: CausedByApply;
     MigrationEnabled = "migration-enabled", Info,
         summary: "an online migration was enabled, but has not started",
         impact: "not migrated",

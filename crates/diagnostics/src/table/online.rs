@@ -130,8 +130,8 @@ macro_rules! online { ($($earlier:tt)*) => { codes! { $($earlier)*
         blocks_writes: true;
     OtherQuorum = "other-quorum", Blocker(ONLINE),
         summary: "another quorum has migrated the cluster, or this quorum's directories were wiped",
-        note: "restore that quorum's directories; if it is permanently lost, delete /migration and then \
-            /controller",
+        note: "if a broker is the controller, or that quorum is permanently lost, delete /migration and then \
+            /controller, and never start that quorum again. Otherwise, restore its directories",
         blocks_writes: true;
     LogBehindZookeeper = "log-behind-zookeeper", Blocker(ONLINE),
         summary: "ZooKeeper contains records that are missing from the metadata log",

@@ -279,9 +279,10 @@ fn source_findings(captured: CapturedCluster) -> Vec<Finding> {
 /// Returns a blocker if brokers are running and the metadata has not been copied to KRaft.
 fn running_brokers_finding(cluster: &LegacyCluster) -> Option<Finding> {
     let brokers = cluster.running_brokers();
-    let is_copied = cluster
-        .migration
-        .is_some_and(|migration| migration.log_end().is_some());
+    let is_copied = cluster.has_kraft_controller()
+        && cluster
+            .migration
+            .is_some_and(|migration| migration.log_end().is_some());
     let count = counted(brokers.len(), "broker was", "brokers were");
     let problem = format!(
         "{count} running when the source was read: {}",

@@ -40,13 +40,10 @@ impl Phase {
         // A rollback by Kafka's own procedure can leave `/migration` behind, but it always deletes
         // `/controller`.
         let was_copied = cluster.migration.is_some_and(|znode| znode.log_end().is_some());
-        let has_kraft_controller = cluster
-            .controller
-            .is_some_and(|znode| znode.kraft_epoch.is_some());
         Phase {
             is_running,
             is_online,
-            is_dual_write: was_copied && has_kraft_controller && !is_abandoned,
+            is_dual_write: was_copied && cluster.has_kraft_controller() && !is_abandoned,
         }
     }
 

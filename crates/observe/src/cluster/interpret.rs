@@ -54,12 +54,9 @@ pub(super) fn phase_in_zookeeper(
     cluster: &LegacyCluster,
     is_broker_listening: bool,
 ) -> Result<Phase, &'static str> {
-    let has_kraft_controller = cluster
-        .controller
-        .is_some_and(|znode| znode.kraft_epoch.is_some());
     if ids::cluster_id(cluster).is_none() {
         Err("ZooKeeper contains no Kafka cluster")
-    } else if cluster.migration.is_some() || has_kraft_controller {
+    } else if cluster.has_kraft_controller() {
         // Finalizing leaves no mark in ZooKeeper.
         Err("the controllers have taken over from ZooKeeper, and do not respond")
     } else if is_broker_listening && cluster.running_brokers().is_empty() {
@@ -237,6 +234,11 @@ mod tests {
         assert!(phase_in_zookeeper(&stopped, true).is_err());
         let mut migrated = zookeeper();
         migrated.migration = Some(MigrationZnode::INITIAL);
+        assert_eq!(phase_in_zookeeper(&migrated, true), Ok(Phase::Zookeeper));
+        migrated.controller = Some(ControllerZnode {
+            node: NodeId(3000),
+            kraft_epoch: Some(1),
+        });
         assert!(phase_in_zookeeper(&migrated, true).is_err());
         assert!(phase_in_zookeeper(&LegacyCluster::default(), false).is_err());
     }

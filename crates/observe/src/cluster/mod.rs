@@ -186,6 +186,9 @@ impl Observer {
             .as_mut()
             .is_some_and(|planned| self.runtime.block_on(planned.find_silent(&metadata, &mut seen)));
         if let (None, None, Some(cluster)) = (&leader, seen.phase, &metadata.zookeeper) {
+            let abandoned = cluster.abandoned_migration();
+            seen.problems
+                .extend(abandoned.map(|it| format!("{}; {}", it.problem, it.fix)));
             match interpret::phase_in_zookeeper(cluster, is_broker_listening) {
                 Ok(phase) => seen.phase = Some(phase),
                 Err(reason) => seen.problems.push(format!("the phase is unknown: {reason}")),

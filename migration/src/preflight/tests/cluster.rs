@@ -91,8 +91,9 @@ fn started_migration_is_blocker_but_prepared_one_is_not() {
         )
     };
     let in_progress = [(Blocker, "migration-in-progress")];
-    assert_eq!(codes(&[("/migration", &migration(3001, 48213))]), in_progress);
-    assert_eq!(codes(&[("/migration", &migration(3001, -1))]), in_progress);
+    let abandoned = [(Blocker, "migration-abandoned")];
+    assert_eq!(codes(&[("/migration", &migration(3001, 48213))]), abandoned);
+    assert_eq!(codes(&[("/migration", &migration(3001, -1))]), abandoned);
     assert_eq!(
         codes(&[("/migration", &migration(-1, -1))]),
         [(Info, "migration-enabled")]

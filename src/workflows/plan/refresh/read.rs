@@ -89,7 +89,7 @@ impl Reader<'_, '_> {
                 let has_left = position.is_past_rollback
                     || brokers.any(|it| it.properties().get(PROCESS_ROLES).is_some());
                 let zookeeper = (!has_left).then(|| self.zookeeper(&seen.preview)).transpose()?;
-                match zookeeper.filter(|it| it.controller.is_none_or(|znode| znode.kraft_epoch.is_none())) {
+                match zookeeper.filter(|it| !it.has_kraft_controller()) {
                     Some(cluster) => seen.cluster = cluster,
                     None => seen.outdated = Some(error_message(&error)),
                 }
