@@ -15,7 +15,7 @@ use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_migration::zk::SCHEME;
-use kraft_bridge_observe::cluster::once::{QuorumState, is_open, voter_address};
+use kraft_bridge_observe::cluster::once::{QuorumState, has_apache_controller, is_open, voter_address};
 use kraft_bridge_observe::cluster::running_configs;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
@@ -86,6 +86,14 @@ pub(super) fn adopt(
          hand\" in docs/troubleshooting.md. Otherwise, start them",
     )?;
     let voters = voters(&quorum, &configured, &request.options.controllers, &view.route)?;
+    let is_apache = has_apache_controller(voters.values(), &client(&for_controllers, view)?)?;
+    ensure!(
+        !is_apache || matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized),
+        "cannot adopt a migration with Apache Kafka's controllers (the phase is {}); finalize it or roll it back \
+         as Kafka's guide describes, and then run `kraft-bridge plan` again. See \"Apache Kafka's controllers lead \
+         the migration\" in docs/troubleshooting.md",
+        quorum.phase
+    );
     let addresses = voters.iter().map(|(id, endpoint)| (*id, endpoint));
     let mut running = known(running_configs(addresses, client(&for_controllers, view)));
     adoption.complete(&mut running);
@@ -93,8 +101,18 @@ pub(super) fn adopt(
     let cluster = cluster(&quorum, &zookeeper, zookeeper_jaas, view)?;
 
     let mut options = options(request, &quorum, voters, &running)?;
+    // The steps replace the controllers with Apache Kafka's only after the brokers' upgrade.
+    if let Some(newest) = releases(&quorum).max().filter(|_| is_apache) {
+        ensure!(
+            newest.line() >= options.release.line(),
+            "a plan cannot upgrade the brokers from Kafka {newest} under Apache Kafka's controllers; to adopt the \
+             cluster for `revert`, pass their release as --release-version"
+        );
+    }
     options.has_dynamic_quorum |= adoption.has_dynamic_quorum();
-    let has_upgraded_broker = oldest_release(&quorum).is_some_and(|it| it.line() > Release::V3_9.line());
+    let has_upgraded_broker = releases(&quorum)
+        .min()
+        .is_some_and(|it| it.line() > Release::V3_9.line());
     ensure!(
         request.source_release.is_some() || quorum.phase != Phase::DualWrite || !has_upgraded_broker,
         "brokers run Kafka 4, so the cluster no longer shows which release a rollback has to start; add \
@@ -190,16 +208,14 @@ fn cluster(
     Ok(cluster)
 }
 
-/// Returns the oldest release of the live brokers in KRaft mode. The registrations that `migrate` writes have no
-/// epoch.
-fn oldest_release(quorum: &QuorumState) -> Option<KafkaVersion> {
+/// Returns the releases of the live brokers in KRaft mode. The registrations that `migrate` writes have no epoch.
+fn releases(quorum: &QuorumState) -> impl Iterator<Item = KafkaVersion> {
     let live = quorum
         .image
         .brokers
         .values()
         .filter(|broker| !broker.fenced && broker.broker_epoch.0 >= 0);
     live.filter_map(|broker| version::from_registration(broker)?.parse().ok())
-        .min()
 }
 
 fn options(
@@ -219,7 +235,7 @@ fn options(
             .any(|it| it.properties().is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));
     if !request.has_method {
         // Only an online migration has steps that upgrade brokers in KRaft mode.
-        let needs_upgrade = oldest_release(quorum).is_some_and(|it| it.line() < target)
+        let needs_upgrade = releases(quorum).min().is_some_and(|it| it.line() < target)
             && options
                 .controllers
                 .keys()
@@ -234,7 +250,7 @@ fn options(
         !is_online || options.method == Method::Online,
         "an online migration is in progress; pass --method online, or stop its controllers if it was rolled back"
     );
-    if let Some(release) = oldest_release(quorum) {
+    if let Some(release) = releases(quorum).min() {
         check_release(release, options.release, options.method)?;
         options.upgrades_after_finalize |= release.line() < target;
     }
@@ -270,7 +286,9 @@ fn check_release(running: KafkaVersion, target: Release, method: Method) -> anyh
 fn origin(request: &PlanRequest, quorum: &QuorumState, zookeeper: Document) -> Origin {
     let level = quorum.image.features.metadata_version();
     let protocol = level.map_or(Release::V3_9, |level| level.first_release().min(Release::V3_9));
-    let running = oldest_release(quorum).filter(|release| release.line() <= Release::V3_9.line());
+    let running = releases(quorum)
+        .min()
+        .filter(|release| release.line() <= Release::V3_9.line());
     Origin {
         zookeeper,
         release: request

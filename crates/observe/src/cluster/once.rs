@@ -11,9 +11,10 @@ use kraft_bridge_migration::config::ZkBrokerConfig;
 use kraft_bridge_migration::legacy::{Broker, LegacyCluster};
 use kraft_bridge_migration::parity::KraftSource;
 use kraft_bridge_migration::translate::project::Projection;
-use kraft_bridge_network::client::ConnectionSettings;
+use kraft_bridge_network::client::{ClientConnection, ConnectionSettings};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::endpoint::Endpoint;
+use kraft_bridge_protocol::rpc::OnlineMigrationRequest;
 use kraft_bridge_tunnel::Route;
 use rayon::prelude::*;
 
@@ -82,6 +83,21 @@ pub fn voter_address<'a>(
 ) -> Option<Endpoint> {
     let addresses = configured.into_iter().cloned().chain(voter.addresses());
     addresses.dedup().find_or_first(|it| is_open(it, route))
+}
+
+/// Returns true if one of the controllers responds, and is Apache Kafka's.
+pub fn has_apache_controller<'a>(
+    controllers: impl IntoIterator<Item = &'a Endpoint>,
+    client: &ClientConfig,
+) -> anyhow::Result<bool> {
+    let (settings, runtime) = (ConnectionSettings::new(client)?, kraft_bridge_admin::runtime()?);
+    let mut open = controllers.into_iter().filter(|it| is_open(it, &client.route));
+    Ok(open.any(|endpoint| {
+        runtime.block_on(async {
+            let connection = ClientConnection::open(endpoint, &settings).await;
+            connection.is_ok_and(|it| !it.supports::<OnlineMigrationRequest>())
+        })
+    }))
 }
 
 /// Returns true if all ports of a broker are closed. It stays registered until its session expires.
