@@ -71,6 +71,16 @@ impl ClusterHealth {
         Some(partitions.filter(|partition| !is_complete(partition)).count())
     }
 
+    /// Returns true if a partition's reassignment has nothing left to copy. A ZooKeeper-mode controller leaves it in
+    /// progress if an unclean election, and not the leader, has added the new replica to the ISR.
+    pub fn is_reassignment_stuck(&self, partition: &PartitionHealth) -> bool {
+        let mut live = partition
+            .replicas
+            .iter()
+            .filter(|id| self.brokers.contains_key(id));
+        partition.is_reassigning && partition.leader.is_some() && live.all(|id| partition.isr.contains(id))
+    }
+
     /// Checks that the brokers for which `is_selected` holds are live, and that all of their replicas are in sync.
     ///
     /// # Errors

@@ -46,6 +46,7 @@ cases! {
     log_directory_offline,
     long_zookeeper_session,
     migration_znode_after_manual_rollback,
+    offline_partition_of_removed_broker,
     old_config_with_stores_elsewhere,
     plugin_keys_on_controllers,
     principal_builder_without_serde,

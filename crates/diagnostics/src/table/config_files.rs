@@ -13,7 +13,8 @@ macro_rules! config_files { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a lost broker is the only in-sync replica of partitions",
         impact: "the messages that no other replica has would be lost",
         fix: "start the broker with its log directories, on any host. If they are lost, accept this blocker, start \
-            the reassignment, and run `kafka-leader-election.sh --election-type unclean` for these partitions",
+            the reassignment, and run `kafka-leader-election.sh --election-type unclean` for these partitions. \
+            Then submit the reassignment again, because a ZooKeeper-mode controller does not complete it",
         is_for_one_run: true;
     EditKept = "edit-kept", Warning,
         summary: "a setting has changed in the cluster, but a file of the plan has its own value",

@@ -230,6 +230,11 @@ impl<'a> Situation<'a> {
                 partition_list(&moving)
             );
         }
+        let health = self.health()?;
+        if lagging.clone().any(|it| health.is_reassignment_stuck(it)) {
+            causes +=
+                "; if it remains, submit it again with --additional, and with only live brokers as replicas";
+        }
         if let Some(rate) = lagging.filter_map(|partition| partition.throttle).min() {
             causes += &format!(
                 "; replication is throttled to {} bytes/s, so wait, or raise the brokers' \

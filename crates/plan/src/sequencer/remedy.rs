@@ -65,12 +65,13 @@ impl Situation<'_> {
         // A broker that is live at another address has been replaced.
         let has_moved = |&id: &NodeId| !self.is_listening(id) && self.history.process(id) == Process::Ready;
         remedies.extend(self.live_brokers().find(has_moved).map(|_| Remedy::Refresh));
+        let is_stuck = |it| self.health().is_ok_and(|health| health.is_reassignment_stuck(it));
         let has_orphans = self
             .partitions()
             .map_or(earlier.contains(&Remedy::Reassign), |partitions| {
                 let stable = partitions
                     .iter()
-                    .filter(|it| !it.is_reassigning && it.leader.is_some());
+                    .filter(|it| !it.is_reassigning && it.leader.is_some() || is_stuck(*it));
                 stable
                     .flat_map(|it| &it.replicas)
                     .any(|id| self.manifest.removed_brokers.contains(id))
