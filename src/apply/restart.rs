@@ -8,12 +8,14 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
 use kraft_bridge_health::{BrokerLogs, ClusterHealth, PartitionHealth, TRANSACTIONS_TOPIC, version};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_node::revert::CommittedMetadata;
 use kraft_bridge_node::task::revert::exports;
 use kraft_bridge_node::task::{ReadCoordinators, ReadProducers};
 use kraft_bridge_observe::data_check::{find_hanging, reverted_topics};
+use kraft_bridge_plan::Program;
 use kraft_bridge_plan::restart::{RestartAssessment, RestartCheck, RestartPoint};
-use kraft_bridge_plan::sequencer::{Input, Progress, RevertTask, Scope, Task};
+use kraft_bridge_plan::sequencer::{Input, Position, Progress, RevertTask, Scope, Task};
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, operations, plain_text};
@@ -74,6 +76,15 @@ impl Driver<'_> {
             },
         };
         accept(&mut findings, &self.plan.manifest.accepted);
+        if point == RestartPoint::Rolling {
+            // An earlier step has run the same check.
+            self.console.findings.forget(&[
+                Code::TransactionInProgress,
+                Code::TransactionalProducerIdle,
+                Code::HangingTransaction,
+                Code::TransactionsNotChecked,
+            ]);
+        }
         self.console.note(&findings);
         Ok(order)
     }
@@ -85,7 +96,8 @@ impl Driver<'_> {
             BTreeMap::new()
         });
         let is_live = match point {
-            RestartPoint::Rolling | RestartPoint::Rolled => true,
+            RestartPoint::OfflineStop | RestartPoint::Rolling => self.can_describe_transactions(),
+            RestartPoint::Rolled => true,
             RestartPoint::RevertStop => logs.values().any(|logs| logs.is_running),
             _ => false,
         };
@@ -104,6 +116,17 @@ impl Driver<'_> {
         let mut assessment = check.assess(point);
         assessment.findings.extend(findings);
         assessment
+    }
+
+    /// Returns false while a broker runs an old release that lacks the requests of KIP-664.
+    fn can_describe_transactions(&self) -> bool {
+        let source = self.plan.manifest.source_release.parse::<KafkaVersion>();
+        let runs_source = |it: Position| {
+            it.running
+                .values()
+                .any(|launch| launch.program == Program::KafkaOld)
+        };
+        !(source.is_ok_and(|release| release.line() < (3, 0)) && self.position().is_ok_and(runs_source))
     }
 
     fn topology(&mut self, point: RestartPoint) -> anyhow::Result<Topology> {

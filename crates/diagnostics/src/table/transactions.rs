@@ -8,7 +8,8 @@ macro_rules! transactions { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "Kafka 4.3 and 4.4 then skip its marker in that partition, so committed records can be hidden \
             and aborted records served",
         fix: "stop the transactional producers until the migration is complete, and let their transactions end \
-            or time out. If the brokers are already stopped, roll back first",
+            or time out. If the brokers are already stopped, roll back first. In an online migration, adding \
+            a replica to these partitions is sufficient",
         note: "the records take the outcome of the producer's next transaction (KAFKA-20734). Kafka 4.2 is not \
             affected. An offline migration is not blocked if the brokers can start in an order that gives \
             the partitions a leader before the coordinator. An online migration is blocked only by \

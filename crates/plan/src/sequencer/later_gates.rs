@@ -55,7 +55,7 @@ impl Situation<'_> {
     }
 
     /// Opens if no restart will wait for a replica on a removed broker.
-    fn have_enough_replicas(&self) -> Gate {
+    pub(super) fn have_enough_replicas(&self) -> Gate {
         let removed = &self.manifest.removed_brokers;
         if removed.is_empty() {
             return Ok(());
@@ -66,7 +66,8 @@ impl Situation<'_> {
                 .iter()
                 .filter(|id| !removed.contains(id))
                 .count();
-            left < partition.replicas.len() && (1..=partition.min_isr.max(1)).contains(&left)
+            let is_lost = partition.isr.iter().all(|id| removed.contains(id));
+            !is_lost && left < partition.replicas.len() && (1..=partition.min_isr.max(1)).contains(&left)
         });
         let names = Vec::from_iter(short.map(|partition| &partition.name));
         let causes = self.lag_causes(names.iter().copied())?;

@@ -60,6 +60,13 @@ impl Situation<'_> {
         (restarted > 0 && are_up && !has_own_step).then_some((setup, restarted))
     }
 
+    /// Returns true if `action` begins an online migration. The blockers of its later restarts must stop it here.
+    pub(super) fn begins_online_migration(&self, action: &Action) -> bool {
+        (self.manifest.method, self.history.goal()) == (Method::Online, Goal::Migrate)
+            && self.history.attempt.handled.is_empty()
+            && matches!(action, Action::Run(Task::Format, _) | Action::Stop(_))
+    }
+
     /// Returns the check of the transactions that `action` relies on.
     pub(super) fn exposes_transactions(&self, action: &Action) -> Option<RestartPoint> {
         let is_exposed = match (self.history.goal(), self.history.step()?, action) {
@@ -70,7 +77,7 @@ impl Situation<'_> {
                 stopped.iter().any(|&id| self.is_listening(id))
                     && self.upgraded_brokers().iter().any(|id| !stopped.contains(id))
             }
-            _ => false,
+            _ => self.begins_online_migration(action),
         };
         is_exposed.then_some(RestartPoint::Rolling)
     }

@@ -50,7 +50,7 @@ fn start(name: &str, version: &'static str, coordinators: &str) -> Migration {
 #[ignore = "soak test"]
 fn exposed_transaction_blocks_both_methods() {
     let migration = start("plan-exposed-transactions", KAFKA_3_9, "1,2");
-    let dir = &migration.cluster.dir;
+    let (dir, before) = (&migration.cluster.dir, migration.history());
     for (method, topic) in [("offline", "replicated"), ("online", "ledger")] {
         migration.plan(method, "");
         let output = during_transaction(&migration, WITNESS, topic, || {
@@ -59,8 +59,7 @@ fn exposed_transaction_blocks_both_methods() {
             output
         });
         assert!(output.contains("error[transaction-in-progress]"), "{method}");
-        migration.assert_running(&[1, 2], Some("kafka-old"));
-        migration.run("rollback plan", 0);
+        assert_eq!(migration.history(), before, "{method}");
         fs::remove_dir_all(dir.join("plan")).unwrap();
     }
 }

@@ -20,6 +20,9 @@ impl Sequencer {
                 Ok(self.due_precondition(observation, action))
             }
             Decision::Execute(action, _) => {
+                if self.situation(observation).begins_online_migration(action) {
+                    self.situation(observation).have_enough_replicas()?;
+                }
                 if let Some(point) = self.situation(observation).exposes_transactions(action)
                     && mem::take(&mut self.are_transactions_stale)
                 {

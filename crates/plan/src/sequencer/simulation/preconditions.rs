@@ -6,7 +6,8 @@ use super::Scenario;
 use super::driver::Driver;
 use super::runs::{REVERT, migrated};
 use crate::Method;
-use crate::sequencer::{Action, Check, Effect, Ending, Goal};
+use crate::restart::RestartPoint;
+use crate::sequencer::{Action, Check, Effect, Ending, Goal, Remedy};
 
 fn assert_fails(driver: &mut Driver, goal: Goal, check: &Check) {
     driver.failing_check = Some(check.clone());
@@ -61,4 +62,30 @@ fn edited_file_stops_a_revert_while_it_can_be_undone() {
     let mut driver = migrated(&Scenario::standard(Method::Offline));
     assert_fails(&mut driver, REVERT, &Check::RevertConfigs);
     assert_eq!(driver.finish(Goal::UndoRevert), Ending::RevertUndone);
+}
+
+#[test]
+fn exposed_transaction_blocks_before_the_first_change() {
+    let mut driver = Driver::standard(Method::Online);
+    let check = Check::Transactions(RestartPoint::Rolling);
+    assert_fails(&mut driver.dry(), Goal::Migrate, &check);
+    assert_fails(&mut driver, Goal::Migrate, &check);
+    assert!(!driver.transcript().contains("start"));
+}
+
+#[test]
+fn stuck_reassignment_has_a_remedy_before_the_first_change() {
+    let mut driver = Driver::standard(Method::Online);
+    driver.cluster.manifest.removed_brokers.push(NodeId(9));
+    let partition = &mut driver.cluster.partitions[0];
+    (partition.is_reassigning, partition.min_isr) = (true, partition.replicas.len());
+    partition.replicas.push(NodeId(9));
+
+    let ending = driver.finish(Goal::Migrate);
+
+    assert!(
+        matches!(&ending, Ending::Failed { remedies, .. } if remedies.contains(&Remedy::Reassign)),
+        "{ending:?}"
+    );
+    assert!(!driver.transcript().contains("start"));
 }
