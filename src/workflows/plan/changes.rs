@@ -16,7 +16,13 @@ use similar::{Algorithm, ChangeTag};
 
 /// The keys whose values are expected to differ between brokers, and between controllers.
 const BROKER_IDENTITY: &[&str] = &["broker.id", "node.id"];
-const CONTROLLER_IDENTITY: &[&str] = &[KRAFT_BRIDGE_METRICS_ADDRESS, "listeners", "log.dirs", "node.id"];
+const CONTROLLER_IDENTITY: &[&str] = &[
+    KRAFT_BRIDGE_METRICS_ADDRESS,
+    "advertised.listeners",
+    "listeners",
+    "log.dirs",
+    "node.id",
+];
 
 /// The changes in one stage of one or more nodes.
 #[derive(Debug, Serialize)]

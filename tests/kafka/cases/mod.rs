@@ -36,6 +36,7 @@ cases! {
     cleanup_offsets_in_use,
     confluent_observers,
     confluent_tiered_topic,
+    controller_name_is_loopback_on_its_host,
     controller_with_broker_id_elsewhere,
     empty_migration_znode,
     hortonworks_listener_name,

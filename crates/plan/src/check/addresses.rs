@@ -56,6 +56,14 @@ pub(crate) fn bound_address(file: &Properties, endpoint: &Endpoint) -> Endpoint 
     }
 }
 
+/// Returns true if a listener binds a wildcard address.
+pub(crate) fn binds_all_interfaces(file: &Properties, listener: &str) -> bool {
+    let [bound, _] = configured(file, LISTENERS);
+    bound
+        .iter()
+        .any(|(name, address)| name == listener && matches!(host(address), "" | "0.0.0.0" | "::"))
+}
+
 /// Returns the security protocol of a listener.
 pub(crate) fn protocol(file: &Properties, listener: &str) -> &'static str {
     let map = file.get(LISTENER_SECURITY_PROTOCOL_MAP);

@@ -1,14 +1,17 @@
 //! The file of a node that is only a controller.
 
 use kraft_bridge_config::keys::{
-    CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME, KRAFT_BRIDGE_METRICS_ADDRESS,
-    LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, NODE_ID, PROCESS_ROLES,
-    SASL_MECHANISM_INTER_BROKER_PROTOCOL, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME,
+    KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, NODE_ID,
+    PROCESS_ROLES, SASL_MECHANISM_INTER_BROKER_PROTOCOL, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
+use kraft_bridge_metadata::release::Release;
+use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 
 use super::broker::Broker;
 use super::{Context, clients};
+use crate::check::addresses::{binds_all_interfaces, bound_address};
 use crate::check::classes::missing_plugin_entries;
 use crate::check::definitions::is_listed;
 use crate::document::Document;
@@ -28,7 +31,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     document.set(LOG_DIRS, &log_dir(context, node));
     quorum.add_addresses(&mut document, &context.manifest, node.id, stage);
     let endpoint = &context.options.controllers[&node.id];
-    document.set(LISTENERS, &format!("{}://{endpoint}", quorum.listener.name));
+    add_listener(&mut document, context, broker, node, endpoint);
     document.set(LISTENER_SECURITY_PROTOCOL_MAP, &quorum.listener.map_entry());
 
     document.heading("Security of the controller listener");
@@ -62,6 +65,41 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
     }
     clients::copy_providers(&mut document, &broker.written);
     document
+}
+
+/// Adds the controller listener, which the other nodes reach at `endpoint`. It binds all interfaces if the
+/// inter-broker listener of `broker` does: on its own host, a name often resolves to a loopback address.
+pub(super) fn add_listener(
+    document: &mut Document,
+    context: &Context<'_>,
+    broker: &Broker,
+    node: &Node,
+    endpoint: &Endpoint,
+) {
+    // Older releases reject an advertised controller listener, as do container images on a dedicated controller.
+    let can_advertise =
+        context.options.release >= Release::V3_9 && (node.broker.is_some() || !document.is_environment());
+    let mut bound = bound_address(document.values(), endpoint);
+    if bound == *endpoint
+        && binds_all_interfaces(&broker.resolved, &broker.listener)
+        && !is_loopback(&endpoint.host)
+        && !context.quorum.bound_to_host.contains(&node.id)
+        && (can_advertise || !context.options.has_dynamic_quorum)
+    {
+        bound.host.clear();
+    }
+    let (name, values) = (&context.quorum.listener.name, document.values());
+    let advertised = values.non_empty(ADVERTISED_LISTENERS);
+    let implied = values
+        .non_empty(LISTENERS)
+        .filter(|_| advertised.is_none())
+        .map(str::to_owned);
+    document.push(LISTENERS, ',', &format!("{name}://{bound}"));
+    if bound != *endpoint && can_advertise {
+        for entry in implied.into_iter().chain([format!("{name}://{endpoint}")]) {
+            document.push(ADVERTISED_LISTENERS, ',', &entry);
+        }
+    }
 }
 
 /// Sets the variable from which a container image takes the cluster id.

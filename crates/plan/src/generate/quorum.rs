@@ -42,6 +42,8 @@ pub(super) struct Listener {
 /// The controller listener and its authorization.
 pub(super) struct Quorum {
     pub(super) listener: Listener,
+    /// The controllers of an existing plan that do not bind all interfaces, whatever the brokers do.
+    pub(super) bound_to_host: Vec<NodeId>,
     has_authorizer: bool,
     has_acls: bool,
     /// The principals that must be super users, if there is an authorizer.
@@ -136,6 +138,7 @@ impl Quorum {
             listener.uses_tls() && accepted.any(|it| it.code() == Code::ControllerNotInCertificate);
         Quorum {
             listener,
+            bound_to_host: Vec::new(),
             has_authorizer: has_authorizer(brokers),
             has_acls: !cluster.acls.is_empty(),
             principals: principals.iter().chain(added).unique().cloned().collect(),

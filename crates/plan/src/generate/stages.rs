@@ -1,18 +1,16 @@
 //! A broker's file in each stage.
 
 use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP,
-    LISTENERS, NODE_ID, PRINCIPAL_BUILDER_CLASS, PROCESS_ROLES, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
+    BROKER_ID, INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, NODE_ID,
+    PRINCIPAL_BUILDER_CLASS, PROCESS_ROLES, ZOOKEEPER_METADATA_MIGRATION_ENABLE,
 };
 use kraft_bridge_config::legacy::DEFAULT_LISTENER;
 use kraft_bridge_config::listener_prefix;
-use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
 
 use super::broker::Broker;
 use super::translate::{self, MESSAGE_FORMAT};
 use super::{Context, controllers};
-use crate::check::addresses::bound_address;
 use crate::document::Document;
 use crate::{Node, Stage};
 
@@ -122,16 +120,7 @@ fn add_controller_role(document: &mut Document, context: &Context<'_>, broker: &
     if document.values().non_empty(LISTENERS).is_none() {
         document.set(LISTENERS, DEFAULT_LISTENER);
     }
-    let bound = bound_address(document.values(), endpoint);
-    document.push(LISTENERS, ',', &format!("{}://{bound}", quorum.listener.name));
-    // Older releases reject an advertised controller listener.
-    if bound != *endpoint && context.options.release >= Release::V3_9 {
-        document.push(
-            ADVERTISED_LISTENERS,
-            ',',
-            &format!("{}://{endpoint}", quorum.listener.name),
-        );
-    }
+    controllers::add_listener(document, context, broker, node, endpoint);
     quorum.accept_credentials(document);
     // A custom builder might not return the principal that is in `super.users`.
     if document.values().non_empty(PRINCIPAL_BUILDER_CLASS).is_some() {

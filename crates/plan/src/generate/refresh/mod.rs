@@ -30,6 +30,7 @@ use super::releases::{BRIDGE, Releases, configured_protocol};
 use super::{
     BrokerFile, DEFAULT_METRICS, GenerateError, Generated, Generator, Options, invalid, revert_config,
 };
+use crate::check::addresses::binds_all_interfaces;
 use crate::document::Document;
 use crate::{Manifest, Replaced, RunningConfig, Stage};
 
@@ -185,7 +186,14 @@ impl Draft {
         };
         let generator = Generator { cluster, brokers };
         let listener = Listener::from_file(first[&Stage::Final].values());
-        let quorum = Quorum::new(&generator, &options, listener, &manifest.node_principals);
+        let mut quorum = Quorum::new(&generator, &options, listener, &manifest.node_principals);
+        let is_bound = |id: &NodeId| {
+            !binds_all_interfaces(
+                self.nodes[id].stages[&Stage::Final].values(),
+                &quorum.listener.name,
+            )
+        };
+        quorum.bound_to_host = manifest.voters().into_keys().filter(is_bound).collect();
         let mut generated = generator.build(&options, releases, quorum)?;
         for broker in &generator.brokers {
             for &stage in self.nodes[&broker.id].stages.keys() {

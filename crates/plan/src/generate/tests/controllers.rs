@@ -294,6 +294,30 @@ fn combined_node_does_not_bind_a_host_that_it_only_advertises() {
 }
 
 #[test]
+fn controllers_bind_all_interfaces_if_the_brokers_do() {
+    let file = format!("{PLAIN}listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://b1:9092");
+    let mut setup = Setup::new(&[&file]).controllers(&[(1, "alias:9093"), (7, "c1:9093")]);
+    let bound = "listeners=CONTROLLER://:9093";
+
+    let generated = setup.generate();
+
+    generated.assert(7, Final, &[bound, "advertised.listeners=CONTROLLER://c1:9093"]);
+    generated.assert(
+        1,
+        Final,
+        &[
+            "listeners=PLAINTEXT://:9092,CONTROLLER://:9093",
+            "advertised.listeners=PLAINTEXT://b1:9092,CONTROLLER://alias:9093",
+        ],
+    );
+    setup.options.release = Release::V3_8;
+    setup
+        .release("3.6")
+        .generate()
+        .assert(7, Final, &[bound, "advertised.listeners"]);
+}
+
+#[test]
 fn controllers_get_the_longest_zookeeper_session() {
     for (millis, expected) in [(6000, None), (30_000, Some("30000")), (600_000, Some("40000"))] {
         let second = format!("{PLAIN}broker.id=2\nzookeeper.session.timeout.ms={millis}");

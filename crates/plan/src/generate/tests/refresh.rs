@@ -318,3 +318,23 @@ fn listeners_have_their_advertised_and_bound_addresses() {
         assert_eq!(format!("{advertised} {bound}"), "localhost:19092 :9092");
     }
 }
+
+/// Version 0.2.0 generated such files.
+#[test]
+fn moved_controller_that_binds_its_host_binds_the_new_one() {
+    let text = format!("{PLAIN}listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://b1:9092");
+    let setup = Setup::new(&[&text]);
+    let mut generated = setup.generate();
+    let file = generated.configs.get_mut(&(NodeId(3000), Stage::Final)).unwrap();
+    file.assign("listeners", Some("CONTROLLER://c1:9093"));
+    file.assign("advertised.listeners", None);
+    let changes = Changes {
+        controllers: Some([(NodeId(3000), "c2:9093".parse().unwrap())].into()),
+        ..Changes::default()
+    };
+
+    let draft = setup.refresh(&generated, &changes);
+
+    let values = ["listeners", "advertised.listeners"].map(|key| value(&draft, 3000, Stage::Final, key));
+    assert_eq!(values, ["CONTROLLER://c2:9093", ""]);
+}
