@@ -9,6 +9,7 @@
 //! ```
 
 mod activity;
+mod addresses;
 mod clients;
 mod console;
 mod data;

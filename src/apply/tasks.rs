@@ -31,6 +31,7 @@ impl<'a> Driver<'a> {
                 let checked = self.send(nodes, |_| task::Check)?;
                 check_owners(&checked)?;
                 check_earlier_logs(plan, &checked)?;
+                self.check_addresses(&checked)?;
                 store_samples(plan, &checked)?;
                 self.record_data(
                     checked
@@ -61,7 +62,10 @@ impl<'a> Driver<'a> {
             Task::CheckKraft => self.send(nodes, |_| task::CheckKraft).map(drop),
             Task::Format => self.send(nodes, |_| task::Format).map(drop),
             Task::Undo => self.send(nodes, |_| task::Undo).map(drop),
-            Task::ReadCoordinators
+            Task::StartProbe
+            | Task::Connect
+            | Task::StopProbe
+            | Task::ReadCoordinators
             | Task::ReadProducers
             | Task::ListSegments
             | Task::FindProcess

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal, Write};
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use kraft_bridge_node::task::Request;
+use kraft_bridge_node::task::{Request, probe};
 
 use super::Outcome;
 
@@ -16,10 +16,18 @@ use super::Outcome;
 ///
 /// Exit status: 0 if a response was printed, even if it reports a failure; 2 if the request is invalid.
 #[derive(Debug, Args)]
-pub(crate) struct RunTask {}
+pub(crate) struct RunTask {
+    /// Send this text to the clients of the listening socket on stdin. A task starts this process.
+    #[arg(long, hide = true, value_name = "GREETING")]
+    probe: Option<String>,
+}
 
 impl RunTask {
     pub(crate) fn run(self) -> anyhow::Result<Outcome> {
+        if let Some(greeting) = self.probe {
+            probe::serve(greeting)?;
+            return Ok(Outcome::Done);
+        }
         ensure!(
             !io::stdin().is_terminal(),
             "stdin is a terminal; redirect it from the request file that `kraft-bridge apply` names"

@@ -18,9 +18,9 @@ pub struct Listener {
     /// Listener name, normalized to upper case as in Kafka.
     pub name: String,
     /// Host, or `None` for all interfaces. IPv6 addresses have no brackets.
-    pub(crate) host: Option<String>,
+    pub host: Option<String>,
     /// Port.
-    pub(crate) port: u16,
+    pub port: u16,
 }
 
 /// All listener settings, with Kafka's defaults applied.

@@ -1,5 +1,6 @@
 //! `--hook` and `--node-hook`: the operator's scripts. `docs/executors.md` describes their contract.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::Path;
@@ -8,6 +9,7 @@ use std::process::{Command, Stdio};
 use anyhow::{bail, ensure};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_plan::{Node, Plan};
+use kraft_bridge_protocol::NodeId;
 
 use crate::process::{Job, Supervisor, concurrently, on_threads, require_all};
 use crate::{Exchange, PerNode, Service, Site, Verb, files, local};
@@ -57,6 +59,10 @@ impl Site for Hook<'_> {
         services.iter().map(|it| it.read_check_output(plan)).collect()
     }
 
+    fn nodes_in_other_networks(&self) -> anyhow::Result<BTreeSet<NodeId>> {
+        self.hosts.nodes_in_other_networks()
+    }
+
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
         self.hosts.run(exchanges, |_| {
             bail!("it is not on this host; pass --node-hook with a script that runs commands there, or use --ansible")
@@ -65,6 +71,24 @@ impl Site for Hook<'_> {
 }
 
 impl Hosts<'_> {
+    /// Returns the nodes whose tasks run on this host although they share only its file system.
+    pub(crate) fn nodes_in_other_networks(&self) -> anyhow::Result<BTreeSet<NodeId>> {
+        if self.node_hook.is_some() {
+            return Ok(BTreeSet::new());
+        }
+        let (local, hosts) = (local::nodes(self.plan)?, local::local_hosts(self.plan));
+        let remote = self
+            .plan
+            .manifest
+            .nodes
+            .iter()
+            .filter(|node| !hosts.contains(&*node.host));
+        Ok(remote
+            .map(|node| node.id)
+            .filter(|id| local.contains(id))
+            .collect())
+    }
+
     /// Runs the tasks through the node hook, or else on this host. First calls `elsewhere` for each node that is not here.
     pub(crate) fn run(
         &self,

@@ -12,11 +12,13 @@ mod manual;
 mod options;
 pub mod process;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
 use kraft_bridge_plan::{Node, Plan, Program, Stage};
+use kraft_bridge_protocol::NodeId;
 
 use self::containers::Deliverables;
 pub use self::exchange::{Exchange, Outputs, exchange, exchange_in};
@@ -67,6 +69,11 @@ pub trait Site {
     /// Returns the form that a remedy has here; `None` if it does not apply.
     fn remedy(&self, remedy: Remedy) -> Option<Remedy> {
         Some(remedy)
+    }
+
+    /// Returns the nodes whose tasks may not run in the network of their processes.
+    fn nodes_in_other_networks(&self) -> anyhow::Result<BTreeSet<NodeId>> {
+        Ok(BTreeSet::new())
     }
 
     /// Returns true if the operator stops and starts the nodes.

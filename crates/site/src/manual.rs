@@ -1,5 +1,6 @@
 //! No executor: prints what the operator must do.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -57,6 +58,10 @@ impl Site for Manual<'_> {
 
     fn check(&self, services: &[Service<'_>]) -> anyhow::Result<Vec<Option<String>>> {
         Ok(vec![None; services.len()])
+    }
+
+    fn nodes_in_other_networks(&self) -> anyhow::Result<BTreeSet<NodeId>> {
+        self.hosts.nodes_in_other_networks()
     }
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {

@@ -138,6 +138,18 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         impact: "one of them would not start",
         fix: "use another port or directory. Accept this blocker if they run in separate containers",
         file_check: FileCheck::Topology;
+    AddressUnusable = "address-unusable", Blocker(ByCode),
+        summary: "a controller cannot listen on its address, or a connection to or from it fails",
+        impact: "the migration would wait for that controller after brokers have been stopped",
+        fix: "correct the name resolution or the firewall, or plan with another --controller. To bind all \
+            interfaces, remove the host from the controller listener in `listeners`, and from Kafka 3.9 on, add \
+            its address to `advertised.listeners`. Accept this blocker if the node tasks run in another network \
+            than the nodes";
+    AddressNotChecked = "address-not-checked", Warning,
+        summary: "the connections to a controller were not tried",
+        impact: "a wrong address or a firewall would show only when the nodes start",
+        fix: "check that every node can resolve this address, and that its port is not blocked",
+        is_inconclusive: true;
     CredentialsRejected = "credentials-rejected", Blocker(ByCode),
         summary: "a listener would reject the protocol, mechanism or credentials of a node or of kraft-bridge",
         impact: "the connection would fail during the migration",

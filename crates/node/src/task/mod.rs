@@ -16,6 +16,7 @@ mod jvm;
 mod logs;
 mod lookup;
 mod owner;
+pub mod probe;
 mod process;
 pub mod revert;
 mod runner;

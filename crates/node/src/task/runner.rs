@@ -1,7 +1,7 @@
 //! The work of each task on a broker, a controller or a combined node.
 
 use std::fmt::Display;
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -32,6 +32,8 @@ pub struct Checked {
     pub owned_by_root: Vec<PathBuf>,
     /// True if a dedicated controller's directory is already formatted for it.
     pub is_formatted: bool,
+    /// For a controller: the address that its listener binds, or the reason why it cannot listen.
+    pub listener: Option<Result<SocketAddr, String>>,
     /// Offline, for a broker: the samples of its segments, which shorten [`Prepare`](super::Prepare).
     pub samples: Option<String>,
     /// The segments; `None` for a controller, or if a finding reports that they were not listed.
@@ -63,7 +65,7 @@ impl Runner<'_> {
             findings.extend(on_host(&self.load(self.first_kraft_stage())?));
         }
         self.require_no_blockers(findings)?;
-        self.check_controller_port()?;
+        checked.listener = self.check_addresses()?;
         if self.node.broker.is_some() {
             checked.samples = self.check_before_kraft(Stage::Final, PrepareMode::Preview)?;
             checked.segments = self.list_segments()?;
@@ -101,22 +103,9 @@ impl Runner<'_> {
         match (self.plan.manifest.method, self.node.broker.is_some()) {
             (Method::Online, true) => self.check_sampled(Stage::Final, PrepareMode::Online).map(drop),
             // `CheckPrepared` reads the directories just before the start.
-            (Method::Offline, true) => self.check_controller_port(),
+            (Method::Offline, true) => self.check_addresses().map(drop),
             (_, false) => Ok(()),
         }
-    }
-
-    /// Fails if the controller's port is taken. Other errors are expected if NAT maps its address to this host.
-    fn check_controller_port(&self) -> anyhow::Result<()> {
-        let Some(endpoint) = &self.node.controller else {
-            return Ok(());
-        };
-        let bound = TcpListener::bind((endpoint.host.as_str(), endpoint.port));
-        ensure!(
-            !bound.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse),
-            "{endpoint} is in use; stop the process that listens there, or plan with another --controller port"
-        );
-        Ok(())
     }
 
     pub(super) fn prepare(&mut self, samples: Option<String>) -> anyhow::Result<Prepared> {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 
+use super::probe::Target;
 use super::revert::{DirectoryChanges, RevertInput, Stamps};
 use super::runner::Runner;
 use super::{Checked, CommandLine, Content, Found, Prepared, ProcessConfig, Recorded, WatchedStart};
@@ -48,6 +49,9 @@ macro_rules! tasks {
 tasks! {
     Check = Check: check() -> Checked;
     Recheck = Recheck: recheck() -> ();
+    StartProbe = StartProbe: start_probe() -> ();
+    Connect = Connect: connect(targets: Vec<Target>) -> Vec<(Target, String)>;
+    StopProbe = StopProbe: stop_probe() -> bool;
     Prepare = Prepare: prepare(samples: Option<String>) -> Prepared;
     CheckPrepared = CheckPrepared: check_and_list() -> Option<BrokerListing>;
     CheckRestart = CheckRestart: check_restart() -> ();

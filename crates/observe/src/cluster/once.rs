@@ -62,17 +62,23 @@ pub fn is_open(endpoint: &Endpoint, route: &Route) -> bool {
     route.probe(&endpoint.host, endpoint.port) == Some(true)
 }
 
+/// Returns the addresses of a plan's ZooKeeper servers.
+pub fn zookeeper_servers(plan: &Plan) -> anyhow::Result<Vec<Endpoint>> {
+    let (options, _) = ZkBrokerConfig::load(&plan.old_config(), &plan.view)?.connections()?;
+    let parse = |server: &str| {
+        server.parse().unwrap_or_else(|_| Endpoint {
+            host: server.to_owned(),
+            port: ZOOKEEPER_PORT,
+        })
+    };
+    Ok(options.servers.split(',').map(str::trim).map(parse).collect())
+}
+
 /// Returns true if one of a plan's ZooKeeper servers accepts connections.
 pub fn is_zookeeper_open(plan: &Plan) -> anyhow::Result<bool> {
-    let (options, _) = ZkBrokerConfig::load(&plan.old_config(), &plan.view)?.connections()?;
-    Ok(options
-        .servers
-        .split(',')
-        .map(str::trim)
-        .any(|server| match server.parse() {
-            Ok(endpoint) => is_open(&endpoint, &options.route),
-            Err(_) => options.route.probe(server, ZOOKEEPER_PORT) == Some(true),
-        }))
+    Ok(zookeeper_servers(plan)?
+        .iter()
+        .any(|it| is_open(it, &plan.view.route)))
 }
 
 /// Returns the first open one of the `configured` and the reported addresses of a voter, or else the first one.

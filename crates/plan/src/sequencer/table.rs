@@ -39,6 +39,12 @@ steps! {
         .reads(Capture::Live),
     /// Any node, before the confirmation: repeat the parts of `Check` that still apply.
     Recheck = "recheck" => Task::Check.row().reads(Capture::LiveIfOnline),
+    /// A controller that has not started: start a process that accepts connections at its address for a while.
+    StartProbe = "start-probe" => check("Check the controllers' addresses"),
+    /// Any node: connect to those processes, and to other servers.
+    Connect = "connect" => Task::StartProbe.row(),
+    /// A controller: end the process of `StartProbe`.
+    StopProbe = "stop-probe" => Task::StartProbe.row(),
     /// Offline, any stopped node: write a controller's metadata log from the capture, record a broker's offsets
     /// and prepare its directories.
     Prepare = "prepare" => change("Write the metadata log and prepare the brokers")

@@ -1,6 +1,7 @@
 //! The site of a plan for Docker Compose or a StatefulSet.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -10,6 +11,7 @@ use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
 use kraft_bridge_plan::sequencer::{NodeStates, Remedy, Scope};
+use kraft_bridge_protocol::NodeId;
 use kraft_bridge_terminal::error_message;
 
 use super::check::check_workload;
@@ -134,6 +136,17 @@ impl Site for Containers<'_> {
         require_all(results)?;
         let output = |workload| Some(checked.iter().find(|it| it.0 == workload)?.1.clone());
         Ok(workloads.into_iter().map(output).collect())
+    }
+
+    fn nodes_in_other_networks(&self) -> anyhow::Result<BTreeSet<NodeId>> {
+        Ok(self
+            .hosts
+            .plan
+            .manifest
+            .nodes
+            .iter()
+            .map(|node| node.id)
+            .collect())
     }
 
     fn run(&self, exchanges: &[Exchange<'_>]) -> anyhow::Result<PerNode<()>> {
