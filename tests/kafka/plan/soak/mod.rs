@@ -4,6 +4,7 @@ mod ansible;
 mod changes;
 mod containers;
 mod damaged_logs;
+mod first_checks;
 mod gates;
 mod hosts;
 mod interference;
