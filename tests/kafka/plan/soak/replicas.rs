@@ -1,11 +1,10 @@
 //! Replicas that change between a broker's stop and its start.
 
 use std::fs;
-use std::time::Duration;
 
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, wait_for};
+use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools};
 
 use crate::plan::migration::{APPLY, Migration};
 
@@ -65,6 +64,18 @@ fn damage(migration: &Migration, broker: i32, script: &str) {
     migration.write_script(&format!("damage-{broker}"), script);
 }
 
+/// Restarts a broker without the plan.
+fn restart(migration: &Migration, broker: i32, program: &str, file: &str) {
+    let cluster = &migration.cluster;
+    cluster.hook.stop(&[broker]).unwrap();
+    cluster
+        .hook
+        .start(broker, program, &cluster.dir.join(file))
+        .unwrap();
+    cluster.hook.wait_until_started(broker).unwrap();
+    cluster.clients.wait_until_in_sync().unwrap();
+}
+
 /// Returns the command that deletes a segment. The oldest has number 1.
 fn delete_segment(topic: &str, number: usize) -> String {
     format!("rm $(ls {topic}-0/*.log | sed -n '{number}s/log$/*/p')\n")
@@ -98,10 +109,7 @@ fn lost_files_are_reported_before_the_next_stop() {
     let topics = [&single[..], &[("follower", "2,1"), ("refilled", "2,1")]].concat();
     let migration = start("plan-replicas-lost", 2, "1,2", &topics);
     // Broker 2 becomes the controller, which restarts last.
-    let hook = &migration.cluster.hook;
-    hook.stop(&[1]).unwrap();
-    migration.cluster.start_brokers().unwrap();
-    migration.cluster.clients.wait_until_in_sync().unwrap();
+    restart(&migration, 1, "kafka-old", "broker-1.properties");
     migration.plan("online", "");
     let segments = [("oldest", 1), ("middle", 2), ("newest", 3), ("follower", 1)];
     let script = segments
@@ -138,18 +146,13 @@ fn rollback_after_a_failed_start_restores_log_start_offsets() {
     migration.plan("online", "");
     let (dir, program) = (&migration.cluster.dir, "programs/kafka-new");
     let launcher = fs::read_to_string(dir.join(program)).unwrap();
-    let no_time_to_register = "--override initial.broker.registration.timeout.ms=1";
-    migration.write_script(
-        program,
-        &format!("{} {no_time_to_register}\n", launcher.trim_end()),
-    );
+    let no_controller = "--override initial.broker.registration.timeout.ms=3000 \
+                         --override controller.quorum.voters=3000@127.0.0.1:1";
+    migration.write_script(program, &format!("{} {no_controller}\n", launcher.trim_end()));
 
     migration.run("apply plan --hook ./hook --timeout 90s", 1);
-    wait_for(Duration::from_secs(60), || {
-        let checkpoint = fs::read_to_string(dir.join("data/broker-1/log-start-offset-checkpoint")).unwrap();
-        (!checkpoint.contains("trimmed")).then_some(()).ok_or(checkpoint)
-    })
-    .unwrap();
+    let checkpoint = fs::read_to_string(dir.join("data/broker-1/log-start-offset-checkpoint")).unwrap();
+    assert!(!checkpoint.contains("trimmed"));
 
     assert_repaired(&migration.run(ROLLBACK, 0));
     assert_eq!(contents(&migration), before);
@@ -176,11 +179,6 @@ fn outage_restores_log_start_offsets_and_verify_reads_followers() {
         2,
         &format!("rm follower-0/0*; touch follower-0/{:020}.log", 250),
     );
-    let (hook, dir) = (&migration.cluster.hook, &migration.cluster.dir);
-    hook.stop(&[2]).unwrap();
-    hook.start(2, "kafka-new", &dir.join("plan/nodes/2/server.properties"))
-        .unwrap();
-    hook.wait_until_started(2).unwrap();
-    migration.cluster.clients.wait_until_in_sync().unwrap();
+    restart(&migration, 2, "kafka-new", "plan/nodes/2/server.properties");
     assert!(migration.run("verify plan", 1).contains("follower-0/2"));
 }

@@ -35,9 +35,9 @@ pub struct Restart<'a> {
 
 /// The result of one attempt.
 #[derive(Default)]
-struct Outcome {
-    found: Vec<(TopicPartition, Observation)>,
-    records: BTreeMap<NodeId, BrokerRecord>,
+pub(super) struct Outcome {
+    pub(super) found: Vec<(TopicPartition, Observation)>,
+    pub(super) records: BTreeMap<NodeId, BrokerRecord>,
     /// The leaders and the log start offsets to restore.
     forgotten: BTreeMap<TopicPartition, (NodeId, Offset)>,
 }
@@ -123,7 +123,7 @@ impl DataChecker {
 }
 
 impl Restart<'_> {
-    fn record(&self, live: &LiveCluster) -> Outcome {
+    pub(super) fn record(&self, live: &LiveCluster) -> Outcome {
         let mut outcome = Outcome::default();
         outcome
             .records

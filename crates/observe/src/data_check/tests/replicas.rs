@@ -7,6 +7,7 @@ use super::*;
 use crate::data_check::compare::Rule;
 use crate::data_check::replicas::Retained;
 use crate::data_check::restart::record::Replica;
+use crate::data_check::{Listing, Restart};
 
 /// Returns a cluster whose leader and follower of `orders-0` start at these offsets.
 fn starting_at(starts: [i64; 2]) -> Fixture {
@@ -92,4 +93,20 @@ fn restart_distinguishes_losses_from_deletions() {
     let (fixture, other_files) = (starting_at([5; 2]), listing(&[5, 40, 80], 2));
     let after = leader(&key, &fixture, &other_files);
     assert!(after.is_copied(&before) && after.forgotten_start(&before).is_none());
+}
+
+#[test]
+fn loss_of_a_follower_outlasts_its_restart_and_blocks_its_leader() {
+    let stop = |broker, starts, records: &BTreeMap<_, _>| {
+        let restart = Restart {
+            brokers: &[broker],
+            listing: &Listing::default(),
+            records,
+        };
+        restart.record(&starting_at(starts).live)
+    };
+    let intact = stop(BROKERS[1], [10, 10], &BTreeMap::new()).records;
+    let damaged = stop(BROKERS[1], [10, 100], &intact).records;
+    let found = stop(BROKERS[0], [10, 100], &damaged).found;
+    assert!(found.iter().any(|(_, it)| it.rule == Rule::ReplicaIncomplete));
 }
