@@ -128,10 +128,7 @@ pub(super) fn captured(plan: &Plan) -> Source {
     if !plan.capture().exists() {
         return Source::for_plan(plan);
     }
-    Source {
-        old_config: Some(plan.old_config()),
-        ..Source::new(plan.capture().to_string_lossy(), &plan.view)
-    }
+    Source::for_plan_from(plan, plan.capture().to_string_lossy())
 }
 
 /// Checks that ZooKeeper still has the metadata of the capture of an offline migration.

@@ -3,6 +3,7 @@
 use anyhow::Context;
 use clap::Args;
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_observe::cluster::once::is_zookeeper_open;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_terminal::Output;
@@ -67,6 +68,7 @@ impl Cleanup {
             Target::Plan(plan) => (
                 Source {
                     view: plan.view.clone(),
+                    password_encoder: encoder_secrets::encoder(&plan.encoder_secrets()),
                     ..given.unwrap_or_else(|| Source::for_plan(plan))
                 },
                 Quorum::for_plan(plan)?,

@@ -44,6 +44,7 @@ impl From<&SourceArgs> for Source {
         let args = args.clone();
         Source {
             view: View::LOCAL,
+            password_encoder: None,
             from: args.from,
             old_config: args.old_config,
             zookeeper_jaas: args.zookeeper_jaas,

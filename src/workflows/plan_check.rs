@@ -8,6 +8,7 @@ use kraft_bridge_config::ClientConfig;
 use kraft_bridge_diagnostics::{
     Acceptance, Code, FileCheck, Finding, InPlan, Severity, accept, count_blockers,
 };
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_observe::cluster::describe_nodes;
@@ -99,6 +100,7 @@ pub(crate) fn check_plan_with(
     let accepted = [accepted, &plan.manifest.accepted].concat();
     let mut source = source.unwrap_or_else(|| Source::for_plan(plan));
     source.view = plan.view.clone();
+    source.password_encoder = encoder_secrets::encoder(&plan.encoder_secrets());
     if source.legacy_broker()?.is_none() {
         source.old_config = Some(plan.old_config());
     }

@@ -178,8 +178,28 @@ impl Properties {
     }
 
     /// Returns whether a value contains a reference that no config provider resolved.
-    pub(super) fn is_unresolved(&self, value: &str) -> bool {
+    pub fn is_unresolved(&self, value: &str) -> bool {
         value.contains("${") && self.get(CONFIG_PROVIDERS).is_some()
+    }
+
+    /// Checks the secrets whose keys start with `start` and end with `end`.
+    ///
+    /// # Errors
+    ///
+    /// Same as [`Properties::string`].
+    pub fn require_resolved(&self, start: &str, end: &'static str) -> Result<(), ConfigError> {
+        let mut unresolved = self
+            .with_prefix(start)
+            .filter(|(_, value)| self.is_unresolved(value));
+        let Some(middle) = unresolved.find_map(|(rest, _)| rest.strip_suffix(end)) else {
+            return Ok(());
+        };
+        let prefix = format!("{start}{middle}");
+        Err(Properties {
+            prefix,
+            ..self.clone()
+        }
+        .invalid_secret(end, UNRESOLVED_REFERENCE))
     }
 
     /// Parses the value of a key.

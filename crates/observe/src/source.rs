@@ -19,7 +19,8 @@ use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_migration::capture::{
     Capture, CaptureFile, CaptureSummary, DataDir, SnapshotFile, WithAclStore,
 };
-use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::config::{ZkBrokerConfig, encoder_secrets};
+use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::legacy::{Decoder, LegacyCluster};
 use kraft_bridge_migration::parity::ZookeeperInput;
 use kraft_bridge_migration::preflight::{Preflight, PreflightReport};
@@ -33,7 +34,7 @@ use kraft_bridge_terminal::progress::Progress;
 
 use crate::report_time;
 
-/// The source of a ZooKeeper-mode cluster. Each field but `view` is the command-line option of the same name.
+/// The source of a ZooKeeper-mode cluster. Each field but the last two is the command-line option of the same name.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// `zk://host:2181/chroot`, or the path of a broker's `*.properties` file, a ZooKeeper data directory, a
@@ -53,6 +54,8 @@ pub struct Source {
     pub chroot: Option<String>,
     /// The ZooKeeper server's `dataLogDir`, if it is separate from the data directory.
     pub zookeeper_log_dir: Option<PathBuf>,
+    /// The secrets of all brokers; `None` for those in the old broker's file.
+    pub password_encoder: Option<PasswordEncoder>,
     /// The files and the network of the cluster, including its controllers.
     pub view: View,
 }
@@ -95,6 +98,7 @@ impl Source {
             passphrase_file: None,
             chroot: None,
             zookeeper_log_dir: None,
+            password_encoder: None,
             view: view.clone(),
         }
     }
@@ -103,7 +107,17 @@ impl Source {
     pub fn for_plan(plan: &Plan) -> Source {
         Source {
             zookeeper_jaas: plan.existing_zookeeper_jaas(),
+            password_encoder: encoder_secrets::encoder(&plan.encoder_secrets()),
             ..Source::new(plan.old_config().to_string_lossy(), &plan.view)
+        }
+    }
+
+    /// Returns another source of a plan's cluster, such as a capture, with the settings of the plan's brokers.
+    pub fn for_plan_from(plan: &Plan, from: impl Into<String>) -> Source {
+        Source {
+            from: from.into(),
+            old_config: Some(plan.old_config()),
+            ..Source::for_plan(plan)
         }
     }
 
@@ -287,7 +301,9 @@ impl Source {
             (None, SourceKind::BrokerConfig) => Path::new(&self.from),
             (None, _) => return Ok(None),
         };
-        Ok(Some(ZkBrokerConfig::load(file, &self.view)?))
+        let mut broker = ZkBrokerConfig::load(file, &self.view)?;
+        broker.password_encoder = self.password_encoder.clone().or(broker.password_encoder);
+        Ok(Some(broker))
     }
 }
 

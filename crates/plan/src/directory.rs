@@ -20,7 +20,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use itertools::Itertools;
-use kraft_bridge_config::View;
+use kraft_bridge_config::{Properties, View};
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::text::shell_quoted;
 
@@ -172,6 +173,15 @@ impl Plan {
     pub fn old_config(&self) -> PathBuf {
         let broker = self.manifest.brokers().next().expect("a plan has a broker");
         self.config(broker, Stage::Original)
+    }
+
+    /// Lists the brokers' password encoder secrets that this host can resolve. Skips an invalid file, which the checks
+    /// of the plan report.
+    pub fn encoder_secrets(&self) -> Properties {
+        encoder_secrets::list(self.manifest.brokers().filter_map(|node| {
+            let file = Properties::load(&self.config(node, Stage::Original), &self.view);
+            Some((node.id, file.ok()?))
+        }))
     }
 
     /// Returns the path of the client properties for the brokers' inter-broker listener.

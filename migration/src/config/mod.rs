@@ -1,5 +1,6 @@
 //! The ZooKeeper keys of broker and controller configuration files.
 
+pub mod encoder_secrets;
 mod online_migration;
 mod zk_broker;
 mod zookeeper;

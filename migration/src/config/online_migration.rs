@@ -8,7 +8,7 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{ConfigError, KafkaConfig, ZookeeperCredentials};
 
-use super::zk_broker::password_encoder;
+use super::encoder_secrets;
 use super::zookeeper::{ZkClientRole, acl_store, connect_options};
 use crate::legacy::password_encoder::PasswordEncoder;
 use crate::online::driver::Overrides;
@@ -57,10 +57,11 @@ impl OnlineMigrationConfig {
                  (docs/manual-migration.md)",
             ));
         }
+        encoder_secrets::require_resolved(properties)?;
         zookeeper.credentials = credentials;
         Ok(Some(OnlineMigrationConfig {
             zookeeper,
-            password_encoder: password_encoder(properties)?,
+            password_encoder: encoder_secrets::encoder(properties),
             sets_acls: properties.flag("zookeeper.set.acl")?,
             lacks_authorizer: properties.get(AUTHORIZER_CLASS_NAME).is_none(),
             overrides: Overrides::default(),

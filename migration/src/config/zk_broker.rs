@@ -18,6 +18,7 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::{ConfigError, Properties, View, log_dirs, super_users};
 use kraft_bridge_protocol::{NodeId, Secret};
 
+use super::encoder_secrets;
 use super::zookeeper::{ZkClientRole, acl_store, connect_options, without_tls};
 use crate::capture::CaptureSummary;
 use crate::diff::acl_matrix::DecisionOptions;
@@ -49,7 +50,7 @@ pub struct ZkBrokerConfig {
     pub(crate) allow_everyone: Option<bool>,
     /// `delete.topic.enable`
     pub delete_topic_enable: DeleteTopicEnable,
-    /// `password.encoder.secret` and `password.encoder.old.secret`.
+    /// `password.encoder.*`; `None` if no secret is set or resolved.
     pub password_encoder: Option<PasswordEncoder>,
     /// Whether `delegation.token.secret.key` or its deprecated alias is set.
     pub(crate) delegation_tokens: bool,
@@ -111,7 +112,7 @@ impl ZkBrokerConfig {
             allow_everyone: flag(ALLOW_EVERYONE)?,
             delete_topic_enable: flag(DELETE_TOPIC_ENABLE)?
                 .map_or(DeleteTopicEnable::Unset, DeleteTopicEnable::Set),
-            password_encoder: password_encoder(properties)?,
+            password_encoder: encoder_secrets::encoder(properties),
             delegation_tokens: [DELEGATION_TOKEN_SECRET_KEY, DELEGATION_TOKEN_MASTER_KEY]
                 .iter()
                 .any(|key| properties.get(key).is_some_and(|value| !value.is_empty())),
@@ -184,13 +185,6 @@ fn reject_kraft_node(properties: &Properties) -> Result<(), ConfigError> {
         ));
     }
     Ok(())
-}
-
-pub(super) fn password_encoder(properties: &Properties) -> Result<Option<PasswordEncoder>, ConfigError> {
-    let secret =
-        |key| -> Result<_, ConfigError> { Ok(properties.string(key)?.map(|text| Secret(text.to_owned()))) };
-    let old = secret("password.encoder.old.secret")?;
-    Ok(secret("password.encoder.secret")?.map(|secret| PasswordEncoder::new(secret, old)))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use kraft_bridge_config::keys::REMOTE_LOG_STORAGE_SYSTEM_ENABLE;
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{ConfigRecord, ConfigResource};
 use kraft_bridge_metadata::version::ReleaseLine;
+use kraft_bridge_protocol::NodeId;
 
 use super::Revert;
 use super::old_configs::is_before_record_batches;
@@ -50,7 +51,7 @@ impl Revert<'_> {
             return None;
         };
         let value = record.value.as_deref().unwrap_or_default().trim();
-        if let Some((code, problem)) = self.rejection(record.resource_type, key, value) {
+        if let Some((code, problem)) = self.rejection(&record, value) {
             findings.push(code.at_key(znode, key, problem));
             return None;
         }
@@ -74,8 +75,8 @@ impl Revert<'_> {
         }
     }
 
-    fn rejection(&self, resource: ConfigResource, key: &str, value: &str) -> Option<(Code, String)> {
-        let release = self.release;
+    fn rejection(&self, record: &ConfigRecord, value: &str) -> Option<(Code, String)> {
+        let (release, key) = (self.release, record.name.as_str());
         match key {
             // KIP-110
             "compression.type" if value == "zstd" && release.is_before(2, 1) => Some((
@@ -90,12 +91,12 @@ impl Revert<'_> {
             "remote.storage.enable" if value.eq_ignore_ascii_case("true") && !self.has_tiered_storage() => {
                 Some((Code::RevertTieredTopic, "tiered storage is enabled".to_owned()))
             }
-            _ if resource == ConfigResource::Broker
+            _ if record.resource_type == ConfigResource::Broker
                 && is_password(key)
-                && self.password_encoder().is_none() =>
+                && !self.knows_secret(record.resource_name.parse().ok()) =>
             {
-                let problem = "password.encoder.secret is missing from an old configuration file, or differs \
-                               between them";
+                let problem =
+                    "the old configuration files do not determine this broker's password.encoder.secret";
                 Some((Code::RevertPasswordSecret, problem.to_owned()))
             }
             _ => None,
@@ -114,13 +115,30 @@ impl Revert<'_> {
             && brokers.all(|broker| broker.properties.is_true(REMOTE_LOG_STORAGE_SYSTEM_ENABLE))
     }
 
-    /// Returns the encoder of the dynamic passwords; `None` unless all brokers have the same secret.
-    pub fn password_encoder(&self) -> Option<&PasswordEncoder> {
-        let first = self.brokers.first()?.password_encoder.as_ref()?;
-        let mut encoders = self.brokers.iter().map(|broker| broker.password_encoder.as_ref());
-        encoders
-            .all(|other| other.is_some_and(|other| other.has_same_secret(first)))
-            .then_some(first)
+    /// Returns true if every file that may belong to `broker` has the secret that its passwords are encrypted with.
+    pub(super) fn knows_secret(&self, broker: Option<NodeId>) -> bool {
+        let id = broker.filter(|_| self.brokers.iter().any(|file| file.broker_id == broker));
+        let mut files = self.brokers.iter().filter(|file| file.broker_id == id);
+        self.password_encoder().is_some_and(|used| {
+            files.all(|file| {
+                file.password_encoder
+                    .iter()
+                    .any(|own| own.has_same_secret(used.for_broker(broker)))
+            })
+        })
+    }
+
+    /// Returns the encoder of the dynamic passwords; `None` if no broker has a secret.
+    pub fn password_encoder(&self) -> Option<PasswordEncoder> {
+        let generated = self.brokers.iter().find(|file| file.broker_id.is_none());
+        let configured = self
+            .brokers
+            .iter()
+            .filter_map(|file| file.broker_id.zip(file.password_encoder.clone()));
+        PasswordEncoder::combine(
+            generated.and_then(|file| file.password_encoder.clone()),
+            configured.collect(),
+        )
     }
 }
 

@@ -56,7 +56,7 @@ impl Revert<'_> {
         kept.iter().for_each(|path| seen.mark_present(path));
         let options = PlanOptions {
             controller_epoch,
-            password_encoder: self.password_encoder().cloned(),
+            password_encoder: self.password_encoder(),
             entropy,
             omits_token_requesters: !self.release.has_token_requesters(),
             omits_topic_ids: !self.release.has_topic_ids(),

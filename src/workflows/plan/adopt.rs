@@ -26,7 +26,7 @@ use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_tunnel::Route;
 
-use super::{PlanRequest, client, known, read_cluster, versions};
+use super::{PlanRequest, client, known, source, versions};
 
 type Voters = BTreeMap<NodeId, Endpoint>;
 
@@ -193,7 +193,7 @@ fn cluster(
         let directory = tempfile::tempdir()?;
         let file = directory.path().join("zookeeper.properties");
         write_new(&file, &settings.to_bytes())?;
-        read_cluster(&file, None, jaas, view)
+        anyhow::Ok(source(&file, None, jaas, view)?.read()?.cluster)
     };
     let id = match &quorum.status.cluster_id {
         Some(id) => id.clone(),

@@ -17,7 +17,6 @@ use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_health::Phase;
 use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::config::ZkBrokerConfig;
-use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_observe::cluster::once::is_open;
 use kraft_bridge_observe::cluster::{RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
@@ -166,7 +165,13 @@ fn generate(
         ZkBrokerConfig::load(path, view)?;
     }
     let first = request.broker_configs.first().context("pass --broker-config")?;
-    let cluster = read_cluster(first, request.from.clone(), zookeeper_jaas, view)?;
+    let mut source = source(first, request.from.clone(), zookeeper_jaas, view)?;
+    let mut cluster = source.read()?.cluster;
+    if !cluster.undecrypted_passwords.is_empty() {
+        // Only the cluster shows which broker a file with a generated id belongs to.
+        source.password_encoder = Generator::new(files.clone(), &cluster)?.password_encoder();
+        cluster = source.read()?.cluster;
+    }
     let generator = Generator::new(files, &cluster)?;
     let client = match &request.command_config {
         Some(file) => Properties::load(file, view)?,
@@ -226,19 +231,13 @@ fn known(configs: RunningConfigs) -> BTreeMap<NodeId, RunningConfig> {
         .collect()
 }
 
-/// Reads `from`, or else the ensemble in a broker's ZooKeeper-mode `config`.
-fn read_cluster(
-    config: &Path,
-    from: Option<String>,
-    jaas: Option<&Path>,
-    view: &View,
-) -> anyhow::Result<LegacyCluster> {
+/// Returns `from`, or else the ensemble in a broker's ZooKeeper-mode `config`.
+fn source(config: &Path, from: Option<String>, jaas: Option<&Path>, view: &View) -> anyhow::Result<Source> {
     // The address is explicit, because `Source` recognizes a properties file only by its extension.
     let live = || anyhow::Ok(ZkBrokerConfig::load(config, view)?.uri());
-    let source = Source {
+    Ok(Source {
         old_config: Some(config.to_owned()),
         zookeeper_jaas: jaas.map(Path::to_owned),
         ..Source::new(from.map_or_else(live, Ok)?, view)
-    };
-    Ok(source.read()?.cluster)
+    })
 }

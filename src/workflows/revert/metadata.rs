@@ -240,7 +240,11 @@ impl Chroot {
             relation: Some(Relation::DualWrite),
             ..default_compare_options()?
         };
-        let mut tree = self.source.read()?;
+        let source = Source {
+            password_encoder: revert.password_encoder(),
+            ..self.source.clone()
+        };
+        let mut tree = source.read()?;
         if !revert.release.has_topic_ids() {
             // The ids were omitted on purpose.
             for (name, topic) in &mut tree.cluster.topics {

@@ -49,6 +49,7 @@ cases! {
     migration_znode_after_manual_rollback,
     offline_partition_of_removed_broker,
     old_config_with_stores_elsewhere,
+    password_secret_per_broker,
     plugin_keys_on_controllers,
     principal_builder_without_serde,
     quota_under_unescaped_name,

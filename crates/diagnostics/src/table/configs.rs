@@ -68,13 +68,15 @@ macro_rules! configs { ($($earlier:tt)*) => { codes! { $($earlier)*
     PasswordEncoderSecretMissing = "password-encoder-secret-missing", Blocker(ByCode),
         summary: "a dynamic config is encrypted, but password.encoder.secret is unknown",
         impact: "the password cannot be migrated",
-        fix: "pass a broker's server.properties that sets password.encoder.secret with --old-config",
+        fix: "set password.encoder.secret in the broker's file that `plan` or --old-config reads. If it refers to a \
+            config provider, make that variable or file available on this host, or replace the reference with its value",
         is_omission: true;
     PasswordEncoderSecretWrong = "password-encoder-secret-wrong", Blocker(ByCode),
         summary: "a dynamic config was encrypted with a different password.encoder.secret",
         impact: "the password cannot be migrated",
-        fix: "pass this broker's server.properties with --old-config, or delete the config with \
-            kafka-configs.sh and set it again",
+        fix: "pass `plan` a file with the value of this broker's own secret, or add that value to the --old-config file \
+            as password.encoder.broker.ID.secret. If no broker has that secret any more, delete the config with \
+            kafka-configs.sh",
         is_omission: true;
     PasswordNotDecodable = "password-not-decodable", Blocker(ByCode),
         summary: "a dynamic config cannot be decrypted",

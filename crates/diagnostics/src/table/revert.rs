@@ -47,7 +47,8 @@ macro_rules! revert { ($($earlier:tt)*) => { codes! { $($earlier)*
     RevertPasswordSecret = "revert-password-secret", Blocker(ByCode),
         summary: "a password in the dynamic broker configs cannot be encrypted",
         impact: "the password is not written, and the broker uses the one in its file",
-        fix: "set the same password.encoder.secret in every old configuration file";
+        fix: "set password.encoder.secret in the broker's old configuration file, to a value that this host can \
+            resolve. Files without broker.id need the same value";
     RevertTokenSecret = "revert-token-secret", Blocker(ByCode),
         summary: "the cluster has delegation tokens, but an old configuration file has no key for them",
         impact: "clients that use a token could not authenticate",

@@ -15,11 +15,10 @@ use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::properties::escape;
 
 /// Beginnings of the keys that `migrate` reads from a broker's file, although Kafka does not disclose them.
-const REQUIRED_KEYS: [&str; 5] = [
+const REQUIRED_KEYS: [&str; 4] = [
     ALLOW_EVERYONE,
     "authorizer.zookeeper.url",
     "delegation.token.",
-    "password.encoder.",
     "super.users",
 ];
 
@@ -35,6 +34,14 @@ pub(super) fn collect(
         let own = unresolved(&plan.config(node, Stage::Final))?;
         let text = without_secrets(&unresolved(&path)?, &own);
         files.insert(path, text.into_bytes());
+    }
+    if runs_migrate(plan, task, node) {
+        let secrets: String = plan
+            .encoder_secrets()
+            .with_prefix("")
+            .map(|(key, value)| line(key, value))
+            .collect();
+        files.insert(encoder_secrets_file(plan), secrets.into_bytes());
     }
     for stage in plan.manifest.stages(node) {
         let path = plan.config(node, stage);
@@ -67,14 +74,26 @@ pub(super) fn migration_broker_config(plan: &Plan) -> Option<PathBuf> {
     Some(plan.config(plan.manifest.brokers().next()?, Stage::Migration))
 }
 
+/// Returns the file with the secrets of all brokers, which exists only in a request. It has values instead of references,
+/// because a controller's host may lack the brokers' config providers.
+pub(super) fn encoder_secrets_file(plan: &Plan) -> PathBuf {
+    plan.path.join("encoder-secrets.properties")
+}
+
+fn runs_migrate(plan: &Plan, task: Task, node: &Node) -> bool {
+    matches!(task, Task::Check | Task::Prepare)
+        && plan.manifest.method == Method::Offline
+        && node.controller.is_some()
+}
+
 /// Returns the files of other nodes that a task reads.
 fn other_configs(plan: &Plan, task: Task, node: &Node) -> Vec<PathBuf> {
-    match (task, plan.manifest.method) {
-        (Task::Check | Task::Prepare, Method::Offline) if node.controller.is_some() => {
+    match task {
+        _ if runs_migrate(plan, task, node) => {
             let old = node.broker.is_none().then(|| plan.old_config());
             voter_configs(plan).chain(old).collect()
         }
-        (Task::Format, _) => Vec::from_iter(migration_broker_config(plan)),
+        Task::Format => Vec::from_iter(migration_broker_config(plan)),
         _ => Vec::new(),
     }
 }
@@ -82,7 +101,7 @@ fn other_configs(plan: &Plan, task: Task, node: &Node) -> Vec<PathBuf> {
 /// Encodes another node's file without the secrets that `own` lacks. Any plugin's key may hold one. The keys and
 /// the names of classes remain, because the checks accept those that the old cluster had.
 fn without_secrets(other: &Properties, own: &Properties) -> String {
-    let line = |(key, value): (&str, &str)| {
+    let redact = |(key, value): (&str, &str)| {
         let is_sent = !is_sensitive_broker_config(key)
             || key == CONFIG_PROVIDERS
             || key.ends_with(".class")
@@ -94,9 +113,13 @@ fn without_secrets(other: &Properties, own: &Properties) -> String {
             _ if is_secret_config(key, value) => "[redacted]".to_owned(),
             _ => String::new(),
         };
-        format!("{}={}\n", escape(key), escape(&value))
+        line(key, &value)
     };
-    other.with_prefix("").map(line).collect()
+    other.with_prefix("").map(redact).collect()
+}
+
+fn line(key: &str, value: &str) -> String {
+    format!("{}={}\n", escape(key), escape(value))
 }
 
 /// Reads a file without resolving config providers, which would add this host's secrets.
@@ -126,7 +149,7 @@ mod tests {
             ),
             ("reporter.api.token", "hush", ""),
             ("ssl.truststore.password", "shared", "shared"),
-            ("password.encoder.secret", "required", "required"),
+            ("delegation.token.secret.key", "required", "required"),
             ("zookeeper.connect", "z:2181/kafka", "z:2181/kafka"),
             ("inter.broker.protocol.version", "3.9", "3.9"),
             ("listener.name.a.ssl.client.auth", "required", "required"),

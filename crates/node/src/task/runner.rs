@@ -10,6 +10,7 @@ use kraft_bridge_config::{KafkaConfig, Properties, View};
 use kraft_bridge_diagnostics::{Code, Finding, InPlan, Severity, accept, count_blockers};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::{JOURNAL, log_dir_paths};
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::check::on_host;
 use kraft_bridge_plan::{Method, Node, Plan, Stage, Upgrade};
@@ -17,7 +18,7 @@ use kraft_bridge_raft::format::FormatError;
 use kraft_bridge_terminal::{FindingsText, needs_review};
 use serde::{Deserialize, Serialize};
 
-use super::inputs::voter_configs;
+use super::inputs::{encoder_secrets_file, unresolved, voter_configs};
 use super::{Notes, Recorded, directories, process};
 use crate::migrate::{MigrateOptions, migrate_in_plan};
 use crate::prepare_broker::{PrepareMode, undo_prepare};
@@ -134,7 +135,11 @@ impl Runner<'_> {
         if dry_run {
             options.accepted.push(Code::BrokersRunning.name().parse()?);
         }
-        let mut output = migrate_in_plan(&self.source(), own, &options)?;
+        let source = Source {
+            password_encoder: encoder_secrets::encoder(&unresolved(&encoder_secrets_file(self.plan))?),
+            ..self.source()
+        };
+        let mut output = migrate_in_plan(&source, own, &options)?;
         output.findings.retain(|finding| {
             finding.severity == Severity::Blocker || finding.code.info().in_plan != InPlan::Expected
         });

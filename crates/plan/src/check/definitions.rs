@@ -9,7 +9,7 @@ use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::{KRAFT_BRIDGE_METRICS_ADDRESS, SASL_JAAS_CONFIG, SUPER_USERS};
 use kraft_bridge_controller::{BrokerConfig, broker_config_history};
 use kraft_bridge_metadata::version::ReleaseLine;
-use kraft_bridge_migration::config::ALLOW_EVERYONE;
+use kraft_bridge_migration::config::{ALLOW_EVERYONE, encoder_secrets};
 use kraft_bridge_protocol::properties::list_elements;
 use kraft_bridge_protocol::rpc::ConfigType;
 
@@ -17,8 +17,9 @@ pub(crate) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReport
 /// The last release with ZooKeeper mode.
 pub(crate) const LAST_SOURCE: ReleaseLine = (3, 9);
 
-/// Keys, and prefixes of keys, that Kafka reads without declaring them in every release, and kraft-bridge's own key.
-const UNDECLARED: [&str; 12] = [
+/// Keys, and prefixes of keys, that Kafka reads without declaring them in every release, and kraft-bridge's own keys.
+const UNDECLARED: [&str; 13] = [
+    encoder_secrets::PER_BROKER,
     ALLOW_EVERYONE,
     KRAFT_BRIDGE_METRICS_ADDRESS,
     SUPER_USERS,

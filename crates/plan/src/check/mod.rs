@@ -26,6 +26,7 @@ mod file;
 mod hazards;
 mod keys;
 mod oauth;
+mod passwords;
 mod registration;
 mod remote_storage;
 mod removed_keys;
@@ -103,6 +104,7 @@ pub fn plan(
     }
     for file in &files {
         findings.extend(file_findings(file, &context));
+        findings.extend(passwords::findings(file, &originals, cluster, is_started));
         findings.extend(hazards::findings(plan, file, &context));
         findings.extend(combined::finding(manifest, file, cluster));
     }

@@ -9,6 +9,7 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{Properties, View, super_users};
 use kraft_bridge_metadata::version::KafkaVersion;
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -145,6 +146,16 @@ impl<'a> Adoption<'a> {
             .unwrap_or_default();
         if connect.is_some() {
             source.assign(ZOOKEEPER_CONNECT, connect);
+        }
+        // A broker's file has only its own secret.
+        let complete = controllers.iter().min_by_key(|it| it.hidden_keys().count());
+        for file in complete.iter().map(|it| it.properties()) {
+            for key in file
+                .keys()
+                .filter(|key| key.starts_with(encoder_secrets::PER_BROKER))
+            {
+                source.assign(key, file.get(key));
+            }
         }
         let is_needed = |key: &str| is_listed(&ZOOKEEPER_ONLY, key) && !original::STAGE_KEYS.contains(&key);
         let hidden = source.hidden_keys().filter(|key| is_needed(key)).join(", ");

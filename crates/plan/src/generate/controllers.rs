@@ -1,5 +1,6 @@
 //! The file of a node that is only a controller.
 
+use itertools::Itertools;
 use kraft_bridge_config::keys::{
     ADVERTISED_LISTENERS, CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME,
     KRAFT_BRIDGE_METRICS_ADDRESS, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIRS, NODE_ID,
@@ -7,6 +8,7 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{Properties, legacy_control_listener, listener_prefix};
 use kraft_bridge_metadata::release::Release;
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_protocol::endpoint::{Endpoint, is_loopback};
 
 use super::broker::Broker;
@@ -61,6 +63,7 @@ pub(super) fn controller(context: &Context<'_>, broker: &Broker, node: &Node, st
             "Only until the migration is finalized: the connections to ZooKeeper and to the brokers",
         );
         connect_to_zookeeper(&mut document, broker);
+        add_encoder_secrets(&mut document, context.brokers);
         connect_to_brokers(&mut document, broker, &file);
     }
     clients::copy_providers(&mut document, &broker.written);
@@ -139,6 +142,19 @@ fn connect_to_zookeeper(document: &mut Document, broker: &Broker) {
     for (key, value) in broker.written.with_prefix("") {
         if is_listed(&ZOOKEEPER_KEYS, key) && key != ZOOKEEPER_METADATA_MIGRATION_ENABLE {
             document.set(key, value);
+        }
+    }
+}
+
+/// Lists the secret of each broker, unless all have the same.
+fn add_encoder_secrets(document: &mut Document, brokers: &[Broker]) {
+    let is_shared = |key: &String| brokers.iter().map(|it| it.written.non_empty(key)).all_equal();
+    if !encoder_secrets::keys(None).iter().all(is_shared) {
+        for (key, value) in brokers
+            .iter()
+            .flat_map(|it| encoder_secrets::entries(it.id, &it.written))
+        {
+            document.set(&key, value);
         }
     }
 }

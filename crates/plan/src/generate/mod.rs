@@ -35,7 +35,9 @@ use kraft_bridge_diagnostics::{Acceptance, Finding};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_health::StaticConfig;
 use kraft_bridge_metadata::release::{MetadataVersion, Release};
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::legacy::LegacyCluster;
+use kraft_bridge_migration::legacy::password_encoder::PasswordEncoder;
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::endpoint::Endpoint;
@@ -138,6 +140,7 @@ pub struct Generator<'a> {
 /// The decisions that all files of a plan are derived from.
 struct Context<'a> {
     options: &'a Options,
+    brokers: &'a [Broker],
     manifest: Manifest,
     metrics_ports: BTreeMap<NodeId, u16>,
     quorum: Quorum,
@@ -184,6 +187,15 @@ impl<'a> Generator<'a> {
         self.brokers.iter().map(|broker| (broker.id, &broker.endpoint))
     }
 
+    /// Returns the encoder with each broker's secret; `None` if none is known.
+    pub fn password_encoder(&self) -> Option<PasswordEncoder> {
+        let files = self
+            .brokers
+            .iter()
+            .map(|broker| (broker.id, broker.resolved.clone()));
+        encoder_secrets::encoder(&encoder_secrets::list(files))
+    }
+
     /// Returns [`Generated::broker_client`] without the defaults of the brokers' release, which it is for detecting.
     pub fn broker_client(&self) -> Document {
         clients::for_brokers(&self.brokers[0], &self.brokers[0].written)
@@ -219,6 +231,7 @@ impl<'a> Generator<'a> {
         let manifest = self.manifest(options, &releases, &quorum, order.as_ref())?;
         let context = Context {
             options,
+            brokers: &self.brokers,
             metrics_ports: metrics::ports(&manifest, &self.brokers, options.metrics)?,
             manifest,
             quorum,

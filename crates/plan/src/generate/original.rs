@@ -9,6 +9,7 @@ use kraft_bridge_config::keys::{
 };
 use kraft_bridge_config::{Properties, listener_prefix};
 use kraft_bridge_metadata::authorizer::STANDARD_AUTHORIZER;
+use kraft_bridge_migration::config::encoder_secrets;
 use kraft_bridge_migration::preflight::ZOOKEEPER_AUTHORIZERS;
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_protocol::properties::list_elements;
@@ -71,6 +72,7 @@ pub(super) fn reconstruct(
             document.set(key, value);
         }
     }
+    take_own_secrets(&mut document, id);
     if id.0 > CONFIGURED_ID_MAX {
         document.set("broker.id.generation.enable", "false");
     }
@@ -81,6 +83,17 @@ pub(super) fn reconstruct(
         document.set(AUTHORIZER_CLASS_NAME, old.unwrap_or(ZOOKEEPER_AUTHORIZERS[0]));
     }
     document
+}
+
+/// Replaces a controller's list of password encoder secrets with those of broker `id`.
+fn take_own_secrets(document: &mut Document, id: NodeId) {
+    let listed = encoder_secrets::keys(Some(id)).map(|key| document.values().get(&key).map(str::to_owned));
+    if listed[0].is_some() {
+        for (key, value) in encoder_secrets::keys(None).iter().zip(listed) {
+            document.assign(key, value.as_deref());
+        }
+    }
+    document.remove(|key| key.starts_with(encoder_secrets::PER_BROKER));
 }
 
 fn remove_elements(document: &mut Document, key: &str, separator: &str, is_removed: impl Fn(&str) -> bool) {

@@ -40,6 +40,7 @@ pub(in crate::legacy) fn decrypt_passwords(
     undecrypted: &mut BTreeMap<(Option<NodeId>, String), Secret<String>>,
     sink: &mut FindingSink<'_>,
 ) {
+    let encoder = encoder.map(|encoder| encoder.for_broker(broker));
     let mut decrypted_count = 0_usize;
     configs.retain(|key, value| match decrypt(key, value, encoder) {
         Ok(None) => true,

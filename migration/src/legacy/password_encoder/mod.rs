@@ -23,7 +23,7 @@ use base64::engine::general_purpose::STANDARD;
 pub(super) use broker_configs::decrypt_passwords;
 pub use broker_configs::is_password;
 use cipher::{Cipher, DeriveKey};
-use kraft_bridge_protocol::Secret;
+use kraft_bridge_protocol::{NodeId, Secret};
 use sha2::{Digest, Sha512};
 
 /// Maximum accepted iteration count. With more, each password would take minutes to decrypt.
@@ -39,6 +39,8 @@ const SALT_LENGTH: usize = 256;
 pub struct PasswordEncoder {
     /// The current secret, followed by the old one if any.
     secrets: Vec<Secret<String>>,
+    /// The encoders that replace this one for single brokers.
+    brokers: BTreeMap<NodeId, PasswordEncoder>,
 }
 
 /// Error while decrypting a password. Never contains any part of it.
@@ -60,11 +62,26 @@ impl PasswordEncoder {
     pub fn new(secret: Secret<String>, old_secret: Option<Secret<String>>) -> PasswordEncoder {
         PasswordEncoder {
             secrets: std::iter::once(secret).chain(old_secret).collect(),
+            brokers: BTreeMap::new(),
         }
     }
 
+    /// Combines the encoders of single brokers. All other brokers get `default`, or else the first of them.
+    pub(crate) fn combine(
+        default: Option<PasswordEncoder>,
+        brokers: BTreeMap<NodeId, PasswordEncoder>,
+    ) -> Option<PasswordEncoder> {
+        let secrets = default.as_ref().or(brokers.values().next())?.secrets.clone();
+        Some(PasswordEncoder { secrets, brokers })
+    }
+
+    /// Returns the encoder for the configs of a broker, or for the cluster-wide defaults if `broker` is `None`.
+    pub fn for_broker(&self, broker: Option<NodeId>) -> &PasswordEncoder {
+        broker.and_then(|id| self.brokers.get(&id)).unwrap_or(self)
+    }
+
     /// Returns true if both encrypt with the same secret.
-    pub(crate) fn has_same_secret(&self, other: &PasswordEncoder) -> bool {
+    pub fn has_same_secret(&self, other: &PasswordEncoder) -> bool {
         self.secrets.first() == other.secrets.first()
     }
 

@@ -38,7 +38,9 @@ impl Planner<'_> {
         let written = |(key, value): (&String, &String)| {
             let value = match encoder {
                 _ if !is_password(key) => value.clone(),
-                Some(encoder) => encoder.encode(value, self.seed([&path, key, value])),
+                Some(encoder) => encoder
+                    .for_broker(broker)
+                    .encode(value, self.seed([&path, key, value])),
                 None => stored.get(key).filter(|stored| is_encoded(stored))?.clone(),
             };
             Some((key.clone(), value))

@@ -150,10 +150,21 @@ fn configs_are_checked_against_the_release_and_the_old_files() {
 }
 
 #[test]
-fn passwords_require_the_same_secret_on_all_brokers() {
-    let (image, mut both) = (MetadataImage::default(), brokers(&[1], SECURED));
-    both.extend(brokers(&[2], "password.encoder.secret=other"));
-    assert!(revert(&image, "3.9", &both).password_encoder().is_none());
+fn password_requires_the_secret_of_its_own_broker() {
+    let (image, other) = (MetadataImage::default(), "password.encoder.secret=other");
+    for (ids, settings, expected) in [
+        ([1, 2], other, true),
+        ([1, 2], "", false),
+        ([1, -1], other, true),
+        ([-1, -1], other, false),
+    ] {
+        let both = [brokers(&ids[..1], SECURED), brokers(&ids[1..], settings)].concat();
+        assert_eq!(
+            revert(&image, "3.9", &both).knows_secret("2".parse().ok()),
+            expected,
+            "{ids:?}"
+        );
+    }
 }
 
 #[test]

@@ -317,7 +317,7 @@ fn passwords_are_encrypted_and_tokens_have_the_format_of_the_release() {
         let zookeeper = reverted(&revert, ZooKeeper::default());
         assert!(data(&zookeeper, "/delegation_token/tokens/t").contains(&format!("\"version\":{version}")));
         assert!(!data(&zookeeper, "/config/brokers/1").contains("hush"));
-        let cluster = zookeeper.cluster(revert.password_encoder().cloned());
+        let cluster = zookeeper.cluster(revert.password_encoder());
         assert_eq!(cluster.broker_config(NodeId(1), "ssl.key.password"), Some("hush"));
         assert!(cluster.notifications.is_empty());
     }

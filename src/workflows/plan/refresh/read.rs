@@ -127,10 +127,7 @@ impl Reader<'_, '_> {
     fn zookeeper(&self, preview: &Draft) -> anyhow::Result<LegacyCluster> {
         let (_directory, copy) = self.temporary(preview)?;
         let mut source = match &self.request.from {
-            Some(from) => Source {
-                old_config: Some(copy.old_config()),
-                ..Source::new(from, &self.plan.view)
-            },
+            Some(from) => Source::for_plan_from(&copy, from),
             None => Source::for_plan(&copy),
         };
         source.zookeeper_jaas = self.plan.existing_zookeeper_jaas();

@@ -79,7 +79,7 @@ pub(super) const SUPPORTED_KEYS: &[(&str, &[Key])] = &[
     ]),
     ("Online migration", &[
         ("zookeeper.*", "", "`zookeeper.metadata.migration.enable`, `zookeeper.set.acl` and the connection"),
-        ("password.encoder.*", "", "Secrets that encrypt passwords in ZooKeeper, as on the brokers"),
+        ("password.encoder.*", "", "Secrets that encrypt passwords in ZooKeeper, as on the brokers; `password.encoder.broker.ID.secret` for one broker's"),
         ("control.plane.listener.name", "", "Brokers' listener for control requests, if they have one"),
         ("inter.broker.listener.name", "", "Brokers' listener for control requests otherwise"),
         ("security.inter.broker.protocol", "PLAINTEXT", "Selects that listener if neither name is set"),
