@@ -53,7 +53,7 @@ mod peers;
 mod principal_mapping;
 mod properties;
 mod protection;
-mod providers;
+pub mod providers;
 mod quorum;
 mod sasl;
 mod ssl;

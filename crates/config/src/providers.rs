@@ -53,6 +53,19 @@ fn providers(values: &BTreeMap<String, String>) -> BTreeMap<&str, Provider> {
     names.split(',').map(str::trim).filter_map(provider).collect()
 }
 
+/// Returns each `${provider:…}` in a value: the provider's name, and the whole text between the braces.
+pub fn references(value: &str) -> impl Iterator<Item = (&str, &str)> {
+    value.split("${").skip(1).filter_map(|rest| {
+        let (reference, _) = rest.split_once('}')?;
+        Some((reference.split_once(':')?.0, reference))
+    })
+}
+
+/// Returns true if a value refers to a config provider.
+pub fn has_reference(value: &str) -> bool {
+    references(value).next().is_some()
+}
+
 /// Substitutes every resolvable reference in `text`.
 fn substitute(text: &str, providers: &BTreeMap<&str, Provider>, view: &View) -> String {
     let mut out = String::new();

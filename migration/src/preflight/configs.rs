@@ -1,6 +1,7 @@
 //! Dynamic config checks: unsupported, orphaned, and cluster-wide configs.
 
-use kraft_bridge_config::keys::MIN_INSYNC_REPLICAS;
+use kraft_bridge_config::keys::{MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION_ENABLE};
+use kraft_bridge_config::providers::has_reference;
 use kraft_bridge_controller::{inheriting_topic_config, is_accepted_by_brokers};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_protocol::text::{counted, short_list};
@@ -21,6 +22,7 @@ const LISTENERS: [&str; 3] = [
 pub(super) fn check(cluster: &LegacyCluster, target: &Target, findings: &mut Findings) {
     topic_configs(cluster, target, findings);
     listeners(cluster, findings);
+    references(cluster, findings);
     ignored_by_brokers(cluster, target, findings);
     if target.eligible_leader_replicas() {
         min_insync_replicas(cluster, target, findings);
@@ -71,7 +73,8 @@ fn topic_configs(cluster: &LegacyCluster, target: &Target, findings: &mut Findin
 pub(super) fn is_ignored_by_brokers(key: &str, value: &str, target: &Target) -> bool {
     let topic_key = inheriting_topic_config(key).filter(|_| target.release.is_at_least_4());
     topic_key.is_some_and(|key| {
-        !target.supports_topic_config(key) || !is_accepted_by_brokers(key, value, target.metadata_version())
+        !target.supports_topic_config(key)
+            || !(has_reference(value) || is_accepted_by_brokers(key, value, target.metadata_version()))
     })
 }
 
@@ -87,6 +90,26 @@ fn ignored_by_brokers(cluster: &LegacyCluster, target: &Target, findings: &mut F
         if !ignored.is_empty() {
             let problem = format!("Kafka {} brokers ignore {}", target.release, short_list(&ignored));
             findings.add(Code::BrokerConfigIgnored, broker_config_path(*broker), problem);
+        }
+    }
+}
+
+/// Reports the dynamic configs that refer to a config provider. Only brokers resolve them (KIP-421).
+fn references(cluster: &LegacyCluster, findings: &mut Findings) {
+    for (broker, configs) in &cluster.broker_configs {
+        for (key, _) in configs.iter().filter(|(_, value)| has_reference(value)) {
+            let (path, problem) = (
+                broker_config_path(*broker),
+                format!("{key} refers to a config provider"),
+            );
+            if [MIN_INSYNC_REPLICAS, UNCLEAN_LEADER_ELECTION_ENABLE].contains(&key.as_str()) {
+                findings.push(Code::UnresolvedReference.at(path, problem).with_advice(
+                    "the controllers and the checks before a restart need this value, and do not resolve dynamic configs",
+                    "replace the reference with its value with kafka-configs.sh",
+                ));
+            } else {
+                findings.add(Code::ValueNotChecked, path, problem);
+            }
         }
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! Findings never contain the value of such a key, which may be a secret.
 
+use kraft_bridge_config::keys::CONFIG_PROVIDERS;
 use kraft_bridge_controller::{is_broker_config, is_topic_config};
 use kraft_bridge_diagnostics::{Code, Severity};
 
@@ -27,11 +28,10 @@ const FEATURES: [(&str, Code); 5] = [
 const TIER_STATE_TOPIC: &str = "_confluent-tier-state";
 
 /// Prefixes of `server.properties` keys that Kafka's own plug-ins read or that only ZooKeeper mode uses.
-const EXPECTED_IN_FILE: [&str; 17] = [
+const EXPECTED_IN_FILE: [&str; 16] = [
     "allow.everyone.if.no.acl.found",
     "authorizer.zookeeper.",
     "broker.id.generation.enable",
-    "config.providers.",
     "control.plane.listener.name",
     "controlled.shutdown.",
     "delegation.token.master.key",
@@ -91,6 +91,7 @@ pub(super) fn unknown_configs<'a>(
         .map(|(key, value)| (key.as_str(), value.as_str()));
     configs.filter(|(key, value)| match set.origin {
         Origin::Topic(_) => !is_topic_config(key, target.release) && target.supports_topic_config(key),
+        _ if key.starts_with(CONFIG_PROVIDERS) => false,
         Origin::Brokers(_) => {
             !is_broker_config(key, target.release) && !is_ignored_by_brokers(key, value, target)
         }

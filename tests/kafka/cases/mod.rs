@@ -38,6 +38,7 @@ cases! {
     confluent_tiered_topic,
     controller_name_is_loopback_on_its_host,
     controller_with_broker_id_elsewhere,
+    dynamic_config_from_provider,
     empty_migration_znode,
     hortonworks_listener_name,
     image_with_other_log_dir,

@@ -5,6 +5,7 @@
 //! If any other listener config differs from the file, it rejects the whole update, and every later one, as
 //! soon as the update contains a listener-related key such as `max.connections`.
 
+use kraft_bridge_config::providers::has_reference;
 use kraft_bridge_config::{KafkaConfig, listener_prefix};
 use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -35,7 +36,7 @@ const CERTIFICATES: [&str; 10] = [
 pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<Finding> {
     let broker = Some(config.node_id);
     let configs = cluster.broker_configs.get(&broker).into_iter().flatten();
-    let plain = configs.map(|(key, value)| (key, Some(value.trim())));
+    let plain = configs.map(|(key, value)| (key, Some(value.trim()).filter(|it| !has_reference(it))));
     let encrypted = cluster
         .undecrypted_passwords
         .keys()
@@ -50,7 +51,7 @@ pub(super) fn finding(config: &KafkaConfig, cluster: &LegacyCluster) -> Option<F
     (!differing.is_empty()).then(|| config_finding(config, Code::DynamicListenerConfigs, problem))
 }
 
-/// Returns true if the broker would reject this dynamic config. `value` is `None` if it cannot be decrypted.
+/// Returns true if the broker would reject this dynamic config. `value` is `None` if it is encrypted or a reference.
 fn differs(config: &KafkaConfig, key: &str, value: Option<&str>) -> bool {
     let file = &config.properties;
     config.listeners.listeners.iter().any(|listener| {

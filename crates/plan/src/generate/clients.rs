@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use itertools::Itertools;
 use kraft_bridge_config::keys::{
     CONFIG_PROVIDERS, SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
     SSL_ENDPOINT_IDENTIFICATION_ALGORITHM,
@@ -9,6 +10,7 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::{
     ClientConfig, Properties, SaslMechanism, legacy_control_listener, listener_prefix,
 };
+use kraft_bridge_protocol::properties::list_elements;
 
 use super::broker::Broker;
 use super::quorum::Listener;
@@ -150,6 +152,12 @@ pub(super) fn copy_providers(document: &mut Document, broker: &Properties) {
             document.set(&format!("config.providers{rest}"), value);
         }
     }
+}
+
+/// Returns the value of `config.providers` that has those of `file` and the `added` ones.
+pub(super) fn provider_names(file: &Properties, added: &str) -> String {
+    let own = list_elements(file.get(CONFIG_PROVIDERS).unwrap_or_default());
+    own.chain(list_elements(added)).unique().join(",")
 }
 
 fn owned<'a>(settings: impl Iterator<Item = (&'a str, &'a str)>) -> Settings {

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use kraft_bridge_config::keys::{
-    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, CONTROL_PLANE_LISTENER_NAME, INTER_BROKER_LISTENER_NAME,
-    INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS, LOG_DIR, LOG_DIRS,
-    PRINCIPAL_BUILDER_CLASS, PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL,
+    ADVERTISED_LISTENERS, AUTHORIZER_CLASS_NAME, CONFIG_PROVIDERS, CONTROL_PLANE_LISTENER_NAME,
+    INTER_BROKER_LISTENER_NAME, INTER_BROKER_PROTOCOL_VERSION, LISTENER_SECURITY_PROTOCOL_MAP, LISTENERS,
+    LOG_DIR, LOG_DIRS, PRINCIPAL_BUILDER_CLASS, PRODUCER_ID_EXPIRATION_MS, SECURITY_INTER_BROKER_PROTOCOL,
     TRANSACTIONAL_ID_EXPIRATION_MS,
 };
 use kraft_bridge_config::legacy::{DEFAULT_LISTENER, listener_protocols, listeners_for_old_keys};
@@ -20,6 +20,7 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 
 use super::broker::{Broker, BrokerFile};
+use super::clients::provider_names;
 use super::releases::BrokerRelease;
 use crate::check::definitions::{JMX_REPORTER, LAST_SOURCE, is_listed};
 use crate::check::retains_more;
@@ -271,9 +272,15 @@ pub(super) fn static_dynamic_configs(
     let mut configs: BTreeMap<_, _> = configs
         .map(|(key, value)| (key.clone(), value.trim().to_owned()))
         .collect();
+    // A dynamic config may refer to a provider that is a dynamic config too. The file's references still need theirs.
+    if let Some(names) = configs.get_mut(CONFIG_PROVIDERS) {
+        *names = provider_names(file, names);
+    }
     configs.retain(|key, value| {
         let is_listener_setting = key.starts_with("listener.name.") && !key.contains(".max.connection");
-        let is_needed = is_listed(&NEEDED_AT_STARTUP, key) || is_listed(&THREADS, key);
+        let is_needed = is_listed(&NEEDED_AT_STARTUP, key)
+            || is_listed(&THREADS, key)
+            || key.starts_with(CONFIG_PROVIDERS);
         // Any later start can drop all dynamic configs (KAFKA-20890), and must not delete messages then.
         let keeps_data = key.starts_with("log.")
             && !is_opaque(value)
