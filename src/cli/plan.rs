@@ -72,7 +72,7 @@ pub(crate) struct Plan {
     #[arg(long, value_name = "FILE")]
     zookeeper_jaas: Option<PathBuf>,
     /// Kafka client properties file for the brokers' inter-broker listener, instead of a broker's own
-    /// credentials.
+    /// credentials. Its trust store is also used for the controllers.
     #[arg(long, value_name = "FILE")]
     command_config: Option<PathBuf>,
     /// Keep the voters in the metadata log (KIP-853) instead of controller.quorum.voters.

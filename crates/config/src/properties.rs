@@ -15,8 +15,8 @@ use crate::keys::{CONFIG_PROVIDERS, listener_prefix};
 use crate::{ConfigError, SaslMechanism, View, environment, providers};
 
 /// Error message for a value for which [`Properties::is_unresolved`] is true.
-pub(super) const UNRESOLVED_REFERENCE: &str = "no supported config provider (file, directory, environment variable) resolves this value; set the \
-     value directly";
+pub(super) const UNRESOLVED_REFERENCE: &str = "kraft-bridge cannot resolve this config provider reference; export its variable or copy its file \
+     to this host. If the provider is a custom class, or the value differs between hosts, set the value directly";
 
 /// Trims like Java's `String.trim`, which removes fewer characters than [`str::trim`].
 fn trimmed(value: &str) -> &str {
@@ -182,7 +182,21 @@ impl Properties {
         value.contains("${") && self.get(CONFIG_PROVIDERS).is_some()
     }
 
-    /// Checks the secrets whose keys start with `start` and end with `end`.
+    /// Returns whether an error in this file is about a value with an unresolved reference.
+    pub fn is_about_reference(&self, error: &ConfigError) -> bool {
+        match error {
+            ConfigError::Invalid { key, .. } => self.require_resolved("", key).is_err(),
+            ConfigError::Login { problem, .. } => problem.contains(UNRESOLVED_REFERENCE),
+            _ => false,
+        }
+    }
+
+    /// Returns the config provider with this name; `None` if the file does not declare it.
+    pub fn provider(&self, name: &str) -> Option<providers::Provider> {
+        providers::providers(&self.values).get(name).copied()
+    }
+
+    /// Checks the values whose keys start with `start` and end with `end`.
     ///
     /// # Errors
     ///

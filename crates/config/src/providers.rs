@@ -19,12 +19,17 @@ use kraft_bridge_protocol::properties;
 use crate::View;
 use crate::keys::CONFIG_PROVIDERS;
 
-/// A supported config provider.
-#[derive(Clone, Copy, Debug)]
-enum Provider {
+/// The class of a config provider.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Provider {
+    /// Kafka's `FileConfigProvider`.
     File,
+    /// Kafka's `DirectoryConfigProvider`.
     Directory,
+    /// Kafka's `EnvVarConfigProvider`.
     Environment,
+    /// Any other class, which only a JVM can run.
+    Custom,
 }
 
 /// Returns `values` with all resolvable references substituted.
@@ -36,19 +41,20 @@ pub(super) fn resolve(values: &BTreeMap<String, String>, view: &View) -> BTreeMa
     resolved.collect()
 }
 
-fn providers(values: &BTreeMap<String, String>) -> BTreeMap<&str, Provider> {
+pub(super) fn providers(values: &BTreeMap<String, String>) -> BTreeMap<&str, Provider> {
     let names = values.get(CONFIG_PROVIDERS).map_or("", String::as_str);
     let provider = |name| {
         let class = values.get(&format!("{CONFIG_PROVIDERS}.{name}.class"))?;
-        match class
+        let provider = match class
             .trim()
-            .strip_prefix("org.apache.kafka.common.config.provider.")?
+            .strip_prefix("org.apache.kafka.common.config.provider.")
         {
-            "FileConfigProvider" => Some((name, Provider::File)),
-            "DirectoryConfigProvider" => Some((name, Provider::Directory)),
-            "EnvVarConfigProvider" => Some((name, Provider::Environment)),
-            _ => None,
-        }
+            Some("FileConfigProvider") => Provider::File,
+            Some("DirectoryConfigProvider") => Provider::Directory,
+            Some("EnvVarConfigProvider") => Provider::Environment,
+            _ => Provider::Custom,
+        };
+        Some((name, provider))
     };
     names.split(',').map(str::trim).filter_map(provider).collect()
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::keys::{ADVERTISED_LISTENERS, LISTENERS};
+use kraft_bridge_config::providers::{Provider, references};
 use kraft_bridge_config::{KafkaConfig, Properties};
 use kraft_bridge_migration::legacy::LegacyCluster;
 pub(super) use kraft_bridge_node::kafka::{Settings, encode, is_kafka_key, is_store};
@@ -70,8 +71,21 @@ impl PlannedNode {
         names.filter(|name| listeners.uses_sasl(name)).cloned().collect()
     }
 
-    /// Fails unless the node's key stores and trust stores are on this host.
+    /// Fails unless the node's key stores and trust stores are on this host, with their passwords.
     pub(super) fn require_stores(&self) -> anyhow::Result<()> {
+        let file = &self.config.properties;
+        let is_built_in =
+            |(name, _): (&str, &str)| file.provider(name).is_some_and(|it| it != Provider::Custom);
+        let is_missing =
+            |(key, value): &(&str, &str)| key.contains("ssl.") && references(value).any(is_built_in);
+        if let Some((key, _)) = file.with_prefix("").find(is_missing) {
+            bail!(
+                "{}: {key}: its config provider has no value on this host, so node {} cannot be started; export the \
+                 variable or copy the file that it refers to",
+                self.file().display(),
+                self.id()
+            );
+        }
         if let Some((key, path)) = self.missing_store() {
             bail!(
                 "{}: {key}: {path} is not on this host, so node {} cannot be started; run the rehearsal on a host \

@@ -20,6 +20,7 @@ use kraft_bridge_observe::cluster::running_configs;
 use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::generate::{
     Adoption, BrokerFile, Changes, Draft, Generated, MIGRATION_MIN, Options, Origin, log_dir_pattern,
+    take_trust,
 };
 use kraft_bridge_plan::{Method, RunningConfig};
 use kraft_bridge_protocol::NodeId;
@@ -74,7 +75,10 @@ pub(super) fn adopt(
         .clone()
         .next()
         .context("the files list no controller; pass --controller")?;
-    let for_controllers = adoption.controller_client(first)?;
+    let mut for_controllers = adoption.controller_client(first)?;
+    if let Some(file) = &request.command_config {
+        take_trust(&mut for_controllers, Document::load(file)?.values());
+    }
     let quorum = QuorumState::read(
         servers.cloned().sorted().dedup(),
         &client(&for_controllers, view)?,

@@ -21,7 +21,9 @@ use kraft_bridge_observe::cluster::once::is_open;
 use kraft_bridge_observe::cluster::{RunningConfigs, running_configs};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::document::Document;
-use kraft_bridge_plan::generate::{BrokerFile, Draft, Generated, Generator, Options, ReportedVersions};
+use kraft_bridge_plan::generate::{
+    BrokerFile, Draft, Generated, Generator, Options, ReportedVersions, take_trust,
+};
 use kraft_bridge_plan::{Plan, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 use kraft_bridge_site::containers::images::ImageChoice;
@@ -141,6 +143,7 @@ fn draft(request: &PlanRequest, files: Vec<BrokerFile>, jaas: Option<&Path>) -> 
     };
     if let Some(file) = &request.command_config {
         draft.broker_client = Document::load(file)?;
+        take_trust(&mut draft.controller_client, draft.broker_client.values());
     }
     Ok(NewPlan {
         generated,

@@ -56,6 +56,7 @@ cases! {
     quota_under_unescaped_name,
     registration_restored_from_backup,
     setting_outside_the_file,
+    store_password_from_provider,
     topic_id_dropped_by_tool,
     topic_id_reassigned,
     topic_recreated_over_its_log,

@@ -158,8 +158,12 @@ impl FormatOptions {
         let jaas = self.zookeeper_jaas.as_deref();
         let credentials = jaas.map(|file| zookeeper_credentials(file, &View::LOCAL));
         let given_id = self.cluster_id.as_deref();
-        if let Some(migration) = OnlineMigrationConfig::from_config(config, credentials.transpose()?)? {
-            return online::identify(config, migration.zookeeper, given_id, self.release_version);
+        match OnlineMigrationConfig::from_config(config, credentials.transpose()?) {
+            Ok(Some(migration)) => {
+                return online::identify(config, migration.zookeeper, given_id, self.release_version);
+            }
+            Ok(None) => {}
+            Err(error) => return online::identify_unchecked(config, error, given_id, self.release_version),
         }
         let id =
             given_id.context("--cluster-id is missing; create one with `kraft-bridge tool random-uuid`")?;

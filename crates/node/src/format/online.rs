@@ -5,8 +5,8 @@
 
 use anyhow::{Context, bail, ensure};
 use kraft_bridge_admin::{ConfigValues, config_values};
-use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_config::keys::INTER_BROKER_PROTOCOL_VERSION;
+use kraft_bridge_config::{ConfigError, KafkaConfig};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_migration::capture::Capture;
 use kraft_bridge_migration::legacy::Decoder;
@@ -45,7 +45,10 @@ pub(super) fn identify(
              zookeeper.connect if that is another cluster"
         );
     }
-    let (listener, client) = config.broker_client()?;
+    let (listener, client) = match config.broker_client() {
+        Ok(found) => found,
+        Err(error) => return identify_unchecked(config, error, Some(&id), given_release),
+    };
     let brokers = cluster.brokers.iter().map(|(id, broker)| {
         let endpoint = broker.endpoints.get(&listener).map(|endpoint| Endpoint {
             host: endpoint.host.clone(),
@@ -60,6 +63,26 @@ pub(super) fn identify(
         PeerPool::for_brokers(&client)
     })?;
     Ok((id, choose_release(&versions, given_release)?))
+}
+
+/// Returns the given id and release if `error` is about a reference that only the controller's process may resolve.
+///
+/// # Errors
+///
+/// Returns `error` otherwise, or if the release is invalid or a value is missing.
+pub(super) fn identify_unchecked(
+    config: &KafkaConfig,
+    error: ConfigError,
+    id: Option<&str>,
+    release: Option<Release>,
+) -> anyhow::Result<(String, Release)> {
+    match id.zip(release) {
+        Some((id, release)) if config.properties.is_about_reference(&error) && !release.is_at_least_4() => {
+            tracing::warn!(%error, "Could not check --cluster-id and --release-version against the cluster");
+            Ok((id.to_owned(), release))
+        }
+        _ => Err(error.into()),
+    }
 }
 
 /// Returns the release that the brokers can register with.

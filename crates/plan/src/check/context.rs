@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_config::providers::has_reference;
 use kraft_bridge_metadata::version::ReleaseLine;
-use kraft_bridge_migration::config::ZkBrokerConfig;
+use kraft_bridge_migration::config::{ZkBrokerConfig, encoder_secrets};
 use kraft_bridge_migration::legacy::LegacyCluster;
 
+use super::definitions::Key;
 use super::remote_storage::tiered_topic;
 use super::stores::StoreCache;
 
@@ -77,6 +79,18 @@ impl<'a> Context<'a> {
     pub(super) fn had_value(&self, name: &str, value: &str) -> bool {
         let mut entries = self.old_entries.iter();
         entries.any(|(key, old)| *old == value && key.ends_with(name))
+    }
+
+    /// Returns whether the old cluster has an unresolved reference for a key, ignoring listener prefixes.
+    pub(super) fn had_reference(&self, key: &str) -> bool {
+        let name = if key.starts_with(encoder_secrets::PER_BROKER) {
+            "password.encoder.secret"
+        } else {
+            Key::parse(key).name
+        };
+        self.old_entries
+            .iter()
+            .any(|(old, value)| has_reference(value) && Key::parse(old).name == name)
     }
 
     /// Returns whether any value of the old cluster contains `text`.

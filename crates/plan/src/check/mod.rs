@@ -87,6 +87,12 @@ pub fn plan(
     let old = originals.iter().map(|(_, original)| original);
     let mut context = Context::new(Scope::Plan, cluster, old.collect());
     context.source = release_line(&manifest.source_release).unwrap_or(context.source);
+    for old in &context.originals {
+        findings.extend(stores::restart_settings(
+            &old.properties,
+            &manifest.source_release,
+        ));
+    }
     let mut files = Vec::new();
     for node in &manifest.nodes {
         let original = originals.iter().find(|(id, _)| *id == node.id);

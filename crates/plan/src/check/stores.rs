@@ -2,8 +2,9 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::slice;
 
 use kraft_bridge_config::keys::{
     CONFIG_PROVIDERS, LISTENERS, SSL_KEYSTORE_LOCATION, SSL_TRUSTSTORE_LOCATION, ZOOKEEPER_CONNECT,
@@ -11,9 +12,10 @@ use kraft_bridge_config::keys::{
 use kraft_bridge_config::keystore::{
     KeyMaterial, KeyMaterialError, KeyMaterialKind, load_key_store, load_trust_store,
 };
+use kraft_bridge_config::providers::{self, Provider};
 use kraft_bridge_config::{ClientTls, ConfigError, Properties, legacy_control_listener};
 use kraft_bridge_diagnostics::{Code, Finding, Severity};
-use kraft_bridge_protocol::properties::list_elements;
+use kraft_bridge_health::StaticConfig;
 
 use super::addresses;
 use super::context::{Context, Scope};
@@ -88,7 +90,7 @@ impl Stores<'_> {
         let is_new = |key: &&str| {
             self.properties
                 .get(key)
-                .is_some_and(|value| !self.context.had_value(key, value))
+                .is_some_and(|value| !self.context.had_value(key, value) && !self.context.had_reference(key))
         };
         self.context.scope == Scope::Plan && store.keys().iter().any(is_new)
     }
@@ -167,6 +169,10 @@ impl Stores<'_> {
         let material = match self.material(store) {
             _ if has_factory => return Some(unsupported(format!("a custom class opens {location}"))),
             Ok(material) => material?,
+            Err(error) if self.properties.is_about_reference(&error) => {
+                let problem = format!("{location} was not opened, because a TLS setting is unresolved");
+                return Some(at(Code::ValueNotChecked, problem));
+            }
             Err(error) if is_edited => return Some(error_finding(Code::TlsStoreUnreadable, path, &error)),
             Err(error) => {
                 return Some(unsupported(
@@ -212,55 +218,77 @@ pub(super) fn findings(file: &File<'_>, context: &Context<'_>) -> Vec<Finding> {
     let stores = listeners
         .iter()
         .flat_map(|name| of_listener(file, name, context).findings());
-    stores.chain(references(properties, context)).collect()
+    stores
+        .chain(references(properties, Some(file), context))
+        .collect()
 }
 
-/// Reports the `${provider:…}` references that were not resolved when the file was loaded.
-pub(super) fn references(properties: &Properties, context: &Context<'_>) -> Vec<Finding> {
+/// Reports an unresolved reference in a value that kraft-bridge reads on this host.
+pub(super) fn required_here(path: &Path, error: &ConfigError) -> Finding {
+    error_finding(Code::UnresolvedReference, path, error)
+        .with_advice("`apply` needs this value on this host", "")
+}
+
+/// Reports an unresolved reference in the settings of a broker that determine whether a restart is safe.
+pub(super) fn restart_settings(old: &Properties, release: &str) -> Option<Finding> {
+    let error = StaticConfig::decode(slice::from_ref(old), release).err()?;
+    old.is_about_reference(&error)
+        .then(|| required_here(old.path(), &error))
+}
+
+/// Reports the `${provider:…}` references that were not resolved when the file was loaded. `node` is `None` for a client.
+pub(super) fn references(
+    properties: &Properties,
+    node: Option<&File<'_>>,
+    context: &Context<'_>,
+) -> Vec<Finding> {
     let mut findings = Vec::new();
     for (key, value) in properties.with_prefix("") {
-        for reference in value
-            .split("${")
-            .skip(1)
-            .filter_map(|rest| Some(rest.split_once('}')?.0))
-        {
-            let Some((provider, _)) = reference.split_once(':') else {
+        let at = |code: Code, problem: String| code.at_key(properties.path().display(), key, problem);
+        // A controller may need another provider than the brokers have.
+        let may_differ = node.is_some_and(|file| !file.is_broker) && context.had_reference(key);
+        for (name, reference) in providers::references(value) {
+            let provider = properties.provider(name);
+            if provider == Some(Provider::Custom) && node.is_some_and(|file| file.is_kraft_bridge) {
+                let problem = format!("{key} refers to config provider {name}, which is a custom Java class");
+                findings.push(at(Code::UnresolvedReference, problem).with_advice(
+                    "a kraft-bridge controller cannot run that class, and would not start",
+                    "in each file of this controller, set the value directly or use one of Kafka's own config providers; \
+                     or plan with --method offline and without --keep-controllers",
+                ));
                 continue;
-            };
-            let Some(code) = reference_code(properties, context, provider, reference) else {
-                continue;
+            }
+            let code = match provider {
+                Some(provider) => Some(reference_code(
+                    provider,
+                    context.scope,
+                    may_differ || context.mentions(reference),
+                )),
+                None => (!is_literal(context, name, reference)).then_some(Code::UnresolvedReference),
             };
             let problem =
-                format!("config provider {provider} does not resolve a reference in {key} on this host");
-            findings.push(code.at_key(properties.path().display(), key, problem));
+                format!("config provider {name} does not resolve a reference in {key} on this host");
+            findings.extend(code.map(|code| at(code, problem)));
         }
     }
     findings
 }
 
-fn reference_code(
-    properties: &Properties,
-    context: &Context<'_>,
-    provider: &str,
-    reference: &str,
-) -> Option<Code> {
-    let class_key = format!("config.providers.{provider}.class");
-    let is_listed =
-        list_elements(properties.get(CONFIG_PROVIDERS).unwrap_or_default()).any(|name| name == provider);
-    let Some(class) = properties.get(&class_key).filter(|_| is_listed) else {
-        // Without a provider, Kafka takes the text literally.
-        let is_literal =
-            context.originals.is_empty() || context.mentions(reference) && !context.had_key(&class_key);
-        return (!is_literal).then_some(Code::UnresolvedReference);
-    };
-    let reads_files = class.ends_with(".FileConfigProvider") || class.ends_with(".DirectoryConfigProvider");
-    Some(match context.scope {
-        Scope::Plan if !context.mentions(reference) => Code::UnresolvedReference,
+/// Returns true if the old cluster had no provider for a reference either. Kafka then takes the text literally.
+fn is_literal(context: &Context<'_>, provider: &str, reference: &str) -> bool {
+    context.originals.is_empty()
+        || context.mentions(reference) && !context.had_key(&format!("{CONFIG_PROVIDERS}.{provider}.class"))
+}
+
+fn reference_code(provider: Provider, scope: Scope, is_expected: bool) -> Code {
+    let reads_files = matches!(provider, Provider::File | Provider::Directory);
+    match scope {
+        Scope::Plan if !is_expected => Code::UnresolvedReference,
         Scope::Host if reads_files => Code::UnresolvedReference,
         Scope::Plan if reads_files => Code::NotCheckedHere,
-        // Only Kafka's process has the environment variables and the custom providers.
+        // Only the node's process has the environment variables and the custom providers.
         _ => Code::ValueNotChecked,
-    })
+    }
 }
 
 #[cfg(test)]

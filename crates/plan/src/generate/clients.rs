@@ -7,6 +7,7 @@ use kraft_bridge_config::keys::{
     CONFIG_PROVIDERS, SASL_JAAS_CONFIG, SASL_MECHANISM, SECURITY_PROTOCOL, SSL_CLIENT_AUTH,
     SSL_ENDPOINT_IDENTIFICATION_ALGORITHM,
 };
+use kraft_bridge_config::providers::has_reference;
 use kraft_bridge_config::{
     ClientConfig, Properties, SaslMechanism, legacy_control_listener, listener_prefix,
 };
@@ -79,6 +80,29 @@ pub(super) fn for_controllers(broker: &Broker, file: &Properties, listener: &Lis
     client(broker, listener.protocol, &settings)
 }
 
+/// Gives the controllers' client the TLS settings of `given`, the operator's client for the brokers, if both use TLS.
+/// The controllers have the brokers' certificates, and the brokers' trust store may be unusable on the operator's host.
+pub fn take_trust(client: &mut Document, given: &Properties) {
+    let uses_tls = |file: &Properties| {
+        file.get(SECURITY_PROTOCOL)
+            .is_some_and(|name| name.to_uppercase().ends_with("SSL"))
+    };
+    if !uses_tls(client.values()) || !uses_tls(given) {
+        return;
+    }
+    let is_taken = |key: &str| {
+        is_tls_key(key) && !is_listed(&KEY_STORE_KEYS, key) && key != SSL_ENDPOINT_IDENTIFICATION_ALGORITHM
+    };
+    let old = client.values().clone();
+    client.remove(|key| is_taken(key) || key.starts_with(CONFIG_PROVIDERS));
+    copy_providers(client, &old);
+    client.heading("From --command-config");
+    for (key, value) in given.with_prefix("").filter(|(key, _)| is_taken(key)) {
+        client.set(key, value);
+    }
+    copy_providers(client, given);
+}
+
 fn client(broker: &Broker, protocol: &str, settings: &Settings) -> Document {
     let mut document = Document::properties();
     document.set(SECURITY_PROTOCOL, protocol);
@@ -140,16 +164,19 @@ pub(super) fn control_principal(broker: &Broker) -> Option<String> {
         .filter(|principal| !principal.contains("${"))
 }
 
-/// Copies the broker's config providers if the document refers to one.
-pub(super) fn copy_providers(document: &mut Document, broker: &Properties) {
+/// Adds the config providers of `file` if the document refers to one.
+pub(super) fn copy_providers(document: &mut Document, file: &Properties) {
     if document
         .values()
         .with_prefix("")
-        .any(|(_, value)| value.contains("${"))
+        .any(|(_, value)| has_reference(value))
     {
-        document.heading("The brokers' config providers");
-        for (rest, value) in broker.with_prefix(CONFIG_PROVIDERS) {
-            document.set(&format!("config.providers{rest}"), value);
+        document.heading("Config providers");
+        for (rest, value) in file.with_prefix(CONFIG_PROVIDERS) {
+            match rest {
+                "" => document.set(CONFIG_PROVIDERS, &provider_names(document.values(), value)),
+                _ => document.set(&format!("{CONFIG_PROVIDERS}{rest}"), value),
+            }
         }
     }
 }

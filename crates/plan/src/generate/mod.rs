@@ -45,6 +45,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 pub use self::adopt::{Adoption, Origin};
 use self::broker::Broker;
 pub use self::broker::BrokerFile;
+pub use self::clients::take_trust;
 pub use self::metrics::DEFAULT_METRICS;
 pub use self::order::{Order, TESTED_PAIRS};
 use self::quorum::{Listener, Quorum};

@@ -40,8 +40,13 @@ impl Hook {
         fs::create_dir_all(dir.join("run"))?;
         fs::create_dir_all(dir.join("programs"))?;
         write_script(&dir.join("hook"), SCRIPT)?;
+        let exports = options
+            .service_variables
+            .iter()
+            .map(|it| format!("export '{it}'\n"));
+        let exports: String = exports.collect();
         let write_launcher = |name: &str, command: String| {
-            let script = format!("#!/bin/sh\nexec {command}\n");
+            let script = format!("#!/bin/sh\n{exports}exec {command}\n");
             write_script(&dir.join("programs").join(name), &script)
         };
         let old_arguments = [jvm_arguments, &options.old_jvm_arguments].concat();

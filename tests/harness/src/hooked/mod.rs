@@ -56,6 +56,8 @@ pub struct HookedOptions {
     pub additional: Properties,
     /// Additional JVM arguments of the program `kafka-old`.
     pub old_jvm_arguments: Vec<String>,
+    /// Variables that only the nodes' programs have, each as `NAME=value`.
+    pub service_variables: Vec<String>,
 }
 
 impl HookedOptions {
@@ -73,6 +75,7 @@ impl HookedOptions {
             zookeeper_version: None,
             additional: Properties::new(),
             old_jvm_arguments: Vec::new(),
+            service_variables: Vec::new(),
         }
     }
 

@@ -17,6 +17,7 @@ mod pairs;
 mod parallel;
 mod replicas;
 mod restarts;
+mod secrets;
 mod settings;
 mod starts;
 mod transactions;

@@ -9,7 +9,7 @@ use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_metadata::records::{AclOperation, AclPermission};
 use kraft_bridge_migration::config::OnlineMigrationConfig;
 
-use super::{Client, Connections, is_unresolved};
+use super::{Client, Connections};
 use crate::Stage;
 use crate::check::file::{File, error_finding};
 use crate::controller_keys::POLICIES;
@@ -27,7 +27,7 @@ pub(super) fn serve_errors(file: &File<'_>) -> Vec<Finding> {
         let migration = OnlineMigrationConfig::from_config(config, None).err();
         policies.chain(config.authorizer().err()).chain(migration)
     });
-    let errors = errors.filter(|error| !is_unresolved(&file.properties, error));
+    let errors = errors.filter(|error| !file.properties.is_about_reference(error));
     errors
         .map(|error| error_finding(Code::ConfigFileInvalid, file.properties.path(), &error))
         .collect()

@@ -91,16 +91,6 @@ pub(super) fn of_controllers(files: &[File<'_>], context: &Context<'_>) -> Vec<F
     connections.findings
 }
 
-/// Returns whether an error is about a value with an unresolved reference, which `stores` reports.
-fn is_unresolved(properties: &Properties, error: &ConfigError) -> bool {
-    let ConfigError::Invalid { key, .. } = error else {
-        return false;
-    };
-    properties
-        .with_prefix("")
-        .any(|(other, value)| other.ends_with(key) && value.contains("${"))
-}
-
 impl<'a> Connections<'a> {
     fn new(context: &'a Context<'a>) -> Connections<'a> {
         Connections {
@@ -134,8 +124,15 @@ impl<'a> Connections<'a> {
             }
             _ => false,
         };
-        let is_invalid =
-            self.context.scope == Scope::Plan && !is_unchecked && !is_unresolved(properties, &error);
+        if properties.is_about_reference(&error) {
+            let mut finding = error_finding(Code::ConnectionNotChecked, properties.path(), &error);
+            // The advice in the error is for values that kraft-bridge needs.
+            finding.problem =
+                "the credentials come from a config provider that only the node can read".to_owned();
+            self.findings.push(finding);
+            return None;
+        }
+        let is_invalid = self.context.scope == Scope::Plan && !is_unchecked;
         let code = if is_invalid {
             Code::CredentialsRejected
         } else {
@@ -153,8 +150,19 @@ impl<'a> Connections<'a> {
         };
         let properties = Properties::load(path, view).inspect_err(invalid).ok()?;
         let keys = [SECURITY_PROTOCOL, SASL_MECHANISM, SASL_JAAS_CONFIG];
-        self.findings
-            .extend(stores::references(&properties, self.context));
+        let config = match ClientConfig::decode(&properties) {
+            Err(error) if properties.is_about_reference(&error) => {
+                let fix = "edit this file, or plan again with a --command-config that works on this host";
+                self.findings
+                    .push(stores::required_here(path, &error).with_fix(fix));
+                None
+            }
+            result => {
+                self.findings
+                    .extend(stores::references(&properties, None, self.context));
+                self.parsed(&properties, false, result)
+            }
+        };
         let client = Client {
             protocol: properties.get(keys[0]).unwrap_or("PLAINTEXT").to_owned(),
             mechanism: properties
@@ -162,7 +170,7 @@ impl<'a> Connections<'a> {
                 .unwrap_or(SaslMechanism::DEFAULT.name())
                 .to_owned(),
             keys: keys.map(str::to_owned),
-            config: self.parsed(&properties, false, ClientConfig::decode(&properties)),
+            config,
             stores: Stores {
                 properties,
                 is_local: true,

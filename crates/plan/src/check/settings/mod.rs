@@ -253,6 +253,10 @@ fn change(
         }
         return Some(finding);
     }
+    // A controller may need another provider than the brokers have.
+    if !file.is_broker && now.key.is_some() && is_reference(&was) {
+        return Some(not_comparable(file, &key).with_severity(Severity::Warning));
+    }
     let problem = match (was.to_string(), now.to_string()) {
         (was, now) if was == now => format!("{key} would differ from its old value"),
         (was, now) => format!("{was} would become {now}"),

@@ -1,0 +1,107 @@
+//! Migrations of brokers whose passwords come from config providers, and which each have their own encoder secret.
+
+use std::fs;
+
+use kraft_bridge_harness::HookedOptions;
+use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
+use kraft_bridge_harness::tools::{Tool, Tools, WITNESS};
+use kraft_bridge_harness::versions::KAFKA_3_9;
+
+use crate::plan::migration::Migration;
+
+const PACKAGE: &str = "org.apache.kafka.common.config.provider";
+const DYNAMIC_KEY: &str = "listener.name.external.ssl.key.password";
+
+#[test]
+#[ignore = "soak test"]
+fn online_migration_needs_no_secret_of_the_services() {
+    let migration = start("plan-secrets-online");
+    migration.plan("online", "--command-config operator.properties");
+    migration.reach_confirmation("");
+
+    // Dual write encrypts all passwords of the broker again.
+    set_dynamic(&migration, "log.cleaner.backoff.ms=20000");
+    migration.run("verify plan", 0);
+    migration.run("plan --refresh plan", 0);
+    migration.run("rollback plan", 0);
+
+    migration.apply();
+    migration.assert_running(&[1, 2, 3000], Some("kafka-new"));
+    assert_has_dynamic_password(&migration);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn offline_migration_and_revert_keep_each_secret() {
+    let migration = start("plan-secrets-offline");
+    migration.plan("offline", "--command-config operator.properties");
+    let output = migration.run(&migration.cluster.rehearse_arguments().unwrap(), 2);
+    assert!(output.contains("export the variable"));
+
+    migration.apply();
+    migration.run("verify plan", 0);
+    assert_has_dynamic_password(&migration);
+
+    migration.run("revert plan --hook ./hook --apply --yes", 0);
+    migration.assert_running(&[1, 2], Some("kafka-old"));
+    assert_has_dynamic_password(&migration);
+}
+
+/// Starts two brokers whose store passwords are in a variable that only the nodes' programs have.
+fn start(name: &str) -> Migration {
+    let options = HookedOptions {
+        min_isr: 1,
+        is_populated: false,
+        ..HookedOptions::new(KAFKA_3_9, 2)
+    };
+    let mut options = options.with_inter_broker_tls();
+    options
+        .service_variables
+        .push(format!("STORE_PASSWORD={STORE_PASSWORD}"));
+    options.additional = options
+        .additional
+        .with("config.providers", "env")
+        .with(
+            "config.providers.env.class",
+            format!("{PACKAGE}.EnvVarConfigProvider"),
+        )
+        .with("ssl.keystore.password", "${env:STORE_PASSWORD}")
+        .with("ssl.truststore.password", "${env:STORE_PASSWORD}")
+        .with("password.encoder.secret", "made-up-secret-of-@ID@");
+    let migration = Migration::start(name, options, &[3000]);
+    let (dir, clients) = (&migration.cluster.dir, &migration.cluster.clients);
+    let operator = clients.settings("alice").text().replace("alice", "admin");
+    fs::write(dir.join("operator.properties"), operator).unwrap();
+
+    fs::write(dir.join("retention"), "-1").unwrap();
+    set_dynamic(
+        &migration,
+        &format!(
+            "{DYNAMIC_KEY}={KEY_PASSWORD},log.retention.ms=${{dir:{}:retention}},config.providers=[env,dir],\
+         config.providers.dir.class={PACKAGE}.DirectoryConfigProvider",
+            dir.display()
+        ),
+    );
+    migration
+}
+
+fn set_dynamic(migration: &Migration, entries: &str) {
+    configs_of_second_broker(migration, &format!("--alter --add-config {entries}"));
+}
+
+/// A broker omits a password that it cannot decrypt.
+fn assert_has_dynamic_password(migration: &Migration) {
+    let described = configs_of_second_broker(migration, "--describe");
+    assert!(
+        described.contains(&format!("DYNAMIC_BROKER_CONFIG:{DYNAMIC_KEY}")),
+        "{described}"
+    );
+}
+
+fn configs_of_second_broker(migration: &Migration, arguments: &str) -> String {
+    let call = migration
+        .cluster
+        .clients
+        .admin(Tool::Configs, &format!("--broker 2 {arguments}"));
+    Tools::new(WITNESS).unwrap().run(&[call]).unwrap().concat()
+}
