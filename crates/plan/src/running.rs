@@ -168,12 +168,16 @@ impl RunningConfig {
             let is_needed = match self.statics.get(key) {
                 Some(own) => {
                     own == HIDDEN
-                        || is_opaque(value) && !self.references.contains_key(value) && !is_retention(key)
+                        || is_opaque(value) && !process.references.contains_key(value) && !is_retention(key)
                 }
                 None => !self.would_list(key),
             };
-            if is_needed {
-                self.statics.insert(key.clone(), value.clone());
+            if is_needed
+                && let Some(reported) = self.statics.insert(key.clone(), value.clone())
+                && !is_opaque(&reported)
+            {
+                // The next file may have this value in place of the reference.
+                self.references.insert(value.clone(), reported);
             }
         }
         self.is_partial = false;
@@ -181,7 +185,10 @@ impl RunningConfig {
 
     /// Takes over the edits from `before` to `after` of a stopped node's file. The node may have run with them.
     pub fn apply_edits(&mut self, before: &RunningConfig, after: &RunningConfig) {
-        self.references.clone_from(&after.references);
+        // Only the running node could report the values of the references that its host does not resolve.
+        self.references
+            .retain(|reference, _| !before.references.contains_key(reference));
+        self.references.extend(after.references.clone());
         for key in before.statics.keys().chain(after.statics.keys()) {
             let value = after.statics.get(key);
             if value != before.statics.get(key) {
@@ -266,7 +273,7 @@ impl RunningConfig {
             (Some(own), Some(other)) if is_opaque(other) => is_opaque(own) && own != other,
             (Some(own), other) => {
                 let normalize = |value| normalized(Key::parse(key).name, value, 1);
-                other.map(normalize) != Some(normalize(own))
+                other.map(normalize) != Some(normalize(self.references.get(own).unwrap_or(own)))
             }
         };
         keys.into_iter()
@@ -413,6 +420,17 @@ pub(crate) mod tests {
                 "node 1 runs with no log.retention.bytes, but the file has log.retention.bytes=1",
                 "node 1 runs with log.retention.hours=-1, but the file has log.retention.hours=168",
             ]
+        );
+    }
+
+    #[test]
+    fn unresolved_reference_matches_itself_and_the_reported_value() {
+        let mut running = described("log.dirs=/a");
+        running.complete(&described("log.dirs=${env:DIRS}"));
+        let files = ["log.dirs=${env:DIRS}", "log.dirs=/a", "log.dirs=/b"];
+        assert_eq!(
+            files.map(|text| running.matches(document(text).values())),
+            [true, true, false]
         );
     }
 

@@ -15,7 +15,7 @@ const DYNAMIC_KEY: &str = "listener.name.external.ssl.key.password";
 #[test]
 #[ignore = "soak test"]
 fn online_migration_needs_no_secret_of_the_services() {
-    let migration = start("plan-secrets-online");
+    let migration = start("plan-secrets-online", "@LOG_DIR@");
     migration.plan("online", "--command-config operator.properties");
     migration.reach_confirmation("");
 
@@ -33,8 +33,18 @@ fn online_migration_needs_no_secret_of_the_services() {
 #[test]
 #[ignore = "soak test"]
 fn offline_migration_and_revert_keep_each_secret() {
-    let migration = start("plan-secrets-offline");
-    migration.plan("offline", "--command-config operator.properties");
+    let migration = start("plan-secrets-offline", "@LOG_DIR@-${env:DISK}");
+    let (dir, plan) = (
+        &migration.cluster.dir,
+        migration.cluster.plan_arguments("offline", &[3000]).unwrap(),
+    );
+    assert!(migration.run(&plan, 2).contains("set the value directly"));
+    for broker in &migration.cluster.brokers {
+        let copy = broker.properties().replace("${env:DISK}", "a");
+        fs::write(dir.join(format!("copy-{}.properties", broker.id)), copy).unwrap();
+    }
+    let plan = plan.replace(" broker-", " copy-");
+    migration.run(&format!("{plan} --command-config operator.properties"), 0);
     let output = migration.run(&migration.cluster.rehearse_arguments().unwrap(), 2);
     assert!(output.contains("export the variable"));
 
@@ -48,18 +58,17 @@ fn offline_migration_and_revert_keep_each_secret() {
 }
 
 /// Starts two brokers whose store passwords are in a variable that only the nodes' programs have.
-fn start(name: &str) -> Migration {
+fn start(name: &str, log_dirs: &str) -> Migration {
     let options = HookedOptions {
         min_isr: 1,
         is_populated: false,
         ..HookedOptions::new(KAFKA_3_9, 2)
     };
     let mut options = options.with_inter_broker_tls();
-    options
-        .service_variables
-        .push(format!("STORE_PASSWORD={STORE_PASSWORD}"));
+    options.service_variables = vec![format!("STORE_PASSWORD={STORE_PASSWORD}"), "DISK=a".to_owned()];
     options.additional = options
         .additional
+        .with("log.dirs", log_dirs)
         .with("config.providers", "env")
         .with(
             "config.providers.env.class",
