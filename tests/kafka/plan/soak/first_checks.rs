@@ -4,8 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 
-use kraft_bridge_harness::tools::WITNESS;
-use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
 use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, free_port};
 
 use crate::PROGRAM;
@@ -28,7 +27,7 @@ fn assert_prints(migration: &Migration, arguments: &str, status: i32, expected: 
 
 fn admin(migration: &Migration, tool: Tool, arguments: &str) -> String {
     let call = migration.cluster.clients.admin(tool, arguments);
-    Tools::new(WITNESS).unwrap().run(&[call]).unwrap().concat()
+    Tools::new(KAFKA_NEWEST).unwrap().run(&[call]).unwrap().concat()
 }
 
 fn replace(file: &Path, from: &str, to: &str) {
@@ -57,7 +56,8 @@ fn unusable_controller_address_blocks_before_any_stop() {
     let data = dir.join("data/controller");
     migration.run(
         &format!(
-            "{plan} --dynamic-quorum --controller 3000@{host}:{port} --controller-log-dir {}",
+            "{plan} --dynamic-quorum --accept controller-id-conflict --controller 3000@{host}:{port} \
+             --controller-log-dir {}",
             data.display()
         ),
         0,
