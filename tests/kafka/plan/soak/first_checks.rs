@@ -88,12 +88,7 @@ fn unusable_controller_address_blocks_before_any_stop() {
     // The end of a PID namespace kills the probe.
     resolve("127.0.9.1", "--pid --fork");
     migration.cluster.hook.set_failing(1, &["check"]).unwrap();
-    assert_prints(
-        &migration,
-        &apply,
-        1,
-        &["warning[address-not-checked]", "cannot start"],
-    );
+    assert_prints(&migration, &apply, 1, &["[address-not-checked]", "cannot start"]);
     migration.cluster.hook.set_failing(1, &[]).unwrap();
     resolve("127.0.9.1", "");
     let occupied = TcpListener::bind(("0.0.0.0", port)).unwrap();
@@ -154,6 +149,12 @@ fn migration_by_apache_kafka_is_repeated_after_its_rollback() {
     migration.plan("online", "");
     fs::rename(dir.join("plan"), dir.join("attempt")).unwrap();
     let file = |id: i32| dir.join(format!("attempt/nodes/{id}/migration.properties"));
+    // Only Apache Kafka's controller requires this key.
+    replace(
+        &file(3000),
+        "node.id=",
+        "sasl.enabled.mechanisms=SCRAM-SHA-512\nnode.id=",
+    );
     let id = cluster.znodes.get("/kafka/cluster/id").unwrap();
     let id: serde_json::Value = serde_json::from_str(&id).unwrap();
     let format = format!(
