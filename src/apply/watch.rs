@@ -51,8 +51,7 @@ impl Driver<'_> {
     /// Starts nodes, and notes where the logs of this start begin.
     pub(super) fn start_watched(&mut self, launches: &[Launch]) -> anyhow::Result<()> {
         let mut known = Vec::new();
-        // A container platform reports the exits itself.
-        for &launch in launches.iter().filter(|_| !self.plan.has_containers()) {
+        for &launch in launches.iter().filter(|_| !self.site.reports_exits()) {
             let records = [
                 self.recorded_logs(launch)?,
                 files::read_json(&last_logs(self.plan, launch.node))?,

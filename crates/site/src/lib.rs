@@ -46,6 +46,11 @@ pub trait Site {
         Ok(NodeStates::new())
     }
 
+    /// Returns true if [`Site::states`] shows a node that has exited, so that no task has to watch a start.
+    fn reports_exits(&self) -> bool {
+        false
+    }
+
     /// Reports what endangers a stop. If `is_last_chance`, the next [`Site::check`] uses no earlier result.
     fn findings(&self, _is_last_chance: bool) -> anyhow::Result<Vec<Finding>> {
         Ok(Vec::new())

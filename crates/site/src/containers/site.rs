@@ -164,6 +164,10 @@ impl Site for Containers<'_> {
         states.clone()
     }
 
+    fn reports_exits(&self) -> bool {
+        true
+    }
+
     fn findings(&self, is_last_chance: bool) -> anyhow::Result<Vec<Finding>> {
         if is_last_chance {
             self.checked.take();
