@@ -124,17 +124,13 @@ struct FailedAttempt {
 }
 
 /// Takes the cluster from where the plan's journal left it to `goal`, and prints the progress and the ending.
+/// Returns true if it has reached the goal, and the data check has not failed.
 ///
 /// # Errors
 ///
 /// Fails if the plan is locked, if its journal does not allow the goal or cannot be written, or if edited files
-/// have blockers. A step that fails is an [`Ending`].
-pub(crate) fn run(
-    plan: &Plan,
-    goal: Goal,
-    options: &ApplyOptions,
-    out: &mut Output,
-) -> anyhow::Result<Ending> {
+/// have blockers. A step that fails is not an error.
+pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Output) -> anyhow::Result<bool> {
     let (mut driver, mut sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
     if sequencer.plans(Operation::RecordActivity) {
@@ -181,7 +177,7 @@ pub(crate) fn run(
     summary.deliverables = deliverables;
     summary.has_stopped_clients = driver.has_stopped_clients;
     driver.console.print(&summary);
-    Ok(ending)
+    Ok(summary.is_success())
 }
 
 fn in_revert<'r, 'a>(revert: &'r mut Option<Revert<'a>>) -> anyhow::Result<&'r mut Revert<'a>> {

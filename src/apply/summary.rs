@@ -75,6 +75,18 @@ impl<'a> Summary<'a> {
         })
     }
 
+    /// Returns true if the run has reached its goal. A rollback does that even after a loss, which is no success.
+    pub(super) fn is_success(&self) -> bool {
+        match self.ending {
+            Ending::Paused | Ending::Failed { .. } => false,
+            Ending::RolledBack => !self
+                .report
+                .as_ref()
+                .is_ok_and(MigrationReport::has_failed_data_check),
+            _ => true,
+        }
+    }
+
     /// Returns the command that repeats this run.
     fn command(&self) -> String {
         match self.goal {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::Args;
 use kraft_bridge_health::Parallel;
 use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::{Ending, Goal, Pace};
+use kraft_bridge_plan::sequencer::{Goal, Pace};
 use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 
@@ -100,12 +100,8 @@ impl Apply {
             interval: self.interval.unwrap_or_default(),
             ..options.pace
         };
-        apply::run(&plan, Goal::Migrate, &options, out).map(outcome)
+        apply::run(&plan, Goal::Migrate, &options, out).map(Outcome::from_success)
     }
-}
-
-fn outcome(ending: Ending) -> Outcome {
-    Outcome::from_success(!matches!(ending, Ending::Paused | Ending::Failed { .. }))
 }
 
 impl Preview {
@@ -146,7 +142,7 @@ impl ExecutorArgs {
         is_confirmed: bool,
         out: &mut Output,
     ) -> anyhow::Result<Outcome> {
-        apply::run(plan, goal, &self.or_last_used(plan, is_confirmed)?, out).map(outcome)
+        apply::run(plan, goal, &self.or_last_used(plan, is_confirmed)?, out).map(Outcome::from_success)
     }
 
     /// Performs and prints the dry run of [`ExecutorArgs::resume`].

@@ -53,19 +53,27 @@ pub(crate) struct Check {
 }
 
 impl MigrationReport {
+    pub(crate) fn has_failed_data_check(&self) -> bool {
+        self.checks
+            .iter()
+            .any(|it| it.name == DATA && it.status == Status::Failed)
+    }
+
     /// Returns the summary of a run that has reached `result`, whatever its data check has found.
     pub(crate) fn with_data_check(&self, result: &str) -> Diagnostic {
-        let check = self
+        let diagnostic = if self.has_failed_data_check() {
+            Diagnostic::error(format!("{result}, but the data check found problems"))
+        } else {
+            Diagnostic::ok(result)
+        };
+        match self
             .checks
             .iter()
-            .find(|it| it.name == DATA && it.status != Status::NotChecked);
-        let diagnostic = match check.map(|it| it.status) {
-            Some(Status::Failed) => {
-                Diagnostic::warning(format!("{result}, but the data check found problems"))
-            }
-            _ => Diagnostic::ok(result),
-        };
-        diagnostic.lines(DATA, check.map(|it| Escaped(&it.text)))
+            .find(|it| it.name == DATA && it.status != Status::NotChecked)
+        {
+            Some(check) => diagnostic.line(DATA, Escaped(&check.text)),
+            None => diagnostic.line("not checked", DATA),
+        }
     }
 
     /// Adds the results of the checks to a summary for the terminal.

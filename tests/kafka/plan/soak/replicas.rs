@@ -132,7 +132,7 @@ fn lost_files_are_reported_before_the_next_stop() {
     }
     assert!(migration.run("verify plan", 1).contains("follower-0/1"));
 
-    let output = migration.run(ROLLBACK, 0);
+    let output = migration.run(ROLLBACK, 1);
     assert_finding(&output, "warning[segment-lost]", "follower-0/1");
     assert!(output.contains("the data check found problems"));
     assert_eq!(migration.starts_of(2).len(), 1);
