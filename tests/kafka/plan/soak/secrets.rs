@@ -20,7 +20,7 @@ fn online_migration_needs_no_secret_of_the_services() {
     migration.reach_confirmation("");
 
     // Dual write encrypts all passwords of the broker again.
-    set_dynamic(&migration, "log.cleaner.backoff.ms=20000");
+    set_dynamic(&migration, 20_000);
     migration.run("verify plan", 0);
     migration.run("plan --refresh plan", 0);
     migration.run("rollback plan", 0);
@@ -83,19 +83,19 @@ fn start(name: &str, log_dirs: &str) -> Migration {
     fs::write(dir.join("operator.properties"), operator).unwrap();
 
     fs::write(dir.join("retention"), "-1").unwrap();
-    set_dynamic(
-        &migration,
-        &format!(
-            "{DYNAMIC_KEY}={KEY_PASSWORD},log.retention.ms=${{dir:{}:retention}},config.providers=[env,dir],\
-         config.providers.dir.class={PACKAGE}.DirectoryConfigProvider",
-            dir.display()
-        ),
-    );
+    set_dynamic(&migration, 10_000);
     migration
 }
 
-fn set_dynamic(migration: &Migration, entries: &str) {
-    configs_of_second_broker(migration, &format!("--alter --add-config {entries}"));
+/// Sets all dynamic configs, because the tool of Kafka 3.9 requires the sensitive ones with every change.
+fn set_dynamic(migration: &Migration, backoff_millis: u32) {
+    let arguments = format!(
+        "--alter --add-config {DYNAMIC_KEY}={KEY_PASSWORD},log.cleaner.backoff.ms={backoff_millis},\
+         log.retention.ms=${{dir:{}:retention}},config.providers=[env,dir],\
+         config.providers.dir.class={PACKAGE}.DirectoryConfigProvider",
+        migration.cluster.dir.display()
+    );
+    configs_of_second_broker(migration, &arguments);
 }
 
 /// A broker omits a password that it cannot decrypt.
