@@ -96,17 +96,17 @@ pub(super) fn unused_logins(server: &Server<'_>, clients: &[Client<'_>]) -> Opti
 
 /// Returns the principal of a client on a controller listener; `None` if it cannot be determined here.
 fn principal(client: &Client<'_>, server: &Server<'_>) -> Option<String> {
-    let (config, listener) = client.config.as_ref().zip(server.config.as_ref())?;
+    let (config, listener) = (client.config.as_ref()?, server.config.as_ref());
     if let Some(SaslCredentials::Kerberos(credentials)) = &config.credentials {
         let name = credentials.login.principal()?;
-        let rules = &listener.sasl.as_ref()?.kerberos.as_ref()?.rules;
+        let rules = &listener?.sasl.as_ref()?.kerberos.as_ref()?.rules;
         return Some(format!("User:{}", rules.user(name, name.split_once('@')?.1)?));
     }
     if config.credentials.is_some() {
         return config.principal().ok();
     }
     let has_certificate = config.tls.as_ref().is_some_and(|tls| tls.identity.is_some());
-    let Some(tls) = listener
+    let Some(tls) = listener?
         .tls
         .as_ref()
         .filter(|tls| has_certificate && tls.client_auth != ClientAuth::None)
