@@ -1,4 +1,5 @@
-//! Read-only access to a cluster: its metadata in ZooKeeper and in KRaft, its health, and its data.
+//! Observes a cluster: its metadata in ZooKeeper and in KRaft, its health, and its data. The only request that changes it
+//! restores lost log start offsets.
 
 pub mod cluster;
 pub mod data_check;
