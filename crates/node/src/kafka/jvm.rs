@@ -196,7 +196,8 @@ impl Jvm {
 
 /// Returns the kind and the name of an option, and the part of its value that another installation must have too.
 fn identify(option: &str) -> Option<((&'static str, String), &str)> {
-    let (name, value) = option.split_once('=').unwrap_or((option, ""));
+    // Kafka's start scripts enable JMX in both forms.
+    let (name, value) = option.split_once('=').unwrap_or((option, "true"));
     let value = value.split('/').next()?;
     if let Some(path) = AGENTS.iter().find_map(|prefix| name.strip_prefix(prefix)) {
         return Some((("agent", plain_name(Path::new(path))), value));
@@ -250,6 +251,7 @@ mod tests {
             ("-javaagent:/a/jmx-0.20.0.jar=7071:/a/x.yml", "-javaagent:/b/jmx-1.0.1.jar=7071:/b/x.yml", ""),
             ("-javaagent:/a/jmx-0.20.0.jar=7071:/a/x.yml", "-javaagent:/a/jmx-0.20.0.jar=7072:/a/x.yml", "Blocker jmx"),
             ("-javaagent:/a/jmx.jar -Dtoken=made-up", "", "Blocker -Dtoken, Blocker jmx"),
+            ("-Dcom.sun.management.jmxremote", "-Dcom.sun.management.jmxremote=true", ""),
             ("-Dtoken=made-up", "-Dtoken=made-up-too", "Blocker -Dtoken"),
             ("-server -XX:+UseParNewGC -XX:+DisableExplicitGC -Xloggc:/a -Dlog4j.configuration=a -Dzookeeper.sasl.client=false", "", ""),
             ("/l/gc.log.0.current /l/server-2026-01-01.log", "/l/gc.log /l/server-2026-01-02.log", ""),
