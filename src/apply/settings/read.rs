@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::time::SystemTime;
 
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::PROCESS_ROLES;
@@ -131,6 +132,11 @@ fn doubt(
     Some(not_checked(path, problem, impact))
 }
 
+/// Returns the modification time of a file; `None` if it is missing.
+pub(super) fn modified(path: &Path) -> Option<SystemTime> {
+    path.metadata().and_then(|it| it.modified()).ok()
+}
+
 impl Driver<'_> {
     /// Reads the nodes that should be running with `launches`.
     pub(super) fn read_running(&self, launches: &[Launch]) -> anyhow::Result<Vec<Reading>> {
@@ -196,7 +202,6 @@ impl Driver<'_> {
     /// Its modification is then no reason for doubt.
     fn is_refreshed(&self, launch: Launch, settings: &RunningConfig) -> anyhow::Result<bool> {
         let file = self.file(self.closest(launch, settings)?)?;
-        let modified = |path: &Path| path.metadata().and_then(|it| it.modified()).ok();
         let times = modified(file.path()).zip(modified(&self.plan.replaced(launch.node)));
         Ok(settings.matches(&file) && times.is_some_and(|(edit, refresh)| edit <= refresh))
     }

@@ -11,7 +11,7 @@ use kraft_bridge_plan::{Program, Replaced, RunningConfig};
 use kraft_bridge_protocol::NodeId;
 
 use super::not_checked;
-use super::read::Reading;
+use super::read::{Reading, modified};
 use crate::apply::Driver;
 
 /// The time in which a broker applies a dynamic config that was changed during the check.
@@ -127,7 +127,10 @@ impl Driver<'_> {
             &file,
         ));
 
-        // This comparison passed before the stop, but the file can have been edited since.
+        // The next comparison has passed with the record, or was accepted, unless the file was edited since.
+        if modified(file.path()) < modified(&self.plan.last_settings(node.id)) {
+            return Ok(findings);
+        }
         self.align(&mut before)?;
         before.config.dynamic.extend(config.dynamic.clone());
         let mut edits = self.differences(goal, &[launch], &before)?;
