@@ -88,7 +88,9 @@ impl Logs {
 
     /// Returns true if a process writes its output to one of the files.
     pub(super) fn has_output_of(&self, pid: u32) -> bool {
-        outputs(pid).any(|path| self.files.contains_key(&path))
+        outputs(pid)
+            .chain(jvm::log_files(pid).into_iter().flatten())
+            .any(|path| self.files.contains_key(&path))
     }
 
     /// Moves each position to the end of its file, and drops the files that cannot be read.
