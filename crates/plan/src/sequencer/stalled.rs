@@ -9,7 +9,7 @@ use std::time::Duration;
 use kraft_bridge_health::{BrokerMode, PartitionHealth, Phase};
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
-use super::gates::{Gate, partition_list};
+use super::gates::{Gate, no_partitions, partition_list};
 use super::history::Process;
 use super::situation::{Decision, Situation, elapsed};
 use super::step::Group;
@@ -126,6 +126,7 @@ impl Situation<'_> {
             "broker {leader} has lost a thread that sends its requests to the controller, and no longer expands its \
              ISRs; restarting it now"
         )];
+        self.keeps_clean_leaders(leader)?;
         warnings.extend(self.can_stop_brokers(&[leader])?);
         let risk = self.health()?.restart_risk(&[leader].into()).unwrap_or_default();
         if !risk.lagging.is_empty() {
@@ -135,6 +136,19 @@ impl Situation<'_> {
             ));
         }
         Ok(Some(Decision::Execute(Action::Stop(vec![leader]), warnings)))
+    }
+
+    /// Opens unless the stop of a stalled `leader` would elect a replica that lacks records.
+    fn keeps_clean_leaders(&self, leader: NodeId) -> Gate {
+        let is_at_risk =
+            |it: &&PartitionHealth| it.allows_unclean_election && it.isr == [leader] && it.replicas.len() > 1;
+        let names = Vec::from_iter(self.partitions()?.iter().filter(is_at_risk).map(|it| &it.name));
+        no_partitions(&names, |list| {
+            format!(
+                "broker {leader} no longer expands its ISRs and must restart, but is the only in-sync replica of {list}; \
+                 set unclean.leader.election.enable=false for those topics, and the run continues"
+            )
+        })
     }
 
     /// Returns those of the `lagging` partitions that waiting can help, because their leaders are not stalled.

@@ -202,3 +202,23 @@ fn stalled_leader_is_restarted_even_if_the_run_is_killed() {
         assert!(repairs > 0);
     }
 }
+
+#[test]
+fn stalled_leader_is_not_stopped_for_an_unclean_election() {
+    let mut scenario = direct(Upgrade::None);
+    scenario
+        .topics
+        .iter_mut()
+        .for_each(|it| it.allows_unclean_election = true);
+    let endings = [1, 2, 3].map(|leader| {
+        let mut driver = Driver::paused(&scenario);
+        driver.cluster.stalled = Some((NodeId(leader), Phase::RolledBack));
+        let ending = driver.run(Goal::RollBack);
+        assert_eq!(driver.cluster.violation, None);
+        format!("{ending:?}")
+    });
+    assert!(
+        endings.concat().contains("unclean.leader.election.enable=false"),
+        "{endings:?}"
+    );
+}
