@@ -37,6 +37,10 @@ pub(crate) fn run(command: &str, plan: &Path, options: &[&str]) -> (i32, String)
 pub(crate) fn request(plan: &Path, task: &str) -> Value {
     let mut files = tree(plan);
     files.insert("state/cluster.capture".into(), fs::read(CAPTURE).unwrap());
+    files.insert(
+        "encoder-secrets.properties".into(),
+        files[Path::new("nodes/1/original.properties")].clone(),
+    );
     let manifest: Value = serde_json::from_slice(&files[Path::new("plan.json")]).unwrap();
     let files = files
         .iter()
