@@ -53,10 +53,12 @@ pub(crate) struct Check {
 }
 
 impl MigrationReport {
+    /// Returns true if the data check has failed, or if a restart has lost records that are newer than its baseline.
     pub(crate) fn has_failed_data_check(&self) -> bool {
         self.checks
             .iter()
             .any(|it| it.name == DATA && it.status == Status::Failed)
+            || self.findings.iter().any(|it| it.is(Code::RecordsLost))
     }
 
     /// Returns the summary of a run that has reached `result`, whatever its data check has found.
