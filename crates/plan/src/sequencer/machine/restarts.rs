@@ -113,10 +113,14 @@ impl Sequencer {
         self.watch.has_states |= !seen.states.is_empty();
         self.watch.up.clear();
         for node in &self.manifest.nodes {
+            let was_missing = self.watch.missing.contains_key(&node.id);
             // Waiting does not help a rejected broker. A repair restarts it.
             let has_started = node.broker.is_none()
                 || seen.is_rejected(node.id)
-                || seen.health.iter().all(|it| it.brokers.contains_key(&node.id));
+                || seen
+                    .health
+                    .as_ref()
+                    .map_or(!was_missing, |it| it.brokers.contains_key(&node.id));
             let since = self.watch.missing.remove(&node.id).unwrap_or(self.now);
             if has_started && seen.listening.contains(&node.id) {
                 self.watch.were_up.insert(node.id);
