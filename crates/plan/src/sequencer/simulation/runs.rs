@@ -33,7 +33,8 @@ impl Driver {
     /// Performs a run that is not killed, and checks the invariants.
     pub(super) fn finish(&mut self, goal: Goal) -> Ending {
         let ending = self.run(goal).unwrap().unwrap();
-        assert_eq!(self.cluster.violation, None);
+        let last = &self.effects[self.effects.len().saturating_sub(30)..];
+        assert_eq!(self.cluster.violation, None, "{last:?}");
         ending
     }
 

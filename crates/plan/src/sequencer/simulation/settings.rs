@@ -159,11 +159,10 @@ fn shorter_retention_stops_the_broker_in_every_goal() {
         }
         for goal in goals {
             driver.cluster.settings.harmful = Some(NodeId(2));
+            let ending = format!("{:?}", driver.run(goal));
             assert!(
-                driver
-                    .fail(goal)
-                    .0
-                    .starts_with("broker 2 started with a shorter retention")
+                ending.contains("broker 2 started with a shorter retention"),
+                "{ending}"
             );
             let mut since_check = driver
                 .effects
