@@ -104,16 +104,14 @@ impl<'a> RunningNode<'a> {
             if [Code::SettingChanged, Code::RetentionReduced].contains(&finding.code)
                 && !known.contains(finding)
             {
-                let info = Code::RestartChangesSetting.info();
-                if finding.code != Code::RetentionReduced {
-                    finding.impact = info.impact.into();
+                let mut changed = Code::RestartChangesSetting.at(&finding.path, &finding.problem);
+                if finding.code == Code::RetentionReduced {
+                    changed.impact = finding.impact.clone();
                 }
-                let fix = if finding.severity == Severity::Blocker {
-                    info.fix
-                } else {
-                    ""
-                };
-                (finding.code, finding.fix) = (Code::RestartChangesSetting, fix.into());
+                if finding.severity != Severity::Blocker {
+                    changed.fix = "".into();
+                }
+                *finding = changed.with_severity(finding.severity);
             }
             finding.problem = format!("node {}: {}", self.id, finding.problem);
         }
