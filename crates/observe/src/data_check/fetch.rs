@@ -312,14 +312,14 @@ impl<'a> Fetcher<'a> {
         keys: &[&TopicPartition],
         epoch: impl Fn(&TopicPartition) -> LeaderEpoch,
     ) -> Fetched<Results<TopicPartition, Offset>> {
-        let partition = |key: &&TopicPartition| OffsetForLeaderPartition {
+        let partition = |key: &TopicPartition| OffsetForLeaderPartition {
             partition: key.1,
             leader_epoch: epoch(key),
             ..Default::default()
         };
-        let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| OffsetForLeaderTopic {
-            topic: keys[0].0.clone(),
-            partitions: keys.iter().map(partition).collect(),
+        let topics = by_topic(keys, partition).map(|(topic, partitions)| OffsetForLeaderTopic {
+            topic,
+            partitions,
             ..Default::default()
         });
         let request = OffsetForLeaderEpochRequest {
@@ -376,14 +376,14 @@ impl<'a> Fetcher<'a> {
         timestamp: impl Fn(&TopicPartition) -> Timestamp,
         field: fn(&ListOffsetsPartitionResponse) -> T,
     ) -> Fetched<Results<TopicPartition, T>> {
-        let partition = |key: &&TopicPartition| ListOffsetsPartition {
+        let partition = |key: &TopicPartition| ListOffsetsPartition {
             partition_index: key.1,
             timestamp: timestamp(key),
             ..Default::default()
         };
-        let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| ListOffsetsTopic {
-            name: keys[0].0.clone(),
-            partitions: keys.iter().map(partition).collect(),
+        let topics = by_topic(keys, partition).map(|(name, partitions)| ListOffsetsTopic {
+            name,
+            partitions,
             ..Default::default()
         });
         request.topics = topics.collect();
@@ -499,6 +499,15 @@ fn committed_offsets(error: ErrorCode, topics: Vec<OffsetFetchResponseTopic>) ->
         offsets.insert(topic.name, partitions.collect::<Fetched<_>>()?);
     }
     Ok(offsets)
+}
+
+/// Groups sorted `keys` by topic, as requests list them.
+pub(super) fn by_topic<P>(
+    keys: &[&TopicPartition],
+    partition: impl Fn(&TopicPartition) -> P,
+) -> impl Iterator<Item = (String, Vec<P>)> {
+    let topics = keys.chunk_by(|a, b| a.0 == b.0);
+    topics.map(move |keys| (keys[0].0.clone(), keys.iter().map(|key| partition(key)).collect()))
 }
 
 pub(super) fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {

@@ -18,7 +18,7 @@ use kraft_bridge_protocol::rpc::{
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
 use super::baseline::{Baseline, TopicPartition};
-use super::fetch::{Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, checked, connect};
+use super::fetch::{Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, by_topic, checked, connect};
 use super::live::{FetchError, Fetched, get};
 
 /// A transactional id that only a principal with access to all of them can describe.
@@ -102,9 +102,9 @@ impl Fetcher<'_> {
         broker: NodeId,
         keys: &[&TopicPartition],
     ) -> Fetched<Results<TopicPartition, OpenTransactions>> {
-        let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| TransactionTopic {
-            name: keys[0].0.clone(),
-            partitions: keys.iter().map(|key| key.1).collect(),
+        let topics = by_topic(keys, |key| key.1).map(|(name, partitions)| TransactionTopic {
+            name,
+            partitions,
             ..Default::default()
         });
         let request = DescribeProducersRequest {

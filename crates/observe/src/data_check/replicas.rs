@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule};
-use super::fetch::{Fetcher, Results};
+use super::fetch::{Fetcher, Results, by_topic};
 use super::live::{FetchError, Fetched, LiveCluster, LiveReplica, Retention, get};
 
 /// The time that a [`Retained`] record has left when it is chosen, in milliseconds.
@@ -130,11 +130,8 @@ impl Fetcher<'_> {
         live: &LiveCluster,
     ) -> BTreeMap<TopicPartition, Fetched<LiveReplica>> {
         let keys = live.hosted_by(broker).map(|key| (broker, key));
-        let [starts, ends] = [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map(|time| {
-            self.in_batches(keys.clone(), |fetcher, _, keys| {
-                fetcher.search_each(broker, keys, any_replica(), |_| time, |found| found.offset)
-            })
-        });
+        let [starts, ends] =
+            [EARLIEST_TIMESTAMP, LATEST_TIMESTAMP].map(|time| self.replica_offsets(keys.clone(), time));
         let is_limited =
             |key: &TopicPartition| get(&live.retention, &key.0).is_ok_and(|it| it.bytes.is_some());
         let sizes = self.in_batches(keys.clone().filter(|(_, key)| is_limited(key)), Fetcher::sizes);
@@ -148,14 +145,27 @@ impl Fetcher<'_> {
         keys.map(|(_, key)| (key.clone(), replica(key))).collect()
     }
 
-    fn sizes(&mut self, broker: NodeId, keys: &[&TopicPartition]) -> Fetched<Results<TopicPartition, i64>> {
-        let topics = keys
-            .chunk_by(|a, b| a.0 == b.0)
-            .map(|keys| DescribableLogDirTopic {
-                topic: keys[0].0.clone(),
-                partitions: keys.iter().map(|key| key.1).collect(),
+    /// Returns each partition's offset for `time` on a broker that need not be its leader.
+    pub(super) fn replica_offsets<'k>(
+        &mut self,
+        replicas: impl Iterator<Item = (NodeId, &'k TopicPartition)>,
+        time: Timestamp,
+    ) -> BTreeMap<TopicPartition, Fetched<Offset>> {
+        self.in_batches(replicas, |fetcher, broker, keys| {
+            let request = ListOffsetsRequest {
+                replica_id: Some(DEBUGGING_REPLICA),
                 ..Default::default()
-            });
+            };
+            fetcher.search_each(broker, keys, request, |_| time, |found| found.offset)
+        })
+    }
+
+    fn sizes(&mut self, broker: NodeId, keys: &[&TopicPartition]) -> Fetched<Results<TopicPartition, i64>> {
+        let topics = by_topic(keys, |key| key.1).map(|(topic, partitions)| DescribableLogDirTopic {
+            topic,
+            partitions,
+            ..Default::default()
+        });
         let request = DescribeLogDirsRequest {
             topics: topics.collect(),
             ..Default::default()
@@ -187,12 +197,5 @@ impl Fetcher<'_> {
                 }
             })
         });
-    }
-}
-
-fn any_replica() -> ListOffsetsRequest {
-    ListOffsetsRequest {
-        replica_id: Some(DEBUGGING_REPLICA),
-        ..Default::default()
     }
 }

@@ -8,7 +8,7 @@ use kraft_bridge_protocol::{NodeId, Offset};
 use super::Outcome;
 use crate::data_check::baseline::TopicPartition;
 use crate::data_check::compare::{Observation, Rule};
-use crate::data_check::fetch::{Fetcher, Results, checked};
+use crate::data_check::fetch::{Fetcher, Results, by_topic, checked};
 use crate::data_check::live::{Fetched, get};
 
 /// The time that a leader waits for its followers, in milliseconds.
@@ -44,14 +44,14 @@ impl Fetcher<'_> {
         keys: &[&TopicPartition],
         start: impl Fn(&TopicPartition) -> Offset,
     ) -> Fetched<Results<TopicPartition, ()>> {
-        let partition = |key: &&TopicPartition| DeleteRecordsPartition {
+        let partition = |key: &TopicPartition| DeleteRecordsPartition {
             partition_index: key.1,
             offset: start(key),
             ..Default::default()
         };
-        let topics = keys.chunk_by(|a, b| a.0 == b.0).map(|keys| DeleteRecordsTopic {
-            name: keys[0].0.clone(),
-            partitions: keys.iter().map(partition).collect(),
+        let topics = by_topic(keys, partition).map(|(name, partitions)| DeleteRecordsTopic {
+            name,
+            partitions,
             ..Default::default()
         });
         let request = DeleteRecordsRequest {
