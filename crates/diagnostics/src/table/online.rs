@@ -52,8 +52,8 @@ macro_rules! online { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "a broker runs in ZooKeeper mode without migration enabled",
         note: "restart the broker with migration enabled and the configs that the message lists";
     BrokerNotReady = "broker-not-ready", Blocker(ONLINE),
-        summary: "a broker in migration mode is registered but fenced",
-        note: "start the broker if it is down, or wait until it has caught up with the metadata log";
+        summary: "a broker in migration mode is fenced, or is rejoining its ISRs",
+        note: "start the broker if it is down, or wait until it has caught up";
     BrokerMissing = "broker-missing", Blocker(ONLINE),
         summary: "a broker has replicas but is not running",
         note: "start the broker, reassign its replicas, or start the controllers with --decommissioned";

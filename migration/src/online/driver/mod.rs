@@ -117,7 +117,7 @@ impl<H: MigrationHost> MigrationDriver<H> {
             }
             self.leadership = leader_epoch.map(|epoch| LeadershipState::new(epoch, &self.host));
         }
-        let next = NextStep::new(&self.host, self.leadership.as_ref());
+        let next = NextStep::new(&self.host, self.leadership.as_mut());
         if self.last_step.as_ref() != Some(&next) {
             next.log(leader_epoch);
         }

@@ -27,10 +27,11 @@ pub(super) struct NextStep {
 
 impl NextStep {
     /// Determines the next step from the committed image and the leadership state.
-    pub(super) fn new<H: MigrationHost>(host: &H, leadership: Option<&LeadershipState<H>>) -> NextStep {
+    pub(super) fn new<H: MigrationHost>(host: &H, leadership: Option<&mut LeadershipState<H>>) -> NextStep {
         let Some(leadership) = leadership else {
             return NextStep::default();
         };
+        let now = host.now().elapsed;
         let next = host.with_image(|image, committed| {
             let state = image.features.migration_state;
             let is_rolling_back = image.features.is_rolling_back();
@@ -43,7 +44,7 @@ impl NextStep {
             let (waiting_for, waiting) = match &assigned {
                 // There are no preconditions once leadership is claimed.
                 Some(assigned) if !is_copied && !is_rolling_back && !leadership.has_claimed() => {
-                    leadership.unmet_preconditions(image, assigned, host.config())
+                    leadership.reasons_to_wait(image, assigned, host.config(), now)
                 }
                 _ => Default::default(),
             };

@@ -43,7 +43,7 @@ pub enum WaitingFor {
     /// The migration can start.
     #[default]
     Nothing,
-    /// Only brokers are missing: they must be restarted with migration enabled.
+    /// Only brokers are missing: they must be restarted with migration enabled, and rejoin their ISRs.
     Brokers,
     /// Controllers are missing, or ZooKeeper contains data that cannot be migrated.
     Blockers,

@@ -1,6 +1,7 @@
 //! Migration blockers: missing brokers or controllers, and ZooKeeper data that cannot be migrated.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use kraft_bridge_config::InterBrokerListener;
 use kraft_bridge_controller::check_readiness;
@@ -11,6 +12,7 @@ use kraft_bridge_protocol::endpoint::Endpoint;
 
 use super::LeadershipState;
 use super::initial_copy::target;
+use super::isr_growth::IsrGrowth;
 use crate::legacy::LegacyCluster;
 use crate::legacy::paths::topic_path;
 use crate::online::driver::error::DriverError;
@@ -54,9 +56,28 @@ impl<H: MigrationHost> LeadershipState<H> {
         self.cache.as_ref()?.cluster().cluster_id.as_deref()
     }
 
+    /// Returns the reasons not to claim leadership at the monotonic time `now`.
+    pub(crate) fn reasons_to_wait(
+        &mut self,
+        image: &MetadataImage,
+        assigned_brokers: &BTreeSet<NodeId>,
+        config: &DriverConfig,
+        now: Duration,
+    ) -> (WaitingFor, Vec<Blocker>) {
+        let unmet = self.unmet_preconditions(image, assigned_brokers, config);
+        // Without a broker as the controller, no ISR can change.
+        let can_grow = unmet.0 == WaitingFor::Nothing && self.controller_broker().is_some();
+        let Some(cache) = self.cache.as_ref().filter(|_| can_grow) else {
+            self.isr_growth = IsrGrowth::default();
+            return unmet;
+        };
+        let growth = self.isr_growth.blocker(cache.cluster(), now);
+        growth.map_or(unmet, |blocker| (WaitingFor::Brokers, vec![blocker]))
+    }
+
     /// Returns the unmet preconditions of the migration. They must all hold before leadership is claimed,
     /// because the cluster then has no controller until the copy is committed.
-    pub(crate) fn unmet_preconditions(
+    fn unmet_preconditions(
         &self,
         image: &MetadataImage,
         assigned_brokers: &BTreeSet<NodeId>,

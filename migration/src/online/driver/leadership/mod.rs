@@ -4,6 +4,7 @@ mod blockers;
 mod chunks;
 mod deletion_guard;
 mod initial_copy;
+mod isr_growth;
 mod ownership;
 mod partial_write;
 mod phase;
@@ -16,6 +17,7 @@ use std::time::Duration;
 
 use deletion_guard::Reconciliation;
 use initial_copy::ShadowCopies;
+use isr_growth::IsrGrowth;
 use kraft_bridge_diagnostics::Blocker;
 use kraft_bridge_metadata::image::MetadataImage;
 use kraft_bridge_metadata::records::ZkMigrationState;
@@ -50,6 +52,7 @@ pub(super) struct LeadershipState<H: MigrationHost> {
     phase: Phase<H::Ensemble>,
     shadow: ShadowCopies,
     ownership: OwnershipCheck,
+    isr_growth: IsrGrowth,
     /// True if every partition state znode has a version of at least its partition epoch, which a
     /// ZooKeeper-mode controller requires.
     versions_caught_up: bool,
@@ -88,6 +91,7 @@ impl<H: MigrationHost> LeadershipState<H> {
             phase: Phase::Unclaimed,
             shadow: ShadowCopies::default(),
             ownership: OwnershipCheck::default(),
+            isr_growth: IsrGrowth::default(),
             versions_caught_up: false,
             pending: BTreeSet::new(),
             deferred: BTreeSet::new(),

@@ -114,3 +114,43 @@ fn claim_requires_confirmed_quorum_leadership() {
     cluster.run_leader(5);
     assert!(cluster.text("/controller").unwrap().contains("3001"));
 }
+
+/// A leader loses an AlterPartition request that is in flight at the takeover.
+#[test]
+fn claim_waits_while_isrs_grow() {
+    let set_isr = |cluster: &TestCluster, partition: i32, isr: &str| {
+        let state = format!(r#"{{"leader":1,"leader_epoch":1,"isr":{isr}}}"#);
+        let path = format!("/brokers/topics/orders/partitions/{partition}/state");
+        cluster.zookeeper.borrow_mut().put(&path, state.as_bytes(), 0);
+    };
+    let second_broker = NEW_TOPIC.lines().nth(1).unwrap().replace("ids/1", "ids/2");
+    let znodes = NEW_TOPIC.replace(r#""0":[1]"#, r#""0":[1,2],"1":[1,2]"#) + &second_broker;
+    let mut log = ready();
+    let broker = RegisterBrokerRecord {
+        broker_id: NodeId(2),
+        is_migrating_zk_broker: true,
+        fenced: false,
+        ..Default::default()
+    };
+    log.replay(broker.into()).unwrap();
+
+    for (last_isr, last_wait) in [("[1,2]", 0), ("[1]", 10)] {
+        let cluster = TestCluster::new(&znodes, log.clone(), usize::MAX);
+        cluster.zookeeper.borrow_mut().put("/controller", BROKER, 0);
+        let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+        let mut has_claimed = |isrs: [&str; 2], seconds| {
+            set_isr(&cluster, 0, isrs[0]);
+            set_isr(&cluster, 1, isrs[1]);
+            for step in 0..10 {
+                poll_once(driver.advance(Some(Epoch(5))));
+                let pause = Duration::from_secs(if step == 3 { seconds } else { 0 });
+                cluster.elapsed.update(|elapsed| elapsed + pause);
+            }
+            cluster.text("/migration").is_some()
+        };
+
+        assert!(!has_claimed(["[1]", "[1]"], 8));
+        assert!(!has_claimed(["[1,2]", "[1]"], 8));
+        assert!(has_claimed(["[1,2]", last_isr], last_wait));
+    }
+}
