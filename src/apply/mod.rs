@@ -292,6 +292,10 @@ impl<'a> Driver<'a> {
                         let found = self.find_processes(nodes);
                         input = Some(Input::Found(found.map_err(|error| plain_text(&error))));
                     }
+                    Effect::CompareFollowers(followers) => {
+                        let result = data::checker(self.plan).and_then(|it| it.find_caught_up(&followers));
+                        input = Some(Input::Compared(result.map_err(|error| plain_text(&error))));
+                    }
                     Effect::Execute(action) => input = Some(self.attempt(|it| it.execute(action))),
                     Effect::Check(check) => input = Some(self.attempt(|it| it.check(goal, check))),
                     Effect::Confirm(question) => {

@@ -12,7 +12,7 @@ use kraft_bridge_log_dir::log_dir_paths;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_plan::Stage;
 use kraft_bridge_plan::sequencer::{ProcessReport, StartReport};
-use kraft_bridge_protocol::{NodeId, Timestamp};
+use kraft_bridge_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::inputs::unresolved;
@@ -60,9 +60,6 @@ impl Runner<'_> {
         let (is_running, text) = process::status(&config)?;
         let mut report = ProcessReport {
             is_running: is_running || process.is_some(),
-            has_lost_thread: process
-                .as_ref()
-                .and_then(|it| has_lost_thread(it.pid, self.node.id)),
             start: None,
         };
         match &mut start {
@@ -152,17 +149,4 @@ fn created_at(pid: u32) -> Option<i64> {
     let uptime = fs::read_to_string("/proc/uptime").ok()?;
     let centiseconds: i64 = uptime.split(' ').next()?.replace('.', "").parse().ok()?;
     Some(wall().0 - centiseconds * 10 + ticks * 1000 / TICKS_PER_SECOND)
-}
-
-/// Returns whether a broker in migration mode lacks one of its three channels to the controller: for forwarding, for
-/// AlterPartition and for heartbeats. Returns `None` if its threads have other names, as before Kafka 3.5.
-fn has_lost_thread(pid: u32, id: NodeId) -> Option<bool> {
-    let _root = act_as_root().ok()?;
-    let threads = fs::read_dir(format!("/proc/{pid}/task")).ok()?.flatten();
-    let names = threads.flat_map(|it| fs::read_to_string(it.path().join("comm")));
-    // The kernel keeps 15 bytes of a name. With a long id, the lifecycle manager has the same ones.
-    let [channel, lifecycle] =
-        ["to-controller", "lifecycle"].map(|it| format!("{:.15}\n", format!("zk-broker-{id}-{it}")));
-    let count = names.filter(|name| *name == channel).count();
-    (count > 0).then_some(count < 3 + usize::from(channel == lifecycle))
 }

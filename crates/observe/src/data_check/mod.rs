@@ -19,6 +19,7 @@
 mod baseline;
 mod compare;
 mod fetch;
+mod followers;
 mod groups;
 mod hanging;
 mod live;

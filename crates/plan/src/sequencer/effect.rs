@@ -6,7 +6,9 @@ use kraft_bridge_migration::revert::ZkRelease;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Entry, Launch, Observation, ProcessReports, Programs, Remedy, Restart, Scope};
+use super::{
+    Action, CaughtUp, Entry, Followers, Launch, Observation, ProcessReports, Programs, Remedy, Restart, Scope,
+};
 use crate::restart::RestartPoint;
 
 /// The direction of a run.
@@ -42,6 +44,8 @@ pub enum Input {
     Observed(Observation),
     /// The result of [`Effect::FindProcesses`].
     Found(Result<ProcessReports, String>),
+    /// The result of [`Effect::CompareFollowers`].
+    Compared(Result<CaughtUp, String>),
     /// The result of [`Effect::Execute`] or [`Effect::Check`].
     Executed(Result<(), String>),
     /// The result of an [`Effect::Execute`] that failed, and that no further attempt can change.
@@ -69,6 +73,8 @@ pub enum Effect {
     Observe(Scope),
     /// Look for the processes of these nodes on their hosts.
     FindProcesses(Vec<NodeId>),
+    /// Compare the log end offsets of these followers with their leaders' high watermarks.
+    CompareFollowers(Followers),
     /// Execute an action.
     Execute(Action),
     /// Run a check.

@@ -64,5 +64,6 @@ pub use pace::Pace;
 pub use programs::Programs;
 pub use remedy::Remedy;
 pub use row::{Capture, Row};
+pub use stalled::{CaughtUp, Followers};
 pub use table::{Operation, RevertOperation, RevertTask, Task};
 pub use timeline::{Milestone, MilestoneKind, Outage, Timeline};

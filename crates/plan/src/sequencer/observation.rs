@@ -82,8 +82,6 @@ pub type ProcessReports = BTreeMap<NodeId, ProcessReport>;
 pub struct ProcessReport {
     /// True if the node has a process, which may still be its start script.
     pub is_running: bool,
-    /// For a broker in migration mode, true if a thread that sends requests to the controller has ended; `None` if unknown.
-    pub has_lost_thread: Option<bool>,
     /// The details of its start; `None` unless the node is watched.
     pub start: Option<StartReport>,
 }

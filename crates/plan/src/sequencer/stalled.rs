@@ -1,9 +1,11 @@
 //! Leaders in migration mode that can no longer change their ISRs.
 //!
-//! When the kind of controller changes, the thread that sends a broker's AlterPartition requests can die (seen on 3.9.2).
-//! Only a restart replaces it. That restart is an ordinary one of the current step, so a resumed run completes it.
+//! When the kind of controller changes, a broker can lose an AlterPartition request, or the thread that sends them (seen on
+//! 3.9.2). The result is the same: followers have all records, and stay outside of the ISRs. Only a restart repairs that.
+//! It is an ordinary one of the current step, so a resumed run completes it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::time::Duration;
 
 use kraft_bridge_health::{BrokerMode, PartitionHealth, Phase};
@@ -15,68 +17,100 @@ use super::situation::{Decision, Situation, elapsed};
 use super::step::Group;
 use super::{Action, Options};
 
-/// The time without an ISR expansion after which a leader's threads are read. It doubles with each reading.
-const INSPECTION_DELAY: Duration = Duration::from_secs(10);
-/// That time if the operator may have to run the task.
-const MANUAL_INSPECTION_DELAY: Duration = Duration::from_secs(60);
+/// The time without an ISR expansion after which the followers' offsets are read, and the interval between readings.
+const READ_INTERVAL: Duration = Duration::from_secs(5);
+/// The time that a leader has to add followers that have caught up. Its requests can wait in a busy controller's queue.
+const EXPANSION_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The live replicas outside of the ISRs, by leader. Each is a partition's name and a broker.
+pub type Followers = BTreeMap<NodeId, Vec<(String, NodeId)>>;
+
+/// The leaders whose [`Followers`] all have the committed records, each with the sum of those followers' log end offsets.
+pub type CaughtUp = BTreeMap<NodeId, i64>;
 
 /// The leaders that delay the current step.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Stalls {
     suspects: BTreeMap<NodeId, Suspect>,
+    /// The number of leaders with incomplete ISRs, in any mode.
+    leaders: usize,
     /// The stalled leaders that were stopped. None is stopped twice.
     repaired: BTreeSet<NodeId>,
 }
 
 #[derive(Clone, Debug)]
 struct Suspect {
-    /// The number of live replicas outside of its ISRs.
-    left_out: usize,
-    /// The time since which that number has not decreased.
-    since: Timestamp,
-    inspections: u32,
+    followers: Vec<(String, NodeId)>,
+    /// The time of the last reading, or of the last expansion.
+    read_at: Timestamp,
+    /// The time for which readings have shown the followers to be caught up, and the result of the first.
+    caught_up: Option<(Duration, i64)>,
     is_stalled: bool,
+    has_warned: bool,
 }
 
 impl Stalls {
-    /// Takes the result of [`Situation::suspect_leaders`]. A leader that has expanded an ISR is not stalled.
-    pub(super) fn update(&mut self, leaders: BTreeMap<NodeId, usize>, since: Timestamp) {
+    /// Takes the result of [`Situation::followers_outside_isrs`]. A leader that has expanded an ISR is not stalled.
+    pub(super) fn update(&mut self, mut leaders: Followers, exposed: &BTreeSet<NodeId>, now: Timestamp) {
+        self.leaders = leaders.len();
+        leaders.retain(|id, _| exposed.contains(id) && !self.repaired.contains(id));
         self.suspects
-            .retain(|id, it| leaders.get(id).is_some_and(|count| *count >= it.left_out));
-        for (id, left_out) in leaders.into_iter().filter(|(id, _)| !self.repaired.contains(id)) {
+            .retain(|id, it| leaders.get(id) == Some(&it.followers));
+        for (id, followers) in leaders {
             let new = Suspect {
-                left_out,
-                since,
-                inspections: 0,
+                followers,
+                read_at: now,
+                caught_up: None,
                 is_stalled: false,
+                has_warned: false,
             };
-            self.suspects.entry(id).or_insert(new).left_out = left_out;
+            self.suspects.entry(id).or_insert(new);
         }
     }
 
-    /// Returns the suspects whose threads must be read now.
-    pub(super) fn take_due(&mut self, options: Options, now: Timestamp) -> Vec<NodeId> {
-        let delay = options
-            .timeout
-            .map_or(MANUAL_INSPECTION_DELAY, |it| INSPECTION_DELAY.min(it / 2));
-        let mut due = Vec::new();
-        for (id, suspect) in self.suspects.iter_mut().filter(|(_, it)| !it.is_stalled) {
-            if elapsed(suspect.since, now) >= delay * 2_u32.saturating_pow(suspect.inspections) {
-                suspect.inspections += 1;
-                due.push(*id);
-            }
-        }
-        due
+    /// Returns the followers whose offsets must be read now.
+    pub(super) fn due(&self, now: Timestamp) -> Followers {
+        let is_due = |it: &Suspect| !it.is_stalled && elapsed(it.read_at, now) >= READ_INTERVAL;
+        let due = self.suspects.iter().filter(|(_, it)| is_due(it));
+        due.map(|(id, it)| (*id, it.followers.clone())).collect()
     }
 
-    /// Notes whether a suspect has lost a thread. Returns a warning if that is unknown.
-    pub(super) fn inspect(&mut self, id: NodeId, has_lost_thread: Option<bool>) -> Option<String> {
+    /// Takes the result of a reading of the followers of leader `id`. Returns a warning if it allows no decision.
+    pub(super) fn note_offsets(
+        &mut self,
+        id: NodeId,
+        result: &Result<CaughtUp, String>,
+        options: Options,
+        now: Timestamp,
+    ) -> Option<String> {
         let suspect = self.suspects.get_mut(&id)?;
-        suspect.is_stalled = has_lost_thread == Some(true);
-        (has_lost_thread.is_none() && suspect.inspections == 1).then(|| format!(
-            "the threads of broker {id} were not checked; if its log shows that its alter-partition-channel-manager \
-             has stopped, it cannot change its ISRs until you restart it"
-        ))
+        // A long gap between two readings can be an outage of the controller.
+        let gap = elapsed(mem::replace(&mut suspect.read_at, now), now).min(2 * READ_INTERVAL);
+        let doubt = match result.as_ref().map(|it| it.get(&id)) {
+            Ok(Some(&offsets)) => {
+                let earlier = suspect.caught_up.map(|(time, first)| (time + gap, first));
+                let (time, first) = *suspect
+                    .caught_up
+                    .insert(earlier.unwrap_or((Duration::ZERO, offsets)));
+                // The restart must begin before the gate times out.
+                let timeout = options
+                    .timeout
+                    .map_or(EXPANSION_TIMEOUT, |it| EXPANSION_TIMEOUT.min(it / 4));
+                if time < timeout {
+                    return None;
+                }
+                // Without new records, a follower that cannot fetch seems to have caught up, with every leader.
+                suspect.is_stalled = offsets != first || self.leaders == 1;
+                (!suspect.is_stalled).then(|| "the followers' logs show no failed fetches".to_owned())?
+            }
+            Ok(None) => {
+                suspect.caught_up = None;
+                return None;
+            }
+            Err(problem) => format!("its followers have caught up, which was not checked ({problem})"),
+        };
+        let warning = format!("broker {id} is not expanding its ISRs; restart it if {doubt}");
+        (!mem::replace(&mut suspect.has_warned, true)).then_some(warning)
     }
 
     pub(super) fn note_stop(&mut self, id: NodeId) {
@@ -91,23 +125,38 @@ impl Stalls {
 }
 
 impl Situation<'_> {
-    /// Returns the number of live replicas that each leader in migration mode keeps out of its ISRs; `None` if unknown.
-    pub(super) fn suspect_leaders(&self) -> Option<BTreeMap<NodeId, usize>> {
-        let (live, mut leaders) = (&self.health().ok()?.brokers, BTreeMap::new());
-        let has_changed_controller = matches!(self.phase().ok()?, Phase::DualWrite | Phase::RolledBack);
-        let is_exposed = |id: &NodeId| {
-            has_changed_controller && live.get(id).is_some_and(|it| it.mode == BrokerMode::Migration)
+    /// Returns the followers that could join an ISR; `None` if they are unknown. A reassignment may be throttled, so its
+    /// replicas do not count.
+    pub(super) fn followers_outside_isrs(&self) -> Option<Followers> {
+        let (health, mut leaders) = (self.health().ok()?, Followers::new());
+        let has_controller = match self.phase().ok()? {
+            Phase::RolledBack => {
+                self.zookeeper_brokers().ok()?;
+                self.observation.zookeeper_controller.is_some()
+            }
+            phase => phase == Phase::DualWrite,
         };
-        for partition in self.partitions().ok()? {
-            let left_out = partition
-                .replicas
-                .iter()
-                .filter(|id| !partition.isr.contains(id) && live.contains_key(id));
-            if let (Some(leader), count @ 1..) = (partition.leader.filter(is_exposed), left_out.count()) {
-                *leaders.entry(leader).or_default() += count;
+        if !has_controller {
+            return Some(leaders);
+        }
+        let is_live = |id: &NodeId| health.brokers.contains_key(id);
+        for partition in self.partitions().ok()?.iter().filter(|it| !it.is_reassigning) {
+            let outside = partition.replicas.iter().filter(|id| !partition.isr.contains(id));
+            for &follower in outside.filter(|id| is_live(id)) {
+                if let Some(leader) = partition.leader.filter(is_live) {
+                    let followers = leaders.entry(leader).or_default();
+                    followers.push((partition.name.clone(), follower));
+                }
             }
         }
         Some(leaders)
+    }
+
+    /// Returns the brokers that can stall.
+    pub(super) fn brokers_in_migration_mode(&self) -> BTreeSet<NodeId> {
+        let live = self.health().into_iter().flat_map(|it| &it.brokers);
+        let exposed = live.filter(|(_, it)| it.mode == BrokerMode::Migration);
+        exposed.map(|(id, _)| *id).collect()
     }
 
     /// Returns the stop of a stalled leader, unless another broker has to return first.
@@ -123,8 +172,7 @@ impl Situation<'_> {
             return Ok(None);
         };
         let mut warnings = vec![format!(
-            "broker {leader} has lost a thread that sends its requests to the controller, and no longer expands its \
-             ISRs; restarting it now"
+            "broker {leader} no longer adds followers to its ISRs, although they have caught up; restarting it now"
         )];
         self.keeps_clean_leaders(leader)?;
         warnings.extend(self.can_stop_brokers(&[leader])?);
@@ -164,15 +212,66 @@ impl Situation<'_> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn leader_is_stalled_only_without_progress_and_without_its_thread() {
-        let (id, mut stalls) = (NodeId(1), Stalls::default());
-        stalls.update([(id, 2)].into(), Timestamp(0));
-        for has_lost_thread in [None, Some(false), Some(true)] {
-            stalls.inspect(id, has_lost_thread);
-            assert_eq!(stalls.is_stalled(id), has_lost_thread == Some(true));
+    const LEADER: NodeId = NodeId(1);
+
+    /// The number of readings, five seconds apart, that cover [`EXPANSION_TIMEOUT`].
+    const READINGS: usize = 13;
+
+    fn followers(leaders: i32, partitions: usize) -> Followers {
+        let followers = vec![("a-0".to_owned(), NodeId(9)); partitions];
+        (1..=leaders).map(|id| (NodeId(id), followers.clone())).collect()
+    }
+
+    /// Reads the followers of `leaders` leaders every five seconds. Returns the result and the number of warnings.
+    fn judge(leaders: i32, count: usize, reading: fn(i64) -> Result<Option<i64>, String>) -> (Stalls, usize) {
+        let (mut stalls, mut warnings) = (Stalls::default(), 0);
+        stalls.update(followers(leaders, 2), &[LEADER].into(), Timestamp(0));
+        for index in (1..).take(count) {
+            let now = Timestamp(index * 5000);
+            assert_eq!(stalls.due(now).len(), 1);
+            let result = reading(index).map(|sum| CaughtUp::from_iter(sum.map(|sum| (LEADER, sum))));
+            let warning = stalls.note_offsets(LEADER, &result, Options::default(), now);
+            warnings += usize::from(warning.is_some());
         }
-        stalls.update([(id, 1)].into(), Timestamp(1));
-        assert!(!stalls.is_stalled(id));
+        (stalls, warnings)
+    }
+
+    #[test]
+    fn leader_is_stalled_if_its_followers_stay_caught_up() {
+        let is_stalled = |leaders, count, reading| judge(leaders, count, reading).0.is_stalled(LEADER);
+        assert!(is_stalled(2, READINGS, |index| Ok(Some(index))));
+        assert!(is_stalled(1, READINGS, |_| Ok(Some(7))));
+        assert!(!is_stalled(1, READINGS - 1, |index| Ok(Some(index))));
+        assert!(!is_stalled(1, READINGS + 1, |index| Ok(
+            Some(index).filter(|it| *it != 2)
+        )));
+    }
+
+    #[test]
+    fn doubt_causes_one_warning_and_no_restart() {
+        let idle = judge(2, 2 * READINGS, |_| Ok(Some(7)));
+        let unreadable = judge(1, 2 * READINGS, |_| Err("timeout".to_owned()));
+        for (stalls, warnings) in [idle, unreadable] {
+            assert_eq!((stalls.is_stalled(LEADER), warnings), (false, 1));
+        }
+    }
+
+    #[test]
+    fn gap_between_readings_is_no_evidence() {
+        let (mut stalls, _) = judge(1, 1, |_| Ok(Some(7)));
+        stalls.note_offsets(
+            LEADER,
+            &Ok([(LEADER, 8)].into()),
+            Options::default(),
+            Timestamp(600_000),
+        );
+        assert!(!stalls.is_stalled(LEADER));
+    }
+
+    #[test]
+    fn expansion_clears_the_suspicion() {
+        let (mut stalls, _) = judge(1, READINGS, |index| Ok(Some(index)));
+        stalls.update(followers(1, 1), &[LEADER].into(), Timestamp(70_000));
+        assert!(!stalls.is_stalled(LEADER));
     }
 }

@@ -1,4 +1,4 @@
-//! Stops and starts that a port does not show: proxies, nodes that exit, and a leader that has lost a thread.
+//! Stops and starts that a port does not show: proxies, nodes that exit, and a leader that no longer changes its ISRs.
 
 use std::fs;
 use std::process::Command;

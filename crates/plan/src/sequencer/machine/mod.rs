@@ -47,8 +47,8 @@ enum Pending {
     Begin,
     Observe(Scope),
     FindProcesses,
-    /// The lookup of these leaders, which may be stalled.
-    Inspect(Vec<NodeId>),
+    /// The comparison of these leaders, which may be stalled, with their followers.
+    Compare(Vec<NodeId>),
     Execute(Action),
     /// The stop that ends a run, with its reason.
     Halt(String),
@@ -232,9 +232,7 @@ impl Sequencer {
                     self.wait(wait, scope);
                 }
             }
-            (Pending::Inspect(leaders), Input::Found(reports)) => {
-                self.handle_inspection(leaders, &reports.unwrap_or_default())
-            }
+            (Pending::Compare(leaders), Input::Compared(result)) => self.handle_comparison(leaders, &result),
             (Pending::FindProcesses, Input::Found(Ok(reports))) => self.handle_lookup(reports),
             (Pending::FindProcesses, Input::Found(Err(problem))) => self.fail(problem),
             (Pending::Execute(action), Input::Executed(Ok(()))) => self.handle_success(action),
@@ -276,8 +274,10 @@ impl Sequencer {
         if self.reconcile(observation)?.is_break() {
             return Ok(());
         }
-        if let Some(leaders) = self.situation(observation).suspect_leaders() {
-            self.done.stalls.update(leaders, self.now);
+        let situation = self.situation(observation);
+        if let Some(followers) = situation.followers_outside_isrs() {
+            let exposed = situation.brokers_in_migration_mode();
+            self.done.stalls.update(followers, &exposed, self.now);
         }
         while let Some(step) = self.history.step() {
             if self.is_activity_check_due(observation) {

@@ -10,7 +10,7 @@ use super::{Pending, Sequencer};
 use crate::Method;
 use crate::sequencer::gates::Wait;
 use crate::sequencer::situation::elapsed;
-use crate::sequencer::{Effect, Ending, Observation, ProcessReports, Progress, Scope};
+use crate::sequencer::{CaughtUp, Effect, Ending, Observation, Progress, Scope};
 
 /// The shortest poll interval of an offline migration or a revert, where every delay adds to the downtime.
 const OFFLINE_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -71,11 +71,10 @@ impl Sequencer {
             self.pending = Pending::FindProcesses;
             return self.effects.push(Effect::FindProcesses(wait.lookups));
         }
-        if wait.scope == Scope::Partitions
-            && let leaders @ [_, ..] = &self.done.stalls.take_due(self.options, self.now)[..]
-        {
-            self.pending = Pending::Inspect(leaders.to_vec());
-            return self.effects.push(Effect::FindProcesses(leaders.to_vec()));
+        let followers = self.done.stalls.due(self.now);
+        if wait.scope == Scope::Partitions && !followers.is_empty() {
+            self.pending = Pending::Compare(followers.keys().copied().collect());
+            return self.effects.push(Effect::CompareFollowers(followers));
         }
         // Slow requests occupy the cluster for at most half of the time, and polling extends a wait by about 1%.
         let request = elapsed(self.pending_since, self.now);
@@ -84,12 +83,9 @@ impl Sequencer {
         self.effects.push(Effect::Sleep(interval));
     }
 
-    pub(super) fn handle_inspection(&mut self, leaders: Vec<NodeId>, reports: &ProcessReports) {
+    pub(super) fn handle_comparison(&mut self, leaders: Vec<NodeId>, result: &Result<CaughtUp, String>) {
         for id in leaders {
-            let warning = self
-                .done
-                .stalls
-                .inspect(id, reports.get(&id).and_then(|it| it.has_lost_thread));
+            let warning = self.done.stalls.note_offsets(id, result, self.options, self.now);
             self.warn(Vec::from_iter(warning));
         }
         self.observe(Scope::Partitions);

@@ -12,7 +12,7 @@ use super::revert::RevertModel;
 use super::settings::SettingsModel;
 use super::{CONTROLLERS, Scenario};
 use crate::sequencer::step::{Group, Setup};
-use crate::sequencer::{ControllerState, Launch, MigrationState, Observation, Scope};
+use crate::sequencer::{CaughtUp, ControllerState, Followers, Launch, MigrationState, Observation, Scope};
 use crate::{Manifest, Method, Program, Stage};
 
 /// A topic with one partition.
@@ -161,6 +161,15 @@ impl Cluster {
         self.sessions
             .get(&id)
             .is_some_and(|session| session.expires_at.is_none())
+    }
+
+    /// Compares followers with their leaders. Producers write all the time.
+    pub(super) fn caught_up(&self, followers: &Followers) -> CaughtUp {
+        let has_caught_up = |id| self.is_serving(id) && self.processes[&id].catches_up_at <= self.now;
+        let leaders = followers
+            .iter()
+            .filter(|(_, it)| it.iter().all(|(_, id)| has_caught_up(*id)));
+        leaders.map(|(id, _)| (*id, self.now)).collect()
     }
 
     pub(super) fn is_stalled(&self, id: NodeId) -> bool {

@@ -242,6 +242,9 @@ impl Driver {
             Effect::Report(Progress::Started { .. }) => self.context.warnings.clear(),
             Effect::Report(_) | Effect::Exit(_) => {}
             Effect::Observe(scope) => return Some(Input::Observed(self.observe(scope))),
+            Effect::CompareFollowers(followers) => {
+                return Some(Input::Compared(Ok(self.cluster.caught_up(&followers))));
+            }
             Effect::FindProcesses(nodes) => {
                 let reached = self.cluster.reach_hosts(&nodes);
                 return Some(Input::Found(reached.map(|()| self.cluster.reports(nodes))));

@@ -80,7 +80,6 @@ impl Cluster {
     pub(super) fn reports(&self, nodes: Vec<NodeId>) -> ProcessReports {
         let report = |id| ProcessReport {
             is_running: self.processes.contains_key(&id),
-            has_lost_thread: Some(self.is_stalled(id)),
             start: Some(StartReport {
                 pid: self
                     .processes

@@ -169,8 +169,7 @@ fn order_can_change_during_dual_write() {
 #[test]
 fn stalled_leader_is_restarted_even_if_the_run_is_killed() {
     let scenario = direct(Upgrade::None);
-    let is_repair =
-        |it: &Effect| matches!(it, Effect::Report(Progress::Warning(text)) if text.contains("lost a thread"));
+    let is_repair = |it: &Effect| matches!(it, Effect::Report(Progress::Warning(text)) if text.contains("restarting it now"));
     for (base, goal, phase) in [
         (Driver::new(&scenario, 1), Goal::Migrate, Phase::DualWrite),
         (Driver::paused(&scenario), Goal::RollBack, Phase::RolledBack),
