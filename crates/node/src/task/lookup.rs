@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::inputs::unresolved;
 use super::process::{self, NodeProcess, user_of};
 use super::runner::Runner;
-use super::settings::TICKS_PER_SECOND;
+use super::settings::{TICKS_PER_SECOND, creation_ticks};
 use super::{Logs, excerpt};
 
 /// The longest time that a request takes to arrive. Any other difference is one between the hosts' clocks.
@@ -142,10 +142,9 @@ fn has_launcher(period: RangeInclusive<i64>, directories: &[PathBuf], logs: &Log
 
 /// Returns the creation time of a process in milliseconds since the epoch; `None` if it has exited.
 ///
-/// Source: proc_pid_stat(5), field 22, and proc_uptime(5).
+/// Source: proc_uptime(5).
 fn created_at(pid: u32) -> Option<i64> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    let ticks: i64 = stat.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()?;
+    let ticks = creation_ticks(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)?;
     let uptime = fs::read_to_string("/proc/uptime").ok()?;
     let centiseconds: i64 = uptime.split(' ').next()?.replace('.', "").parse().ok()?;
     Some(wall().0 - centiseconds * 10 + ticks * 1000 / TICKS_PER_SECOND)

@@ -141,17 +141,12 @@ fn start_time(pid: u32) -> Option<i64> {
 /// Returns the start of the second thread, or else of the only one. The first may have run a script that wrote the
 /// file before `exec`. A node creates the second before it reads the file, and keeps it.
 fn start_ticks(statuses: impl Iterator<Item = String>) -> Option<i64> {
-    // `starttime` is the 20th field after the name, which may contain spaces.
-    let ticks = |status: String| {
-        status
-            .rsplit_once(") ")?
-            .1
-            .split(' ')
-            .nth(19)?
-            .parse::<i64>()
-            .ok()
-    };
-    statuses.filter_map(ticks).k_smallest(2).max()
+    statuses.filter_map(|it| creation_ticks(&it)).k_smallest(2).max()
+}
+
+/// Returns the field `starttime` of proc_pid_stat(5). It follows the name, which may contain spaces.
+pub(super) fn creation_ticks(stat: &str) -> Option<i64> {
+    stat.rsplit_once(") ")?.1.split(' ').nth(19)?.parse().ok()
 }
 
 #[cfg(test)]
