@@ -172,10 +172,11 @@ impl Jvm {
         };
         let has_same_name = |old: &Path, new: &Path| plain_name(old) == plain_name(new);
         if let Some(files) = lost(&has_same_name) {
-            return Some((
-                Severity::Blocker,
-                format!("the process no longer writes {files}; Kafka 4 needs a Log4j 2 file"),
-            ));
+            let mut problem = format!("the process no longer writes {files}");
+            if next.last(&["-Dlog4j.configuration="]).is_some() && next.last(&["-Dlog4j2."]).is_none() {
+                problem += "; it has only a Log4j 1 file, and Kafka 4 uses Log4j 2";
+            }
+            return Some((Severity::Blocker, problem));
         }
         let moved = lost(&|old, new| has_same_name(old, new) && old.parent() == new.parent())?;
         let is_default = self
