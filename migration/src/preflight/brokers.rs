@@ -33,7 +33,9 @@ pub(super) fn check(preflight: &Preflight<'_>, findings: &mut Findings) {
         }
     }
     let Some(broker) = preflight.broker else { return };
-    if let Some(id) = broker.broker.filter(|id| !is_known(*id)) {
+    // ZooKeeper does not list the brokers that run in KRaft mode.
+    let is_dual_write = cluster.controller.is_some_and(|it| it.kraft_epoch.is_some());
+    if let Some(id) = broker.broker.filter(|id| !is_dual_write && !is_known(*id)) {
         let problem = format!("broker {id} hosts no replicas in this cluster and is not running");
         findings.add(Code::UnknownBroker, &broker.file, problem);
     }

@@ -153,6 +153,11 @@ fn config_file_of_unknown_broker_is_reported() {
     let with = |id| partition("[1,2]", r#"{"leader":1,"leader_epoch":1,"isr":[1,2]}"#).broker(facts(id));
     assert_eq!(with(2).codes(), []);
     assert_eq!(with(7).codes(), [(Warning, "unknown-broker")]);
+
+    let mut dual_write = with(7);
+    let controller = r#"{"version":2,"brokerid":3000,"timestamp":"1","kraftControllerEpoch":4}"#;
+    dual_write.znodes.push(("/controller", controller.to_owned()));
+    assert!(!dual_write.codes().contains(&(Warning, "unknown-broker")));
 }
 
 #[test]
