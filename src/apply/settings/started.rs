@@ -120,6 +120,7 @@ impl Driver<'_> {
             return Ok(findings);
         }
         let mut before = self.saved(launch)?;
+        findings.extend(node.changed_references(&before.config, &file));
         let dynamic = self.observer.dynamic_configs(node.id);
         findings.extend(node.dropped_dynamic_configs(
             dynamic.as_ref().unwrap_or(&config.dynamic),

@@ -261,6 +261,9 @@ pub(super) fn for_release(document: &mut Document, release: Release) {
     document.remove(|key| REMOVED_IN_4.contains(&key));
 }
 
+/// The keys that limit retention, and that brokers accept as dynamic configs.
+const DYNAMIC_RETENTION: [&str; 3] = ["log.cleanup.policy", "log.retention.bytes", "log.retention.ms"];
+
 /// Returns a broker's dynamic configs that must also be static, unless `file` has the same value.
 pub(super) fn static_dynamic_configs(
     cluster: &LegacyCluster,
@@ -282,7 +285,7 @@ pub(super) fn static_dynamic_configs(
             || is_listed(&THREADS, key)
             || key.starts_with(CONFIG_PROVIDERS);
         // Any later start can drop all dynamic configs (KAFKA-20890), and must not delete messages then.
-        let keeps_data = key.starts_with("log.")
+        let keeps_data = DYNAMIC_RETENTION.contains(&key.as_str())
             && !is_opaque(value)
             && retains_more(key, value, |key| file.get(key), LAST_SOURCE);
         // An equal value in the file may be a reference, which must not be replaced with its secret.

@@ -7,7 +7,7 @@ use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
 use kraft_bridge_harness::tools::{Tool, Tools, WITNESS};
 use kraft_bridge_harness::versions::KAFKA_3_9;
 
-use crate::plan::migration::Migration;
+use crate::plan::migration::{APPLY, Migration};
 
 const PACKAGE: &str = "org.apache.kafka.common.config.provider";
 const DYNAMIC_KEY: &str = "listener.name.external.ssl.key.password";
@@ -17,6 +17,13 @@ const DYNAMIC_KEY: &str = "listener.name.external.ssl.key.password";
 fn online_migration_needs_no_secret_of_the_services() {
     let migration = start("plan-secrets-online", "@LOG_DIR@");
     migration.plan("online", "--command-config operator.properties");
+    // The variable of the new service differs.
+    let launcher = "programs/kafka-new";
+    migration.edit(launcher, launcher, ("PARTITIONS=6", "PARTITIONS=3"));
+    let output = migration.run(APPLY, 1);
+    assert!(output.contains("error[changed-by-restart]") && output.contains("num.partitions=3"));
+    migration.run("rollback plan --apply", 0);
+    migration.edit(launcher, launcher, ("PARTITIONS=3", "PARTITIONS=6"));
     migration.reach_confirmation("");
 
     // Dual write encrypts all passwords of the broker again.
@@ -65,7 +72,11 @@ fn start(name: &str, log_dirs: &str) -> Migration {
         ..HookedOptions::new(KAFKA_3_9, 2)
     };
     let mut options = options.with_inter_broker_tls();
-    options.service_variables = vec![format!("STORE_PASSWORD={STORE_PASSWORD}"), "DISK=a".to_owned()];
+    options.service_variables = vec![
+        format!("STORE_PASSWORD={STORE_PASSWORD}"),
+        "DISK=a".to_owned(),
+        "PARTITIONS=6".to_owned(),
+    ];
     options.additional = options
         .additional
         .with("log.dirs", log_dirs)
@@ -74,6 +85,7 @@ fn start(name: &str, log_dirs: &str) -> Migration {
             "config.providers.env.class",
             format!("{PACKAGE}.EnvVarConfigProvider"),
         )
+        .with("num.partitions", "${env:PARTITIONS}")
         .with("ssl.keystore.password", "${env:STORE_PASSWORD}")
         .with("ssl.truststore.password", "${env:STORE_PASSWORD}")
         .with("password.encoder.secret", "made-up-secret-of-@ID@");

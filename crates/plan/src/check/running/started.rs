@@ -40,6 +40,41 @@ impl RunningNode<'_> {
         changes.iter().filter_map(finding).collect()
     }
 
+    /// Reports the config provider references in `file` that have another value than `before` the stop. A provider can
+    /// depend on the service's environment, so only the started node knows.
+    pub fn changed_references(&self, before: &RunningConfig, file: &Properties) -> Vec<Finding> {
+        let (in_effect, earlier) = (&self.config.in_effect, before.resolve(&before.properties()));
+        let announced = before.resolve(file);
+        let finding = |(key, _): (&str, &str)| {
+            let expected = announced
+                .get(key)
+                .filter(|it| !is_opaque(it))
+                .or(earlier.get(key));
+            let (expected, actual) = (expected.filter(|it| !is_opaque(it))?, in_effect.get(key)?);
+            // A new container has a new address.
+            let is_exempt = key.ends_with("listeners") || self.config.dynamic.contains_key(key);
+            if is_exempt || normalized(key, expected, 1) == normalized(key, actual, 1) {
+                return None;
+            }
+            let problem = format!(
+                "node {} had {}, but its config provider now gives it {}",
+                self.id,
+                entry(key, expected),
+                entry(key, actual)
+            );
+            Some(changed(file, key, self.retains_less_than(key, expected), problem))
+        };
+        let references = file.with_prefix("").filter(|(_, value)| is_opaque(value));
+        references.filter_map(finding).collect()
+    }
+
+    /// Returns true if the settings in effect retain less than `key=value` would.
+    fn retains_less_than(&self, key: &str, value: &str) -> bool {
+        let in_effect = &self.config.in_effect;
+        let get = |key: &str| in_effect.get(key).map(String::as_str).filter(|it| !it.is_empty());
+        settings::retains_more(key, value, get, nearest(self.release))
+    }
+
     /// Turns a result of [`RunningNode::compare`] into the finding for a node that has since started with `file`.
     pub fn as_changed(&self, finding: &Finding, file: &Properties) -> Finding {
         let retains_less = self
@@ -74,13 +109,12 @@ impl RunningNode<'_> {
             if !is_expected || !is_valid || is_equal(in_effect.get(key)?) {
                 return None;
             }
-            let get = |key: &str| in_effect.get(key).map(String::as_str).filter(|it| !it.is_empty());
             let problem = format!(
                 "broker {} has not applied the dynamic config {}",
                 self.id,
                 entry(key, value)
             );
-            Some(changed(file, key, settings::retains_more(key, value, get, line), problem).with_fix(
+            Some(changed(file, key, self.retains_less_than(key, value), problem).with_fix(
                 "search the broker's log for `could not be applied`. `kraft-bridge plan --refresh PLAN` writes dynamic \
                  thread counts and retention into the plan's files; the next run starts a stopped broker with them",
             ))

@@ -300,3 +300,29 @@ fn dynamic_config_must_stay_in_effect() {
         assert_eq!(findings.first().map(|it| it.code), expected, "{dynamic:?}");
     }
 }
+
+#[test]
+fn reference_must_keep_its_value_in_a_restart() {
+    let text = |[hours, rack, host]: [&str; 3]| {
+        format!("log.retention.hours={hours}\nbroker.rack={rack}\nlisteners=A://{host}:1\n")
+    };
+    let next = file(&text(["${env:HOURS}", "${env:RACK}", "${env:POD_IP}"]));
+    let mut before = described(&text(["720", "a", "10.0.0.1"]));
+    before.complete(&RunningConfig::from_file(&next));
+
+    for (values, expected) in [
+        (["720", "a", "10.0.0.2"], None),
+        (["24", "a", "10.0.0.1"], Some(Code::RetentionShortened)),
+        (["720", "b", "10.0.0.1"], Some(Code::ChangedByRestart)),
+        (["720", "${env:RACK}", "10.0.0.1"], Some(Code::ChangedByRestart)),
+    ] {
+        let mut started = described(&text(values));
+        let in_effect = file(&text(values));
+        started.in_effect = in_effect
+            .with_prefix("")
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect();
+        let findings = node(&started).changed_references(&before, &next);
+        assert_eq!(findings.iter().map(|it| it.code).at_most_one().unwrap(), expected);
+    }
+}

@@ -320,10 +320,10 @@ pub(crate) fn retains_more<'v>(
     get: impl Fn(&str) -> Option<&'v str>,
     line: ReleaseLine,
 ) -> bool {
-    let setting = Setting::new(key);
+    let setting = Setting::new(settings_of(key)[0]);
     let other = setting.lookup(line, get).unwrap_or_else(|| setting.default(line));
     let own = setting.lookup(line, |name| (name == key).then_some(value));
-    own.is_some_and(|own| retains_less(key, &own, &other))
+    own.is_some_and(|own| retains_less(setting.name(), &own, &other))
 }
 
 /// Reports a list of reporters without the one for JMX, which Kafka 4 no longer adds by itself.
