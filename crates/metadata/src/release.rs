@@ -91,6 +91,8 @@ impl MetadataVersion {
     pub const CONTROLLER_REGISTRATIONS: Self = Self::named("3.7-IV0");
     /// Records log directories, and allows several per broker (KIP-858).
     pub const DIRECTORIES: Self = Self::named("3.7-IV2");
+    /// Implies that no ZooKeeper-mode broker writes a config while the controller is a KRaft one. Kafka 3.7.0 does.
+    pub const FENCED_CONFIG_WRITES: Self = Self::named("3.8-IV0");
     /// Allows dynamic quorums (`kraft.version` 1, KIP-853).
     pub const DYNAMIC_VOTERS: Self = Self::named("3.9-IV0");
     /// The highest version that ZooKeeper-mode brokers support.

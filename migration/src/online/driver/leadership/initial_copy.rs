@@ -29,6 +29,9 @@ const FINAL_CHANGES_MAX: usize = 100;
 const SHADOW_COPY_INTERVAL: Duration = Duration::from_millis(250);
 /// ZooKeeper is considered quiescent after this long without changes.
 const QUIET_PERIOD: Duration = Duration::from_millis(100);
+/// That time if ZooKeeper accepts a config from the deposed controller. A broker's config can take it over 500 ms, because
+/// it loads key stores and encrypts passwords first.
+const UNFENCED_QUIET_PERIOD: Duration = Duration::from_secs(2);
 /// Maximum wait for quiescence. The cluster has no controller during this time.
 const QUIESCENCE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -205,12 +208,18 @@ impl<H: MigrationHost> LeadershipState<H> {
             quiescence.last_change = now;
         }
         self.pending.append(&mut touched);
-        let deadline = (quiescence.last_change + QUIET_PERIOD).min(quiescence.started + QUIESCENCE_TIMEOUT);
+        let version = host.with_image(|image, _| image.metadata_version());
+        let period = if version >= Some(MetadataVersion::FENCED_CONFIG_WRITES) {
+            QUIET_PERIOD
+        } else {
+            UNFENCED_QUIET_PERIOD
+        };
+        let deadline = (quiescence.last_change + period).min(quiescence.started + QUIESCENCE_TIMEOUT);
         let delay = deadline.saturating_sub(now);
         if delay.is_zero() {
             claimed.quiescence = None;
         }
-        Ok(delay)
+        Ok(delay.min(QUIET_PERIOD))
     }
 }
 

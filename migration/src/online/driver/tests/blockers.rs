@@ -81,7 +81,7 @@ fn invalid_config_written_after_claim_blocks_copy() {
         .zookeeper
         .borrow_mut()
         .put("/config/topics/orders", configs, 0);
-    let mut blockers = (0..20).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
+    let mut blockers = (0..200).flat_map(|_| poll_once(driver.advance(Some(Epoch(5)))).blockers);
     assert!(blockers.any(|blocker| blocker.message.contains("topic-config-rejected")));
     drop(blockers);
     let state = cluster.log.borrow().features.migration_state;

@@ -154,3 +154,35 @@ fn claim_waits_while_isrs_grow() {
         assert!(has_claimed(["[1,2]", last_isr], last_wait));
     }
 }
+
+/// Kafka 3.6 acknowledges a config that it writes after the claim.
+#[test]
+fn slow_write_of_the_deposed_controller_is_copied() {
+    let cluster = TestCluster::new(NEW_TOPIC, ready(), usize::MAX);
+    let mut driver = MigrationDriver::new(Node(Rc::clone(&cluster)));
+    let mut advance = || {
+        let progress = poll_once(driver.advance(Some(Epoch(5))));
+        cluster.elapsed.update(|elapsed| elapsed + progress.poll_interval);
+    };
+    while cluster.propagated_offset().is_none() {
+        advance();
+    }
+    let written_at = cluster.elapsed.get() + Duration::from_secs(1);
+    while cluster.elapsed.get() < written_at {
+        advance();
+    }
+
+    let configs = br#"{"version":1,"config":{"retention.ms":"5000"}}"#;
+    cluster
+        .zookeeper
+        .borrow_mut()
+        .put("/config/topics/orders", configs, 0);
+    (0..50).for_each(|_| advance());
+
+    let log = cluster.log.borrow();
+    assert_eq!(log.features.migration_state, Some(ZkMigrationState::Migration));
+    assert_eq!(
+        log.configs.get(ConfigResource::Topic, "orders").unwrap()["retention.ms"],
+        "5000"
+    );
+}

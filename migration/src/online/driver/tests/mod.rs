@@ -149,7 +149,8 @@ impl TestCluster {
         let mut driver = MigrationDriver::new(Node(Rc::clone(self)));
         for _ in 0..50 {
             if !self.has_crashed() {
-                poll_once(driver.advance(Some(Epoch(epoch))));
+                let progress = poll_once(driver.advance(Some(Epoch(epoch))));
+                self.elapsed.update(|elapsed| elapsed + progress.poll_interval);
             }
         }
     }

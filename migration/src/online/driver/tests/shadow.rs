@@ -75,7 +75,7 @@ fn late_reassignment_request_is_deleted_after_copy() {
     cluster.zookeeper.borrow_mut().put(REQUEST, request, 0);
     cluster.log.borrow_mut().brokers = ready().brokers;
 
-    assert!((0..50).any(|_| poll_once(driver.advance(Some(Epoch(5)))).is_in_sync));
+    assert!((0..200).any(|_| poll_once(driver.advance(Some(Epoch(5)))).is_in_sync));
 
     assert_eq!(cluster.text(REQUEST), None);
 }
