@@ -13,7 +13,9 @@ const NEW_VOTER: i32 = 4;
 
 /// Runs `add-controller` and `remove-controller` with kraft-bridge as the target and as the leader.
 pub(crate) fn add_and_remove_voters(release: Release) {
-    let mut quorum = Quorum::start(Case::new(release, Voters::Dynamic, 1).keep_leadership());
+    let case = Case::new(release, Voters::Dynamic, 1).keep_leadership();
+    // With the default of two seconds, a busy machine causes elections that no voter change has caused.
+    let mut quorum = Quorum::start(case.with("controller.quorum.fetch.timeout.ms", 8_000));
     make_leader(&mut quorum, 2);
     add_and_remove(
         &mut quorum,

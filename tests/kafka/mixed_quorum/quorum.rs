@@ -245,10 +245,19 @@ impl Quorum {
     }
 
     /// Runs a Kafka tool against the controllers that are up. Returns its output.
+    ///
+    /// A tool that starts during an election never sends its request (`findings/admin-misses-election.sh`), so it
+    /// runs once more.
     pub(crate) fn run_tool(&self, tool: Tool, arguments: &str) -> String {
         let controllers = self.addresses().join(",");
         let arguments = format!("--bootstrap-controller {controllers} {arguments}");
-        self.tools.call(tool, &arguments).unwrap()
+        match self.tools.call(tool, &arguments) {
+            Err(error) if format!("{error:#}").contains("Timed out waiting for a node assignment") => {
+                self.leader();
+                self.tools.call(tool, &arguments).unwrap()
+            }
+            result => result.unwrap(),
+        }
     }
 
     /// Returns the addresses of the controllers that are up.
