@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use kraft_bridge_plan::sequencer::{CaughtUp, Followers};
 use kraft_bridge_protocol::rpc::{ErrorCode, LATEST_TIMESTAMP};
-use kraft_bridge_protocol::{NodeId, PartitionId};
+use kraft_bridge_protocol::{NodeId, Offset, PartitionId};
 
 use super::DataChecker;
 use super::baseline::{Baseline, TopicPartition};
@@ -23,47 +23,87 @@ impl DataChecker {
             let replicas = followers
                 .iter()
                 .filter_map(|(name, id)| Some((*id, parse(name)?)));
-            match fetcher.sum_if_caught_up(leader, &replicas.sorted().collect_vec()) {
-                Ok(sum) => caught_up.extend(sum.map(|sum| (leader, sum))),
-                Err(
-                    error @ (FetchError::Code(ErrorCode::TopicAuthorizationFailed) | FetchError::Unsupported),
-                ) => {
-                    return Err(error.into());
-                }
-                // The leader has changed, or a broker is loading its replicas or has stopped. The gate reports that.
-                Err(_) => {}
-            }
+            let progress = fetcher.progress(leader, &replicas.sorted().collect_vec());
+            caught_up.extend(sum_if_caught_up(progress)?.map(|sum| (leader, sum)));
         }
         Ok(caught_up)
     }
 }
 
+/// A follower's position in one partition.
+struct Progress {
+    log_end: Offset,
+    /// The leader's high watermark.
+    committed: Offset,
+}
+
 impl Fetcher<'_> {
-    /// Returns the sum of the log end offsets of `replicas`; `None` if one is below the high watermark of `leader`.
-    fn sum_if_caught_up(
-        &mut self,
-        leader: NodeId,
-        replicas: &[(NodeId, TopicPartition)],
-    ) -> Fetched<Option<i64>> {
-        let mut sum = 0_i64;
+    /// Reads the progress of `replicas`, which are sorted by broker.
+    fn progress(&mut self, leader: NodeId, replicas: &[(NodeId, TopicPartition)]) -> Vec<Fetched<Progress>> {
+        let mut all = Vec::new();
         for replicas in replicas.chunk_by(|a, b| a.0 == b.0) {
             // The leader is read first, because its high watermark may be rising.
             let led = replicas.iter().map(|(_, key)| (leader, key));
             let committed = self.list_offsets(led, LATEST_TIMESTAMP, READ_UNCOMMITTED);
             let ends = self.replica_offsets(replicas.iter().map(|(id, key)| (*id, key)), LATEST_TIMESTAMP);
-            for (_, key) in replicas {
-                let end = get(&ends, key)?;
-                if end < get(&committed, key)? {
-                    return Ok(None);
-                }
-                sum = sum.wrapping_add(end.0);
-            }
+            all.extend(replicas.iter().map(|(_, key)| {
+                Ok(Progress {
+                    log_end: *get(&ends, key)?,
+                    committed: *get(&committed, key)?,
+                })
+            }));
         }
-        Ok(Some(sum))
+        all
     }
+}
+
+/// Returns the sum of the log end offsets; `None` unless the followers that are online have all caught up.
+fn sum_if_caught_up(followers: Vec<Fetched<Progress>>) -> Fetched<Option<i64>> {
+    let mut sum = None;
+    for follower in followers {
+        match follower {
+            Ok(it) if it.log_end >= it.committed => sum = Some(it.log_end.0.wrapping_add(sum.unwrap_or(0))),
+            // A replica in a failed log directory never catches up, whatever its leader does.
+            Err(FetchError::Code(ErrorCode::KafkaStorageError)) => {}
+            Err(
+                error @ (FetchError::Code(ErrorCode::TopicAuthorizationFailed) | FetchError::Unsupported),
+            ) => {
+                return Err(error);
+            }
+            // The follower lags, the leader has changed, or a broker is loading or has stopped. The gate reports that.
+            _ => return Ok(None),
+        }
+    }
+    Ok(sum)
 }
 
 fn parse(name: &str) -> Option<TopicPartition> {
     let (topic, index) = name.rsplit_once('-')?;
     Some((topic.to_owned(), PartitionId(index.parse().ok()?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(log_end: i64) -> Fetched<Progress> {
+        Ok(Progress {
+            log_end: Offset(log_end),
+            committed: Offset(10),
+        })
+    }
+
+    #[test]
+    fn offline_replica_neither_hides_nor_proves_a_stall() {
+        let offline = || Err(FetchError::Code(ErrorCode::KafkaStorageError));
+        assert_eq!(sum_if_caught_up(vec![at(10), offline(), at(11)]), Ok(Some(21)));
+        assert_eq!(sum_if_caught_up(vec![offline()]), Ok(None));
+    }
+
+    #[test]
+    fn lagging_or_loading_follower_has_not_caught_up() {
+        for other in [at(9), Err(FetchError::Code(ErrorCode::NotLeaderOrFollower))] {
+            assert_eq!(sum_if_caught_up(vec![at(10), other]), Ok(None));
+        }
+    }
 }
