@@ -6,7 +6,7 @@
 use kraft_bridge_protocol::NodeId;
 
 use super::history::Process;
-use super::situation::Situation;
+use super::situation::{NodeCheck, Situation};
 use super::step::{Group, Step, combined_nodes_needed};
 use super::{Action, Goal, Launch};
 use crate::{Method, Node};
@@ -51,7 +51,7 @@ impl Situation<'_> {
                 combined_nodes_needed(self.manifest) == 0 || Group::Brokers.ids(self.manifest).contains(id);
             responds
                 && matches!(self.history.process(**id), Process::Starting { .. })
-                && !self.done.checked.contains(id)
+                && !self.done.has_checked(**id, NodeCheck::Started)
         };
         let due = nodes.iter().filter(is_due);
         due.filter_map(|id| self.history.launches.get(id).copied())

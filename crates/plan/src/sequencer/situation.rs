@@ -42,23 +42,30 @@ pub(super) struct Done {
     pub(super) started: BTreeSet<NodeId>,
     /// For each node that was looked up, the time at which its process was found; `None` if it has none.
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
-    /// The brokers whose retention was checked since their last start.
-    pub(super) retaining: BTreeSet<NodeId>,
-    /// The nodes that were compared with their records since their last start.
-    pub(super) checked: BTreeSet<NodeId>,
+    /// The checks that each node has had since its last start.
+    pub(super) checks: BTreeSet<(NodeId, NodeCheck)>,
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.
     pub(super) intact: BTreeSet<NodeId>,
-    /// The brokers whose replicas were recorded since their last start.
-    pub(super) recorded_replicas: BTreeSet<NodeId>,
-    /// The brokers whose replicas were compared since their last start.
-    pub(super) checked_replicas: BTreeSet<NodeId>,
     pub(super) stalls: Stalls,
     pub(super) has_ordered: bool,
     /// True once [`Task::Prepare`] has succeeded.
     pub(super) has_prepared: bool,
 }
 
+/// A check that runs once per start of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum NodeCheck {
+    Retention,
+    Started,
+    Replicas,
+    RecordReplicas,
+}
+
 impl Done {
+    pub(super) fn has_checked(&self, node: NodeId, check: NodeCheck) -> bool {
+        self.checks.contains(&(node, check))
+    }
+
     /// Returns true if `node` was stopped or started.
     pub(super) fn includes(&self, node: NodeId) -> bool {
         self.stopped.contains(&node) || self.started.contains(&node)

@@ -465,10 +465,7 @@ impl Sequencer {
                     self.done.started.insert(launch.node);
                     self.watch.starts.remove(&launch.node);
                     self.done.running_at.remove(&launch.node);
-                    self.done.retaining.remove(&launch.node);
-                    self.done.checked.remove(&launch.node);
-                    self.done.recorded_replicas.remove(&launch.node);
-                    self.done.checked_replicas.remove(&launch.node);
+                    self.done.checks.retain(|(node, _)| *node != launch.node);
                 }
             }
             Action::Cluster(Operation::CheckTransactions(_)) => self.are_transactions_stale = false,

@@ -5,6 +5,7 @@ use kraft_bridge_protocol::NodeId;
 use super::Sequencer;
 use crate::Method;
 use crate::sequencer::history::Process;
+use crate::sequencer::situation::NodeCheck;
 use crate::sequencer::step::{Group, Step};
 use crate::sequencer::table::Condition;
 use crate::sequencer::{Action, Check, Observation};
@@ -23,7 +24,7 @@ impl Sequencer {
             (is_outage || stopped.contains(&id))
                 && self.history.process(id) == Process::Ready
                 && observation.is_running(id)
-                && self.done.recorded_replicas.insert(id)
+                && self.done.checks.insert((id, NodeCheck::RecordReplicas))
         });
         (!brokers.is_empty()).then_some(Check::RecordReplicas(brokers))
     }
@@ -49,7 +50,7 @@ impl Sequencer {
 
     fn unchecked_replicas(&mut self, is_due: impl Fn(NodeId) -> bool) -> Option<Check> {
         let mut brokers = Group::Brokers.ids(&self.manifest);
-        brokers.retain(|&id| is_due(id) && self.done.checked_replicas.insert(id));
+        brokers.retain(|&id| is_due(id) && self.done.checks.insert((id, NodeCheck::Replicas)));
         (!brokers.is_empty()).then_some(Check::Replicas(brokers))
     }
 }

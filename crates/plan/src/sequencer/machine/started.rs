@@ -7,6 +7,7 @@ use super::{Pending, Sequencer};
 use crate::sequencer::gates::named;
 use crate::sequencer::history::Process;
 use crate::sequencer::journal::Event;
+use crate::sequencer::situation::NodeCheck;
 use crate::sequencer::step::{Group, Step};
 use crate::sequencer::{Action, Check, Launch, Observation};
 
@@ -16,10 +17,9 @@ impl Sequencer {
         let (starting, situation) = (self.starting_brokers(), self.situation(observation));
         let serves = |it: &Launch| situation.are_serving(&[it.node], it.stage).is_ok();
         let are_up = starting.iter().all(serves);
-        let is_new = |it: &Launch| serves(it) && !self.done.retaining.contains(&it.node);
-        let new = starting.iter().copied().filter(is_new).collect_vec();
+        let mut new = starting.iter().copied().filter(serves).collect_vec();
+        new.retain(|it| self.done.checks.insert((it.node, NodeCheck::Retention)));
         if !new.is_empty() {
-            self.done.retaining.extend(new.iter().map(|it| it.node));
             return Some(Check::Retention(new));
         }
         // In an outage, a difference must not keep the other brokers down.
@@ -36,7 +36,8 @@ impl Sequencer {
         nodes: &[NodeId],
     ) -> Option<Check> {
         let launches = self.situation(observation).unchecked_starts(nodes);
-        self.done.checked.extend(launches.iter().map(|it| it.node));
+        let checks = launches.iter().map(|it| (it.node, NodeCheck::Started));
+        self.done.checks.extend(checks);
         (!launches.is_empty()).then_some(Check::Started(launches))
     }
 
@@ -57,7 +58,7 @@ impl Sequencer {
     /// Stops `harmful` brokers without a gate, and those that are still booting, which no run would check.
     pub(super) fn halt(&mut self, harmful: &[NodeId]) {
         let starting = self.starting_brokers().into_iter().map(|it| it.node);
-        let booting = starting.filter(|id| !self.done.retaining.contains(id));
+        let booting = starting.filter(|&id| !self.done.has_checked(id, NodeCheck::Retention));
         let brokers = booting.chain(harmful.iter().copied()).sorted().dedup().collect();
         self.execute(Action::Stop(brokers));
         self.pending = Pending::Halt(format!(
