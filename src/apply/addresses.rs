@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use kraft_bridge_config::Properties;
 use kraft_bridge_config::keys::CONTROL_PLANE_LISTENER_NAME;
-use kraft_bridge_diagnostics::{Code, Finding, accept};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_node::task::probe::Target;
 use kraft_bridge_node::task::{Checked, Connect, StartProbe, StopProbe};
 use kraft_bridge_observe::cluster::once::zookeeper_servers;
@@ -55,8 +55,7 @@ impl<'a> Driver<'a> {
                     .map(|((target, reason), hosts)| unreachable(target, &reason, &hosts, checked)),
             );
         }
-        accept(&mut findings, &plan.manifest.accepted);
-        self.console.note(&findings);
+        self.note(findings);
         Ok(())
     }
 

@@ -11,7 +11,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use kraft_bridge_diagnostics::{Code, Finding, accept, downgrade_blockers};
+use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, replace};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::offsets_file;
@@ -74,9 +74,7 @@ impl Driver<'_> {
             latest: listing(segments),
             ..read_listings(&files::data(self.plan))?
         };
-        let mut findings = listings.check_stopped();
-        accept(&mut findings, &self.plan.manifest.accepted);
-        self.console.note(&findings);
+        self.note(listings.check_stopped());
         Ok(())
     }
 

@@ -40,7 +40,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_diagnostics::Code;
+use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
@@ -357,6 +357,13 @@ impl<'a> Driver<'a> {
         let findings = deliverables.iter().flat_map(|it| it.findings.clone());
         self.console.findings.replace("definitions", findings);
         Ok(deliverables)
+    }
+
+    /// Notes `findings` with the plan's accepted codes applied. Returns true if no blocker remains.
+    fn note(&mut self, mut findings: Vec<Finding>) -> bool {
+        accept(&mut findings, &self.plan.manifest.accepted);
+        self.console.note(&findings);
+        count_blockers(&findings) == 0
     }
 
     /// Saves the findings of an action, and returns its result, which is a failure if they include a blocker.

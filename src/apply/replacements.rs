@@ -3,7 +3,7 @@
 use anyhow::{bail, ensure};
 use itertools::Itertools;
 use kraft_bridge_admin::describe_quorum;
-use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Code, Finding};
 use kraft_bridge_health::ClusterHealth;
 use kraft_bridge_node::task::{Content, Join};
 use kraft_bridge_plan::Node;
@@ -67,11 +67,9 @@ impl<'a> Driver<'a> {
     }
 
     fn require_other_copies(&mut self, broker: NodeId) -> anyhow::Result<()> {
-        let mut findings = Vec::from_iter(lost_partitions(&self.observe_partitions()?, broker));
-        accept(&mut findings, &self.plan.manifest.accepted);
-        self.console.note(&findings);
+        let lost = lost_partitions(&self.observe_partitions()?, broker);
         ensure!(
-            count_blockers(&findings) == 0,
+            self.note(Vec::from_iter(lost)),
             "broker {broker} has empty directories; see the error above"
         );
         Ok(())

@@ -10,7 +10,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use itertools::Itertools;
-use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers, downgrade_blockers};
+use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, rename};
 use kraft_bridge_observe::data_check::{BrokerRecord, Restart};
 use kraft_bridge_plan::sequencer::Goal;
@@ -104,9 +104,7 @@ impl Driver<'_> {
             // releases before 1.1 cannot return.
             findings.retain(|it| it.code != Code::DataNotChecked);
         }
-        accept(&mut findings, &self.plan.manifest.accepted);
-        self.console.note(&findings);
-        count_blockers(&findings) == 0
+        self.note(findings)
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::bail;
 use itertools::Itertools;
 use kraft_bridge_config::ClientConfig;
-use kraft_bridge_diagnostics::{Code, Finding, Severity, accept};
+use kraft_bridge_diagnostics::{Code, Finding, Severity};
 use kraft_bridge_health::{BrokerLogs, ClusterHealth, PartitionHealth, TRANSACTIONS_TOPIC, version};
 use kraft_bridge_metadata::release::Release;
 use kraft_bridge_metadata::version::KafkaVersion;
@@ -68,14 +68,13 @@ impl Driver<'_> {
         &mut self,
         point: RestartPoint,
     ) -> anyhow::Result<Option<Vec<Vec<NodeId>>>> {
-        let RestartAssessment { mut findings, order } = match self.topology(point) {
+        let RestartAssessment { findings, order } = match self.topology(point) {
             Ok(topology) => self.assess_restart(point, &topology),
             Err(error) => RestartAssessment {
                 findings: vec![not_checked(&error)],
                 order: None,
             },
         };
-        accept(&mut findings, &self.plan.manifest.accepted);
         if point == RestartPoint::Rolling {
             // An earlier step has run the same check.
             self.console.findings.forget(&[
@@ -85,7 +84,7 @@ impl Driver<'_> {
                 Code::TransactionsNotChecked,
             ]);
         }
-        self.console.note(&findings);
+        self.note(findings);
         Ok(order)
     }
 
@@ -224,6 +223,8 @@ fn not_checked(error: &anyhow::Error) -> Finding {
 
 #[cfg(test)]
 mod tests {
+    use kraft_bridge_diagnostics::accept;
+
     use super::*;
 
     #[test]
