@@ -17,7 +17,7 @@ use kraft_bridge_protocol::rpc::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchResponseTopic,
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic, Request,
 };
-use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
+use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 
 use super::baseline::{Baseline, GroupBaseline, TopicPartition};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
@@ -327,16 +327,10 @@ impl<'a> Fetcher<'a> {
             ..Default::default()
         };
         let topics = self.send(broker, &request)?.topics.into_iter();
-        let results = topics.flat_map(|topic| {
-            let partitions = topic.partitions.into_iter();
-            partitions.map(move |it| {
-                (
-                    (topic.topic.clone(), it.partition),
-                    checked(it.error_code, it.end_offset),
-                )
-            })
-        });
-        Ok(results.collect())
+        let topics = topics.map(|it| (it.topic, it.partitions));
+        Ok(by_partition(topics, |it| {
+            (it.partition, checked(it.error_code, it.end_offset))
+        }))
     }
 
     /// Returns each partition's offset for `timestamp`.
@@ -388,16 +382,10 @@ impl<'a> Fetcher<'a> {
         });
         request.topics = topics.collect();
         let topics = self.send(broker, &request)?.topics.into_iter();
-        let results = topics.flat_map(|topic| {
-            let partitions = topic.partitions.into_iter();
-            partitions.map(move |it| {
-                (
-                    (topic.name.clone(), it.partition_index),
-                    checked(it.error_code, field(&it)),
-                )
-            })
-        });
-        Ok(results.collect())
+        let topics = topics.map(|it| (it.name, it.partitions));
+        Ok(by_partition(topics, |it| {
+            (it.partition_index, checked(it.error_code, field(&it)))
+        }))
     }
 
     fn retention(&mut self, broker: NodeId, topics: &[&String]) -> Fetched<Results<String, Retention>> {
@@ -508,6 +496,18 @@ pub(super) fn by_topic<P>(
 ) -> impl Iterator<Item = (String, Vec<P>)> {
     let topics = keys.chunk_by(|a, b| a.0 == b.0);
     topics.map(move |keys| (keys[0].0.clone(), keys.iter().map(|key| partition(key)).collect()))
+}
+
+/// Returns the `result` of each partition in the `topics` of a response.
+pub(super) fn by_partition<P, T>(
+    topics: impl Iterator<Item = (String, impl IntoIterator<Item = P>)>,
+    result: impl Fn(P) -> (PartitionId, Fetched<T>),
+) -> Results<TopicPartition, T> {
+    let results = topics.flat_map(|(name, partitions)| {
+        let results = partitions.into_iter().map(&result);
+        results.map(move |(index, result)| ((name.clone(), index), result))
+    });
+    results.collect()
 }
 
 pub(super) fn checked<T>(code: ErrorCode, value: T) -> Fetched<T> {

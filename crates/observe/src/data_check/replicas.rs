@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule};
-use super::fetch::{Fetcher, Results, by_topic};
+use super::fetch::{Fetcher, Results, by_partition, by_topic};
 use super::live::{FetchError, Fetched, LiveCluster, LiveReplica, Retention, get};
 
 /// The time that a [`Retained`] record has left when it is chosen, in milliseconds.
@@ -171,11 +171,11 @@ impl Fetcher<'_> {
             ..Default::default()
         };
         let directories = self.send(broker, &request)?.results.into_iter();
-        let results = directories.flat_map(|it| it.topics).flat_map(|topic| {
-            let current = topic.partitions.into_iter().filter(|it| !it.is_future_key);
-            current.map(move |it| ((topic.name.clone(), it.partition_index), Ok(it.partition_size)))
-        });
-        Ok(results.collect())
+        let topics = directories.flat_map(|it| it.topics);
+        let current = topics.map(|it| (it.name, it.partitions.into_iter().filter(|it| !it.is_future_key)));
+        Ok(by_partition(current, |it| {
+            (it.partition_index, Ok(it.partition_size))
+        }))
     }
 
     /// Adds the [`Retained`] records of the partitions in which a follower starts after its leader, or `of_all`.

@@ -8,7 +8,7 @@ use kraft_bridge_protocol::{NodeId, Offset};
 use super::Outcome;
 use crate::data_check::baseline::TopicPartition;
 use crate::data_check::compare::{Observation, Rule};
-use crate::data_check::fetch::{Fetcher, Results, by_topic, checked};
+use crate::data_check::fetch::{Fetcher, Results, by_partition, by_topic, checked};
 use crate::data_check::live::{Fetched, get};
 
 /// The time that a leader waits for its followers, in milliseconds.
@@ -60,15 +60,9 @@ impl Fetcher<'_> {
             ..Default::default()
         };
         let topics = self.send(broker, &request)?.topics.into_iter();
-        let results = topics.flat_map(|topic| {
-            let partitions = topic.partitions.into_iter();
-            partitions.map(move |it| {
-                (
-                    (topic.name.clone(), it.partition_index),
-                    checked(it.error_code, ()),
-                )
-            })
-        });
-        Ok(results.collect())
+        let topics = topics.map(|it| (it.name, it.partitions));
+        Ok(by_partition(topics, |it| {
+            (it.partition_index, checked(it.error_code, ()))
+        }))
     }
 }
