@@ -57,7 +57,8 @@ pub struct ConnectionSettings {
     pub address: Option<IpAddr>,
     tls: Option<watch::Receiver<TlsConnector>>,
     credentials: Option<SaslCredentials>,
-    route: Route,
+    /// The route to the servers.
+    pub route: Route,
 }
 
 impl ConnectionSettings {

@@ -294,7 +294,7 @@ impl Planned {
         Ok(Planned {
             config: StaticConfig::decode(&files, &manifest.source_release)?,
             ports: ports
-                .map(|((id, endpoint), settings)| Port::new(id, endpoint, plan.view.route.clone(), settings))
+                .map(|((id, endpoint), settings)| Port::new(id, endpoint, settings))
                 .collect(),
             zookeeper: Zookeeper::new(options, old.delete_topic_enable),
             brokers: BrokerProbes::new(settings, brokers),

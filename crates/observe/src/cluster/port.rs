@@ -26,7 +26,6 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Port {
     pub(super) node: NodeId,
     pub(super) endpoint: Endpoint,
-    route: Route,
     connection: Option<Connection>,
     /// Yields `None` if the connection is refused.
     attempt: Attempt<Option<Connection>>,
@@ -46,11 +45,10 @@ struct Connection {
 }
 
 impl Port {
-    pub(super) fn new(node: NodeId, endpoint: Endpoint, route: Route, settings: ConnectionSettings) -> Port {
+    pub(super) fn new(node: NodeId, endpoint: Endpoint, settings: ConnectionSettings) -> Port {
         Port {
             node,
             endpoint,
-            route,
             connection: None,
             attempt: Attempt::default(),
             settings,
@@ -74,7 +72,7 @@ impl Port {
             None => wait,
         };
         self.attempt
-            .start(wait, connect(self.endpoint.clone(), self.route.clone()));
+            .start(wait, connect(self.endpoint.clone(), self.settings.route.clone()));
     }
 
     /// Returns whether the port accepts connections. Call [`Port::start`] first.
@@ -175,12 +173,7 @@ mod tests {
     fn port(listener: &TcpListener) -> Port {
         let endpoint = listener.local_addr().unwrap().to_string().parse().unwrap();
         let config = ClientConfig::load_or_default(None, &View::LOCAL).unwrap();
-        Port::new(
-            NodeId(1),
-            endpoint,
-            Route::DIRECT,
-            ConnectionSettings::new(&config).unwrap(),
-        )
+        Port::new(NodeId(1), endpoint, ConnectionSettings::new(&config).unwrap())
     }
 
     #[tokio::test]
