@@ -79,10 +79,7 @@ impl<'a> Summary<'a> {
     pub(super) fn is_success(&self) -> bool {
         match self.ending {
             Ending::Paused | Ending::Failed { .. } => false,
-            Ending::RolledBack => !self
-                .report
-                .as_ref()
-                .is_ok_and(MigrationReport::has_failed_data_check),
+            Ending::RolledBack => self.report.as_ref().is_ok_and(|it| !it.has_failed_data_check()),
             _ => true,
         }
     }
@@ -109,7 +106,11 @@ impl<'a> Summary<'a> {
         let result = "the cluster runs in ZooKeeper mode";
         let diagnostic = match &self.report {
             Ok(report) => report.with_data_check(result),
-            Err(_) => Diagnostic::ok(result),
+            Err(_) => Diagnostic::error(format!("{result}, but the result of the data check is unknown"))
+                .line(
+                    "next",
+                    format!("fix the report's error below, then run {}", self.command()),
+                ),
         };
         diagnostic.line("next", format!("{} starts another attempt", self.apply_command()))
     }

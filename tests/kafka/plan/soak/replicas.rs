@@ -136,6 +136,17 @@ fn lost_files_are_reported_before_the_next_stop() {
     assert_finding(&output, "warning[segment-lost]", "follower-0/1");
     assert!(output.contains("the data check found problems"));
     assert_eq!(migration.starts_of(2).len(), 1);
+
+    let runs = migration.cluster.dir.join("plan/state/runs.json");
+    let valid = fs::read(&runs).unwrap();
+    fs::write(&runs, "").unwrap();
+    assert!(migration.run(ROLLBACK, 1).contains("is unknown"));
+    fs::write(&runs, valid).unwrap();
+    assert!(
+        migration
+            .run(ROLLBACK, 1)
+            .contains("the data check found problems")
+    );
 }
 
 #[test]
