@@ -378,6 +378,16 @@ impl<'a> Driver<'a> {
         Ok(Input::Executed(problem.map_or(Ok(()), Err)))
     }
 
+    /// Like [`Driver::conclude`], but has the sequencer stop the `harmful` brokers, which have started with `cause`.
+    fn conclude_start(&mut self, harmful: Vec<NodeId>, cause: &'static str) -> anyhow::Result<Input> {
+        let result = self.conclude(Ok(()));
+        if harmful.is_empty() || self.dry_run.is_some() {
+            result
+        } else {
+            Ok(Input::Harmful(harmful, cause))
+        }
+    }
+
     fn check(&mut self, goal: Goal, check: Check) -> anyhow::Result<Input> {
         let result = match check {
             Check::Programs(programs) => self.check_programs(&programs),
@@ -391,7 +401,10 @@ impl<'a> Driver<'a> {
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Activity => return self.check_activity(Extent::Frequent),
             Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
-            Check::Replicas(brokers) => self.compare_replicas(goal, &brokers),
+            Check::Replicas(brokers) => match self.compare_replicas(goal, &brokers) {
+                Ok(harmful) => return self.conclude_start(harmful, "without its oldest records"),
+                Err(error) => Err(error),
+            },
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
             Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),

@@ -60,17 +60,19 @@ impl Driver<'_> {
     }
 
     /// Compares the replicas of brokers that have started with their records, and restores lost log start offsets.
+    /// Returns the brokers that must stop, because their losses would spread.
     ///
     /// # Errors
     ///
     /// Fails if a record is invalid or cannot be renamed.
-    pub(super) fn compare_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<()> {
+    pub(super) fn compare_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Vec<NodeId>> {
         let (plan, records) = (self.plan, &read_records(self.plan, brokers)?);
         let unrecorded = brokers.iter().filter(|id| !records.contains_key(id));
         let problem = "its replicas were not checked: they were not recorded before its stop";
         let mut findings = unrecorded
             .map(|id| Code::DataNotChecked.at(format!("broker {id}"), problem))
             .collect_vec();
+        let mut harmful = Vec::new();
         if !records.is_empty() {
             let listing = &self.read_segments(brokers)?;
             let restart = Restart {
@@ -78,8 +80,15 @@ impl Driver<'_> {
                 listing,
                 records,
             };
-            let result = data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none());
-            findings.extend(result.unwrap_or_else(|error| vec![gap("checked", &error)]));
+            match data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none()) {
+                Ok(changes) => {
+                    findings.extend(changes.findings);
+                    for (broker, losses) in changes.spreading {
+                        harmful.extend((!self.note(losses)).then_some(broker));
+                    }
+                }
+                Err(error) => findings.push(gap("checked", &error)),
+            }
         }
         if matches!(goal, Goal::Revert(_) | Goal::UndoRevert) {
             // Both replace the coordinators' segments.
@@ -89,12 +98,12 @@ impl Driver<'_> {
             // `record_replicas` prevents the stop that would spread a loss.
             downgrade_blockers(&mut findings);
         }
-        if self.note_replicas(goal, findings) {
+        if self.note_replicas(goal, findings) && harmful.is_empty() {
             for broker in pending(plan, brokers) {
                 rename(&path(plan, broker, PENDING), &path(plan, broker, PASSED))?;
             }
         }
-        Ok(())
+        Ok(harmful)
     }
 
     /// Reports findings, and returns true if none is a blocker.

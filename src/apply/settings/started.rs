@@ -97,12 +97,7 @@ impl Driver<'_> {
         self.console
             .findings
             .add(None, changes.into_iter().map(|(_, it)| it));
-        let result = self.conclude(Ok(()));
-        if harmful.is_empty() || self.dry_run.is_some() {
-            result
-        } else {
-            Ok(Input::Harmful(harmful))
-        }
+        self.conclude_start(harmful, "with a shorter retention")
     }
 
     /// Compares a node's record with its file, and that file and the dynamic configs with the settings in effect.

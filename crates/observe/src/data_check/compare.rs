@@ -27,6 +27,11 @@ const RESTART_LOSS_FIX: &str = "stop the partition's producers, and keep its dir
     Check the broker's disks and what runs at its start. Then stop it, restore the files, and run the command again. \
     If the loss is known, accept this finding";
 
+const SPREAD_IMPACT: &str = "the other replicas delete these records too while this one leads, and Kafka can elect it \
+    at any time";
+const SPREAD_FIX: &str = "stop this broker now, unless the run has done so. While another replica leads, move the \
+    partition's directory out of this broker's log directory. At its next start, the broker copies the partition";
+
 /// Effect of a rule on the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Effect {
@@ -62,6 +67,7 @@ rules! {
     NotMigrated = PartitionNotMigrated, Problem, retry: false;
     PartitionMissing = PartitionMissing, Problem, retry: true;
     RecordsDeleted = RecordsDeleted, Problem, retry: false;
+    LossSpreads = SegmentLost, Problem, retry: false;
     SegmentLost = SegmentLost, Problem, retry: false;
     ReplicaIncomplete = SegmentLost, Problem, retry: true;
     RemoteUnreadable = RemoteRecordsUnreadable, Problem, retry: true;
@@ -148,6 +154,9 @@ impl Observation {
             Some(replica) => self.rule.row().0.at_key("replica", replica, &self.problem),
             None => self.rule.row().0.at(path, &self.problem),
         };
+        if self.rule == Rule::LossSpreads {
+            finding = finding.with_advice(SPREAD_IMPACT, SPREAD_FIX);
+        }
         if is_ignored {
             finding.severity = Severity::Info;
         }

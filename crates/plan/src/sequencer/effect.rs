@@ -52,8 +52,8 @@ pub enum Input {
     Blocked(String),
     /// The result of an [`Effect::Execute`] that succeeded, and that requires the brokers to start in these batches.
     Reordered(Vec<Vec<NodeId>>),
-    /// The result of a check that has found these brokers about to delete data.
-    Harmful(Vec<NodeId>),
+    /// The result of a check that has found these brokers about to delete data. The text completes "broker 1 started".
+    Harmful(Vec<NodeId>, &'static str),
     /// The result of a check that the operator has interrupted, or whose findings require a decision.
     Paused,
     /// The result of [`Effect::Confirm`].

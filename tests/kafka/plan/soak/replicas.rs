@@ -151,6 +151,26 @@ fn lost_files_are_reported_before_the_next_stop() {
 
 #[test]
 #[ignore = "soak test"]
+fn preferred_leader_is_stopped_before_its_loss_spreads() {
+    let migration = start("plan-replicas-spread", 2, "1,2", &[("preferred", "1,2")]);
+    let before = contents(&migration);
+    migration.plan("online", "");
+    damage(&migration, 1, &delete_segment("preferred", 1));
+
+    for command in [APPLY, ROLLBACK] {
+        assert_finding(&migration.run(command, 1), "error[segment-lost]", "preferred-0/1");
+        migration.assert_running(&[1], None);
+    }
+
+    let dir = &migration.cluster.dir;
+    fs::rename(dir.join("data/broker-1/preferred-0"), dir.join("preferred-0")).unwrap();
+    migration.run(ROLLBACK, 0);
+    migration.cluster.hook.stop(&[2]).unwrap();
+    assert_eq!(contents(&migration), before);
+}
+
+#[test]
+#[ignore = "soak test"]
 fn rollback_after_a_failed_start_restores_log_start_offsets() {
     let migration = start("plan-replicas-failed-start", 1, "1", &[]);
     let before = contents(&migration);

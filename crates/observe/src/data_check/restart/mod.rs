@@ -33,11 +33,20 @@ pub struct Restart<'a> {
     pub records: &'a BTreeMap<NodeId, BrokerRecord>,
 }
 
+/// The differences between brokers that have started and their records.
+pub struct ReplicaChanges {
+    /// The losses that the other replicas would adopt while these brokers run.
+    pub spreading: BTreeMap<NodeId, Vec<Finding>>,
+    /// All other differences.
+    pub findings: Vec<Finding>,
+}
+
 /// The result of one attempt.
 #[derive(Default)]
 pub(super) struct Outcome {
     pub(super) found: Vec<(TopicPartition, Observation)>,
     pub(super) records: BTreeMap<NodeId, BrokerRecord>,
+    spreading: BTreeMap<NodeId, Vec<Finding>>,
     /// The leaders and the log start offsets to restore.
     forgotten: BTreeMap<TopicPartition, (NodeId, Offset)>,
 }
@@ -72,7 +81,7 @@ impl DataChecker {
         mut self,
         restart: &Restart<'_>,
         may_repair: bool,
-    ) -> anyhow::Result<Vec<Finding>> {
+    ) -> anyhow::Result<ReplicaChanges> {
         let mut restored = Vec::new();
         let outcome = self.settle(restart, |fetcher, live| {
             fetcher.add_offsets(live, |_, key| restart.recorded_epoch(key));
@@ -83,7 +92,10 @@ impl DataChecker {
             }
             outcome
         })?;
-        Ok(restart_findings(outcome.found.into_iter().chain(restored)))
+        Ok(ReplicaChanges {
+            spreading: outcome.spreading,
+            findings: restart_findings(outcome.found.into_iter().chain(restored)),
+        })
     }
 
     /// Runs `attempt` on the partitions of the brokers until its requests succeed. A difference must appear twice,
@@ -109,7 +121,9 @@ impl DataChecker {
                 });
                 Ok(attempt(&mut fetcher, &mut live))
             });
-            let is_clean = result.as_ref().is_ok_and(|it| it.found.is_empty());
+            let is_clean = result
+                .as_ref()
+                .is_ok_and(|it| it.found.is_empty() && it.spreading.is_empty());
             let is_loading = result.as_ref().map_or(had_replicas, |outcome| {
                 outcome.found.iter().any(|(_, it)| it.rule == Rule::Unreadable)
             });
@@ -170,7 +184,13 @@ impl Restart<'_> {
                 continue;
             };
             let Replica { broker, key, .. } = replica;
+            let spreading = replica.spreading_loss(before);
+            if let Some(loss) = &spreading {
+                let losses = outcome.spreading.entry(broker).or_default();
+                losses.push(loss.finding(name(key), false));
+            }
             match replica.loss(before) {
+                Ok(Some(loss)) if spreading.is_some() && loss.rule != Rule::RecordsLost => {}
                 Err(error) => outcome.add_gap(&replica, "checked", &error),
                 Ok(Some(loss)) => outcome.found.push((key.clone(), loss)),
                 Ok(None) if replica.is_copied(before) => {

@@ -85,6 +85,28 @@ impl Replica<'_> {
         found.min_by_key(Result::is_err).transpose()
     }
 
+    /// Returns the loss of the oldest records on a current or preferred leader, if an in-sync replica still has them.
+    /// Followers adopt their leader's log start offset.
+    pub(in crate::data_check) fn spreading_loss(&self, before: &ReplicaRecord) -> Option<Observation> {
+        let Replica {
+            broker, key, live, ..
+        } = *self;
+        let partition = get(&live.partitions, key).ok()?;
+        let may_lead = partition.leader == Some(broker) || partition.replicas.first() == Some(&broker);
+        let losses = [self.lost_start(before), self.lost_first_segments(before)];
+        let is_lost = losses.iter().any(|it| matches!(it, Ok(Some(_))));
+        let start = |id| Some((live.replica(id, key).ok()?.start, id));
+        let (own, _) = start(broker)?;
+        let (lowest, intact) = partition.isr.iter().copied().filter_map(start).min()?;
+        (may_lead && is_lost && lowest < own).then(|| {
+            let problem = format!(
+                "the log has lost offsets {lowest} to {}, which broker {intact} still has",
+                own.0 - 1
+            );
+            Rule::LossSpreads.on_replica(broker, &name(key), &problem)
+        })
+    }
+
     /// Returns the loss of a follower that starts after its leader.
     pub(super) fn lost_start(&self, before: &ReplicaRecord) -> Fetched<Option<Observation>> {
         self.live

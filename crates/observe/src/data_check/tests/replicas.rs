@@ -110,3 +110,27 @@ fn loss_of_a_follower_outlasts_its_restart_and_blocks_its_leader() {
     let found = stop(BROKERS[0], [10, 100], &damaged).found;
     assert!(found.iter().any(|(_, it)| it.rule == Rule::ReplicaIncomplete));
 }
+
+#[test]
+fn loss_spreads_from_a_current_or_preferred_leader() {
+    let (key, [own, other]) = (key("orders"), BROKERS);
+    let before = leader(&key, &starting_at([10; 2]), &listing(&[5, 40], 1))
+        .record(None)
+        .unwrap();
+    for (current, preferred, starts, spreads) in [
+        (other, own, [40, 10], true),
+        (own, other, [40, 10], true),
+        (other, other, [40, 10], false),
+        // No copy is left.
+        (own, own, [40, 40], false),
+        // DeleteRecords has not reached the follower yet.
+        (own, own, [50, 10], false),
+    ] {
+        let (mut fixture, listing) = (starting_at(starts), listing(&[40], 1));
+        let partition = fixture.live_orders();
+        partition.leader = Some(current);
+        partition.replicas.sort_by_key(|id| *id != preferred);
+        let loss = leader(&key, &fixture, &listing).spreading_loss(&before);
+        assert_eq!(loss.is_some(), spreads, "{current} {preferred} {starts:?}");
+    }
+}

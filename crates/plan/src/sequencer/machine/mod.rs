@@ -50,8 +50,8 @@ enum Pending {
     /// The comparison of these leaders, which may be stalled, with their followers.
     Compare(Vec<NodeId>),
     Execute(Action),
-    /// The stop that ends a run, with its reason.
-    Halt(String),
+    /// The stop that ends a run, with its reason and its brokers.
+    Halt(String, Vec<NodeId>),
     Check,
     Confirm,
     Sleep(Scope),
@@ -248,9 +248,11 @@ impl Sequencer {
                 self.observe(Scope::Nodes);
             }
             (Pending::Check, Input::Executed(Err(problem)) | Input::Blocked(problem)) => self.fail(problem),
-            (Pending::Check, Input::Harmful(brokers)) => self.halt(&brokers),
-            (Pending::Halt(reason), Input::Executed(result)) => self.handle_halt(&reason, result),
-            (Pending::Halt(reason), Input::Blocked(problem)) => self.handle_halt(&reason, Err(problem)),
+            (Pending::Check, Input::Harmful(brokers, cause)) => self.halt(&brokers, cause),
+            (Pending::Halt(reason, ids), Input::Executed(result)) => self.handle_halt(&reason, &ids, result),
+            (Pending::Halt(reason, ids), Input::Blocked(problem)) => {
+                self.handle_halt(&reason, &ids, Err(problem))
+            }
             (Pending::Confirm, Input::Answered(true)) => self.handle_confirmation(),
             (Pending::Confirm, Input::Answered(false))
             | (Pending::Check | Pending::Execute(_), Input::Paused) => {

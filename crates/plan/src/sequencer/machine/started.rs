@@ -56,22 +56,24 @@ impl Sequencer {
     }
 
     /// Stops `harmful` brokers without a gate, and those that are still booting, which no run would check.
-    pub(super) fn halt(&mut self, harmful: &[NodeId]) {
+    pub(super) fn halt(&mut self, harmful: &[NodeId], cause: &str) {
         let starting = self.starting_brokers().into_iter().map(|it| it.node);
         let booting = starting.filter(|&id| !self.done.has_checked(id, NodeCheck::Retention));
-        let brokers = booting.chain(harmful.iter().copied()).sorted().dedup().collect();
-        self.execute(Action::Stop(brokers));
-        self.pending = Pending::Halt(format!(
-            "{} started with a shorter retention",
-            named("broker", harmful)
-        ));
+        let brokers = booting
+            .chain(harmful.iter().copied())
+            .sorted()
+            .dedup()
+            .collect_vec();
+        self.execute(Action::Stop(brokers.clone()));
+        self.pending = Pending::Halt(format!("{} started {cause}", named("broker", harmful)), brokers);
     }
 
-    pub(super) fn handle_halt(&mut self, reason: &str, result: Result<(), String>) {
+    pub(super) fn handle_halt(&mut self, reason: &str, brokers: &[NodeId], result: Result<(), String>) {
         let outcome = match &result {
-            Ok(()) => {
-                "so this run has ordered its stop; fix the errors above before it starts again".to_owned()
-            }
+            Ok(()) => format!(
+                "so this run has ordered the stop of {}; fix the errors above before the next start",
+                named("broker", brokers)
+            ),
             Err(problem) => {
                 format!("and MAY BE DELETING MESSAGES; stop it now, because this run could not: {problem}")
             }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use kraft_bridge_protocol::Timestamp;
+use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::Scenario;
 use super::actions::{Context, Violation};
@@ -83,6 +83,8 @@ pub(super) struct Driver {
     pub(super) answer_delay_ms: i64,
     pub(super) missing_program: Option<Program>,
     pub(super) failing_check: Option<Check>,
+    /// The broker whose loss would spread to the other replicas.
+    pub(super) damaged: Option<NodeId>,
     /// The options of each run, except for the timeout.
     pub(super) options: Options,
     pub(super) pace: Pace,
@@ -115,6 +117,7 @@ impl Driver {
             answer_delay_ms: 0,
             missing_program: None,
             failing_check: None,
+            damaged: None,
             options: Options::default(),
             pace: Pace::default(),
             interrupt_after: None,
@@ -264,7 +267,11 @@ impl Driver {
                     .iter()
                     .any(|it| Some(it.node) == self.cluster.settings.harmful) =>
             {
-                return Some(Input::Harmful(Vec::from_iter(self.cluster.settings.harmful)));
+                let brokers = Vec::from_iter(self.cluster.settings.harmful);
+                return Some(Input::Harmful(brokers, "with a shorter retention"));
+            }
+            Effect::Check(Check::Replicas(brokers)) if brokers.iter().any(|id| Some(*id) == self.damaged) => {
+                return Some(Input::Harmful(Vec::from_iter(self.damaged), "without records"));
             }
             Effect::Check(Check::Unstarted) => {
                 return Some(Input::Executed(self.cluster.check_unstarted(goal)));

@@ -1,6 +1,6 @@
 //! The recording and the comparison of the brokers' replicas.
 
-use itertools::Itertools;
+use itertools::{Itertools, iproduct};
 use kraft_bridge_protocol::NodeId;
 
 use super::Scenario;
@@ -52,4 +52,28 @@ fn failed_comparison_is_repeated_with_the_same_record() {
     driver.failing_check = None;
     driver.assert_reaches(Goal::RollBack);
     assert_eq!(events(&driver), "compare stop compare");
+}
+
+#[test]
+fn spreading_loss_stops_the_broker_in_every_goal() {
+    for (method, goal) in iproduct!(METHODS, [Goal::Migrate, Goal::RollBack, REVERT]) {
+        let mut driver = Driver::standard(method);
+        if goal != Goal::Migrate {
+            driver.answer = goal == REVERT;
+            driver.run(Goal::Migrate).unwrap();
+        }
+        driver.damaged = Some(NodeId(2));
+        for _ in 0..2 {
+            let ending = format!("{:?}", driver.run(goal));
+            assert!(
+                ending.contains("the stop of broker 2;"),
+                "{method:?} {goal:?}: {ending}"
+            );
+            assert!(!driver.cluster.is_listening(NodeId(2)));
+            // That stop passes no gate.
+            driver.cluster.violation = None;
+        }
+        driver.damaged = None;
+        driver.assert_reaches(goal);
+    }
 }
