@@ -8,6 +8,7 @@
 //! state/revert-data/         the last two files for a revert
 //! ```
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -38,15 +39,21 @@ const NOT_CHECKED: &str = "the messages, segments and group offsets were not che
 type Segments<'a> = Outputs<'a, Option<BrokerListing>>;
 
 impl Driver<'_> {
-    /// Replaces the recordings with those of the running cluster.
+    /// Replaces the recordings with those of the running cluster, unless that would hide a known loss.
     ///
     /// # Errors
     ///
     /// Fails if a file cannot be written.
     pub(super) fn record_data(&mut self, segments: Segments<'_>) -> anyhow::Result<()> {
         let (plan, directory) = (self.plan, files::data(self.plan));
+        let running = listing(segments);
+        let losses = self.remaining_losses(&directory, &running)?;
+        if !self.note(losses) {
+            return Ok(());
+        }
+        record::discard_data(plan)?;
         files::recreate(&directory)?;
-        files::write_json(&directory.join(RUNNING), &listing(segments))?;
+        files::write_json(&directory.join(RUNNING), &running)?;
         // Offline, only a rollback needs the offsets, and it reports those that are missing.
         let is_online = plan.manifest.method == Method::Online;
         let read = || checker(plan)?.record(&Source::for_plan(plan).read()?.cluster);
@@ -62,6 +69,37 @@ impl Driver<'_> {
             Err(_) => {}
         }
         Ok(())
+    }
+
+    /// Repeats the data check of an earlier attempt if it has found losses that another restart could spread.
+    fn remaining_losses(&mut self, directory: &Path, segments: &Listing) -> anyhow::Result<Vec<Finding>> {
+        let losses = |check: &DataCheck| {
+            let problems = check.problems.iter().filter_map(known);
+            Vec::from_iter(problems.filter(|it| [Code::SegmentLost, Code::RecordsDeleted].contains(&it.code)))
+        };
+        let earlier = record::last_data(self.plan)?.map_or_else(Vec::new, |it| losses(&it.check));
+        if earlier.is_empty() {
+            return Ok(earlier);
+        }
+        let mut options = options(self.plan, None, directory)?;
+        options.plan.listings.latest = segments.clone();
+        match options.prepare()?.run_online(true) {
+            Ok(now) => {
+                let mut gaps = now.gaps;
+                gaps.retain(|it| it.is(Code::RequestFailed) || it.is(Code::NotAuthorized));
+                gaps.extend(now.notices.into_iter().filter(|it| it.is(Code::DataNotChecked)));
+                if gaps.is_empty() && !segments.brokers.is_empty() {
+                    // Clients may have deleted records in other partitions since that attempt.
+                    let damaged = BTreeSet::from_iter(earlier.iter().map(partition_of));
+                    let mut losses = losses(&now.check);
+                    losses.retain(|it| damaged.contains(&partition_of(it)));
+                    return Ok(losses);
+                }
+                self.console.note(&Vec::from_iter(not_checked(&gaps)));
+            }
+            Err(error) => self.note_failure("the earlier losses were not checked again", &error),
+        }
+        Ok(earlier)
     }
 
     /// Reports the segments that stopped brokers have lost.
@@ -145,6 +183,11 @@ impl Driver<'_> {
     }
 }
 
+/// Returns the partition of a finding at `partition a-0` or `replica: a-0/1`.
+fn partition_of(finding: &Finding) -> Option<&str> {
+    finding.path.split([' ', '/']).nth(1)
+}
+
 /// Returns true if the plan has the offsets from before the first stop.
 pub(super) fn has_online_offsets(plan: &Plan) -> bool {
     files::data(plan).join(OFFSETS).exists()
@@ -214,7 +257,6 @@ pub(super) fn store_stopped(
 
 /// Returns the findings that a run shows for a data check. A gap does not stop the run.
 pub(super) fn findings(check: &DataCheck, gaps: &[Notice], notices: &[Notice]) -> Vec<Finding> {
-    let known = |notice: &Notice| Finding::try_from(notice.clone()).ok();
     let shown = [Code::DataNotChecked, Code::DataChanged, Code::LogStartLower];
     let notices = notices.iter().filter(|it| shown.iter().any(|&code| it.is(code)));
     let listed = check
@@ -223,13 +265,20 @@ pub(super) fn findings(check: &DataCheck, gaps: &[Notice], notices: &[Notice]) -
         .chain(&check.ignored)
         .chain(notices)
         .filter_map(known);
-    let gaps = gaps.iter().filter_map(known);
-    let gaps = gaps.map(|gap| Code::DataNotChecked.at(gap.path, gap.problem).with_fix(gap.fix));
     let passed = check
         .problems
         .is_empty()
         .then(|| Code::DataChecked.at("brokers", summary::scope(check)));
-    listed.chain(gaps).chain(passed).collect()
+    listed.chain(not_checked(gaps)).chain(passed).collect()
+}
+
+fn not_checked(gaps: &[Notice]) -> impl Iterator<Item = Finding> {
+    let gaps = gaps.iter().filter_map(known);
+    gaps.map(|gap| Code::DataNotChecked.at(gap.path, gap.problem).with_fix(gap.fix))
+}
+
+fn known(notice: &Notice) -> Option<Finding> {
+    Finding::try_from(notice.clone()).ok()
 }
 
 fn listing<'a>(segments: impl IntoIterator<Item = (&'a Node, Option<BrokerListing>)>) -> Listing {
@@ -269,6 +318,13 @@ mod tests {
             .problems
             .push(Code::RecordsLost.at("partition a-0", "lost").into());
         assert_eq!(codes(&check), [Code::RecordsLost, Code::DataNotChecked]);
+    }
+
+    #[test]
+    fn loss_stays_known_when_its_replica_becomes_the_leader() {
+        let follower = Code::SegmentLost.at_key("replica", "a-0/1", "lost");
+        let leader = Code::RecordsDeleted.at("partition a-0", "lost");
+        assert_eq!([&follower, &leader].map(partition_of), [Some("a-0"); 2]);
     }
 
     #[test]

@@ -55,6 +55,15 @@ pub(super) fn save_data(
     files::write_json(&plan.state().join(DATA), &result)
 }
 
+/// Returns the result of the last data check; `None` if there is none.
+///
+/// # Errors
+///
+/// Fails if its file is invalid.
+pub(super) fn last_data(plan: &Plan) -> anyhow::Result<Option<DataResult>> {
+    files::read_json(&plan.state().join(DATA))
+}
+
 /// Removes the result of an earlier data check, which must not stand for one that could not run.
 ///
 /// # Errors
@@ -155,7 +164,7 @@ fn evidence(plan: &Plan, runs: Vec<Run>) -> anyhow::Result<Evidence> {
         settings: settings(plan, &timeline.launches)?,
         findings: findings.into_iter().map(Notice::from).collect(),
         parity: files::read_json(&plan.state().join(PARITY))?,
-        data: files::read_json(&plan.state().join(DATA))?,
+        data: last_data(plan)?,
         timeline,
         position,
         runs,

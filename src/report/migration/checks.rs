@@ -64,7 +64,10 @@ impl MigrationReport {
     /// Returns the summary of a run that has reached `result`, whatever its data check has found.
     pub(crate) fn with_data_check(&self, result: &str) -> Diagnostic {
         let diagnostic = if self.has_failed_data_check() {
-            Diagnostic::error(format!("{result}, but the data check found problems"))
+            Diagnostic::error(format!("{result}, but the data check found problems")).line(
+                "next",
+                "repair the losses that the report lists before any broker restarts",
+            )
         } else {
             Diagnostic::ok(result)
         };

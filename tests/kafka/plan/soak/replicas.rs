@@ -147,6 +147,12 @@ fn lost_files_are_reported_before_the_next_stop() {
             .run(ROLLBACK, 1)
             .contains("the data check found problems")
     );
+
+    let history = migration.history();
+    for _ in 0..2 {
+        assert_finding(&migration.run(APPLY, 1), "error[segment-lost]", "follower-0/1");
+    }
+    assert_eq!(migration.history(), history);
 }
 
 #[test]
