@@ -134,6 +134,23 @@ impl Driver<'_> {
         files::write_json(&directory.join(LATEST), &self.read_segments(&self.broker_ids())?)
     }
 
+    /// Gives `verify PLAN` the listing of `restarted` brokers, so that it sees a loss, and later its repair.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the stored listing is invalid or cannot be written.
+    pub(super) fn update_listing(&mut self, restarted: Listing, has_loss: bool) -> anyhow::Result<()> {
+        let directory = files::data(self.plan);
+        match files::read_json::<Listing>(&directory.join(LATEST))? {
+            Some(mut latest) => {
+                latest.brokers.extend(restarted.brokers);
+                files::write_json(&directory.join(LATEST), &latest)
+            }
+            None if has_loss => self.list_segments(&directory),
+            None => Ok(()),
+        }
+    }
+
     /// Lists the segments of `brokers`, or reports why they will not be checked.
     pub(super) fn read_segments(&mut self, brokers: &[NodeId]) -> anyhow::Result<Listing> {
         let brokers = self.nodes(brokers.iter().copied())?;

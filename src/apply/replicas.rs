@@ -72,12 +72,13 @@ impl Driver<'_> {
         let mut findings = unrecorded
             .map(|id| Code::DataNotChecked.at(format!("broker {id}"), problem))
             .collect_vec();
+        let is_revert = matches!(goal, Goal::Revert(_) | Goal::UndoRevert);
         let mut harmful = Vec::new();
         if !records.is_empty() {
-            let listing = &self.read_segments(brokers)?;
+            let listing = self.read_segments(brokers)?;
             let restart = Restart {
                 brokers,
-                listing,
+                listing: &listing,
                 records,
             };
             match data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none()) {
@@ -89,8 +90,12 @@ impl Driver<'_> {
                 }
                 Err(error) => findings.push(gap("checked", &error)),
             }
+            // Nothing may delay the stop of a harmful broker. A revert has its own listings.
+            if harmful.is_empty() && !is_revert {
+                self.update_listing(listing, findings.iter().any(|it| it.code == Code::SegmentLost))?;
+            }
         }
-        if matches!(goal, Goal::Revert(_) | Goal::UndoRevert) {
+        if is_revert {
             // Both replace the coordinators' segments.
             findings.retain(|it| it.code != Code::ReplicaCopied);
         }

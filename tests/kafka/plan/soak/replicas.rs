@@ -130,7 +130,8 @@ fn lost_files_are_reported_before_the_next_stop() {
         assert_finding(&output, "error[records-lost]", "removed-0");
         assert_finding(&output, "warning[replica-copied]", "refilled-0");
     }
-    assert!(migration.run("verify plan", 1).contains("follower-0/1"));
+    let output = migration.run("verify plan", 1);
+    assert!(output.contains("follower-0/1") && output.contains("middle-0/1"));
 
     let output = migration.run(ROLLBACK, 1);
     assert_finding(&output, "warning[segment-lost]", "follower-0/1");
