@@ -157,9 +157,11 @@ fn accept_option(finding: &Finding) -> Option<String> {
     }
     let (code, path) = (finding.code.name(), &finding.path);
     let is_valid = |argument: &String| argument.parse::<Acceptance>().is_ok();
-    // Accepting one key leaves the check in force for the others.
+    // Accepting one key or partition leaves the check in force for the others.
+    let is_loss = [Code::RecordsLost, Code::RecordsDeleted].contains(&finding.code);
     let for_key = finding
         .key()
+        .or(is_loss.then_some(path))
         .map(|key| format!("{code}@{key}"))
         .filter(|_| is_valid(&code.to_owned()));
     let argument = for_key
@@ -182,6 +184,12 @@ mod tests {
             text.contains("group-stopped@a") && text.contains("group-stopped@b"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn acceptance_of_a_loss_names_its_partition() {
+        let option = accept_option(&Code::RecordsDeleted.at("partition a-0", "lost"));
+        assert_eq!(option.unwrap(), "--accept 'records-deleted@partition a-0'");
     }
 
     #[test]
