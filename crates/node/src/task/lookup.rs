@@ -60,6 +60,7 @@ impl Runner<'_> {
         let (is_running, text) = process::status(&config)?;
         let mut report = ProcessReport {
             is_running: is_running || process.is_some(),
+            pid: process.as_ref().filter(|it| it.is_program).map(|it| it.pid),
             start: None,
         };
         match &mut start {

@@ -95,7 +95,10 @@ pub(super) fn search(directories: &[PathBuf]) -> anyhow::Result<Option<NodeProce
     let can_write = |user: User| directories.iter().any(|path| user.can_write(path));
     // A process may have exited since it was listed.
     let pids = pids.filter(|pid| user_of(*pid).is_ok_and(can_write));
-    for process in pids.filter_map(|pid| NodeProcess::read(pid).ok()) {
+    let mut processes = Vec::from_iter(pids.filter_map(|pid| NodeProcess::read(pid).ok()));
+    // A supervisor can have the same arguments as the JVM that it restarts.
+    processes.sort_by_key(|it| !it.is_program);
+    for process in processes {
         match process.directory_ids() {
             Ok(used) if used.iter().any(|id| ids.contains(id)) => return Ok(Some(process)),
             Ok(_) => {}

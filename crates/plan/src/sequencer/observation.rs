@@ -82,6 +82,8 @@ pub type ProcessReports = BTreeMap<NodeId, ProcessReport>;
 pub struct ProcessReport {
     /// True if the node has a process, which may still be its start script.
     pub is_running: bool,
+    /// The id of the JVM or the controller; `None` if there is only a script, or the process is not visible.
+    pub pid: Option<u32>,
     /// The details of its start; `None` unless the node is watched.
     pub start: Option<StartReport>,
 }

@@ -193,7 +193,7 @@ impl Situation<'_> {
             !is_stopped(node) && !self.is_listening(node) && self.is_overdue(node)
         });
         let exited = select(&overdue, |node| {
-            self.has_exited(node) || self.history.process(node) == Process::Stopping
+            self.has_exited(node) || self.is_looping(node) || self.history.process(node) == Process::Stopping
         });
         if !exited.is_empty() {
             let warning = format!(

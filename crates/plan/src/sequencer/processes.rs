@@ -9,13 +9,14 @@ use std::time::Duration;
 use kraft_bridge_protocol::NodeId;
 
 use super::gates::{Gate, Wait, named, none_are, select};
+use super::history::Process;
 use super::situation::Situation;
 use super::step::{Group, Step};
 
 /// The interval at which a running process is looked up again.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(30);
-/// That interval for a node that is shutting down.
-const SHUTDOWN_INTERVAL: Duration = Duration::from_secs(3);
+/// That interval for a node that is shutting down, or whose start has failed before.
+const EXIT_INTERVAL: Duration = Duration::from_secs(3);
 
 impl Situation<'_> {
     /// Opens if each node that `step` may stop or start has an open port, a closed port, or no process.
@@ -63,7 +64,12 @@ impl Situation<'_> {
 
     /// Opens if stopping `nodes`, which are not up, interrupts no startup.
     pub(super) fn are_not_booting(&self, nodes: &[NodeId]) -> Gate {
-        self.have_exited(nodes, |nodes| {
+        let booting = select(nodes, |node| !self.is_looping(node));
+        let is_found = booting.iter().any(|node| self.done.running_at.contains_key(node));
+        self.have_exited(&booting, |nodes| {
+            if !is_found {
+                return Wait::new(format!("checking whether {nodes} may still be starting"));
+            }
             Wait::new(format!(
                 "{nodes} may still be starting, and log recovery can take hours; if a node's log shows no \
                  progress, stop its process, and it is started again"
@@ -76,6 +82,11 @@ impl Situation<'_> {
         self.done.running_at.get(&node) == Some(&None)
     }
 
+    /// Returns true if this step has found that something else restarts `node`.
+    pub(super) fn is_looping(&self, node: NodeId) -> bool {
+        self.done.pids.get(&node).is_some_and(|pids| pids.len() > 1)
+    }
+
     pub(super) fn have_exited(&self, nodes: &[NodeId], wait: impl FnOnce(String) -> Wait) -> Gate {
         let mut nodes = select(nodes, |node| !self.has_exited(node));
         if nodes.is_empty() {
@@ -84,8 +95,12 @@ impl Situation<'_> {
         let wait = wait(named("node", &nodes));
         nodes.retain(|node| {
             let running_at = self.done.running_at.get(node).copied().flatten();
-            let interval = if self.done.stopped.contains(node) {
-                SHUTDOWN_INTERVAL
+            let has_failed = matches!(
+                self.history.process(*node),
+                Process::Starting { has_failed: true, .. }
+            );
+            let interval = if has_failed || self.done.stopped.contains(node) {
+                EXIT_INTERVAL
             } else {
                 LOOKUP_INTERVAL
             };

@@ -42,6 +42,8 @@ pub(super) struct Done {
     pub(super) started: BTreeSet<NodeId>,
     /// For each node that was looked up, the time at which its process was found; `None` if it has none.
     pub(super) running_at: BTreeMap<NodeId, Option<Timestamp>>,
+    /// The ids of the processes that those lookups have found since each node's last start.
+    pub(super) pids: BTreeMap<NodeId, BTreeSet<u32>>,
     /// The checks that each node has had since its last start.
     pub(super) checks: BTreeSet<(NodeId, NodeCheck)>,
     /// The nodes that cannot be on an empty disk: they ran until their stop, or [`Task::Join`] has run.

@@ -41,7 +41,7 @@ fn resumed_run_waits_for_a_node_that_is_starting() {
 
     let output = migration.run("apply plan --hook ./hook --yes --timeout 15s", 1);
 
-    assert!(output.contains("node 1 may still be starting"), "{output}");
+    assert!(output.contains("node 1 may still be starting, and"), "{output}");
     assert_eq!(migration.history(), before);
     migration.cluster.hook.kill(1).unwrap();
     migration.apply();

@@ -467,6 +467,7 @@ impl Sequencer {
                     self.done.started.insert(launch.node);
                     self.watch.starts.remove(&launch.node);
                     self.done.running_at.remove(&launch.node);
+                    self.done.pids.remove(&launch.node);
                     self.done.checks.retain(|(node, _)| *node != launch.node);
                 }
             }
@@ -490,6 +491,7 @@ impl Sequencer {
 
     fn handle_lookup(&mut self, reports: ProcessReports) {
         for (node, report) in reports {
+            self.done.pids.entry(node).or_default().extend(report.pid);
             self.done
                 .running_at
                 .insert(node, report.is_running.then_some(self.now));

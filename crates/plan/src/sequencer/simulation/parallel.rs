@@ -158,7 +158,7 @@ fn log_recovery_of_one_broker_does_not_delay_its_batch() {
         driver
             .fail(Goal::Migrate)
             .0
-            .contains("node 2 may still be starting")
+            .contains("node 2 may still be starting, and")
     );
     assert!(driver.cluster.is_serving(NodeId(5)));
 }

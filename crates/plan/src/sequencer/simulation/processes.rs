@@ -48,8 +48,17 @@ fn resumed_run_waits_for_log_recovery() {
 fn broker_that_hangs_is_started_again_once_it_is_stopped() {
     for method in METHODS {
         let mut driver = recovering(method);
-        driver.assert_waits("node 2 may still be starting");
+        driver.assert_waits("node 2 may still be starting, and");
         driver.cluster.kill(BROKER);
+        driver.assert_migrates();
+    }
+}
+
+#[test]
+fn resumed_run_restarts_a_broker_that_loops() {
+    for method in METHODS {
+        let mut driver = recovering(method);
+        driver.cluster.restarts.is_looping = true;
         driver.assert_migrates();
     }
 }

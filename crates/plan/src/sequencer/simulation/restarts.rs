@@ -20,6 +20,8 @@ pub(super) struct RestartModel {
     has_pods: bool,
     /// True if the hosts report on the starts.
     pub(super) is_watched: bool,
+    /// True if every lookup finds another process.
+    pub(super) is_looping: bool,
     /// The node that restarts during the first sleep or check from this index in the effects on.
     next: Option<(usize, NodeId)>,
     current: Option<Restart>,
@@ -80,6 +82,14 @@ impl Cluster {
     pub(super) fn reports(&self, nodes: Vec<NodeId>) -> ProcessReports {
         let report = |id| ProcessReport {
             is_running: self.processes.contains_key(&id),
+            pid: self.processes.get(&id).map(|it| {
+                let created = if self.restarts.is_looping {
+                    self.now
+                } else {
+                    it.listens_at
+                };
+                created.try_into().unwrap()
+            }),
             start: Some(StartReport {
                 pid: self
                     .processes
