@@ -75,10 +75,12 @@ impl Jvm {
             |key: &str, problem: String| Code::ChangedByRestart.at_key(format!("node {id}"), key, problem);
         let mut findings = Vec::new();
         if next.uid != self.uid {
-            findings.push(finding(
-                "user",
-                format!("the user id was {}, and is now {}", self.uid, next.uid),
-            ));
+            let problem = format!("the user id was {}, and is now {}", self.uid, next.uid);
+            findings.push(finding("user", problem).with_fix(format!(
+                "stop the node, correct its service, and run `chown -R {}` on its data and log directories, which \
+                 now have files of the other user. Accept this blocker if the change is intended",
+                self.uid
+            )));
         }
         if next.file_limit < self.file_limit {
             let problem = format!(
@@ -173,7 +175,10 @@ impl Jvm {
         let has_same_name = |old: &Path, new: &Path| plain_name(old) == plain_name(new);
         if let Some(files) = lost(&has_same_name) {
             let mut problem = format!("the process no longer writes {files}");
-            if next.last(&["-Dlog4j.configuration="]).is_some() && next.last(&["-Dlog4j2."]).is_none() {
+            let has_log4j_1 =
+                next.last(&["-Dlog4j.configuration="]).is_some() && next.last(&["-Dlog4j2."]).is_none();
+            // The JVM writes its GC log without Log4j.
+            if has_log4j_1 && next.log_files.iter().all(|it| plain_name(it).ends_with("gc")) {
                 problem += "; it has only a Log4j 1 file, and Kafka 4 uses Log4j 2";
             }
             return Some((Severity::Blocker, problem));
