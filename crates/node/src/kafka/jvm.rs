@@ -135,7 +135,7 @@ impl Jvm {
 
     /// Returns the name and the problem of each agent and option that is missing or differs. Values can be secrets.
     fn lost_options(&self, next: &Jvm) -> Vec<(String, String)> {
-        let is_compared = |option: &&String| {
+        let is_compared = |option: &str| {
             !RELEASE_SPECIFIC
                 .iter()
                 .chain(&HEAP_OPTIONS)
@@ -146,16 +146,14 @@ impl Jvm {
                     .iter()
                     .any(|part| option.split('=').take(1).any(|name| name.contains(part)))
         };
-        let was = BTreeMap::from_iter(
-            self.options
-                .iter()
-                .filter(is_compared)
-                .filter_map(|it| identify(it)),
-        );
-        let now = BTreeMap::from_iter(next.options.iter().filter_map(|it| identify(it)));
-        let lost = was.into_iter().filter_map(|((kind, name), value)| {
+        let [mut was, now] = [self, next].map(|jvm| {
+            let options = jvm.options.iter();
+            BTreeMap::from_iter(options.filter_map(|it| identify(it).map(|(id, value)| (id, (value, it)))))
+        });
+        was.retain(|_, (_, option)| is_compared(option));
+        let lost = was.into_iter().filter_map(|((kind, name), (value, _))| {
             let problem = match now.get(&(kind, name.clone())) {
-                Some(other) if *other == value => return None,
+                Some((other, _)) if *other == value => return None,
                 Some(_) => format!("the {kind} {name} has another value"),
                 None => format!("the process no longer has the {kind} {name}"),
             };
@@ -208,6 +206,11 @@ fn identify(option: &str) -> Option<((&'static str, String), &str)> {
     if let Some(path) = AGENTS.iter().find_map(|prefix| name.strip_prefix(prefix)) {
         return Some((("agent", plain_name(Path::new(path))), value));
     }
+    for prefix in ["-XX:+", "-XX:-"] {
+        if let Some(flag) = name.strip_prefix(prefix) {
+            return Some((("JVM option", format!("-XX:{flag}")), prefix));
+        }
+    }
     // A container's address changes, and the JVM's default is the current one.
     let is_address = name == "-Djava.rmi.server.hostname" && value.parse::<std::net::IpAddr>().is_ok();
     let is_option = name.starts_with("-D") || name.starts_with("-X");
@@ -258,6 +261,8 @@ mod tests {
             ("-javaagent:/a/jmx-0.20.0.jar=7071:/a/x.yml", "-javaagent:/a/jmx-0.20.0.jar=7072:/a/x.yml", "Blocker jmx"),
             ("-javaagent:/a/jmx.jar -Dtoken=made-up", "", "Blocker -Dtoken, Blocker jmx"),
             ("-Dcom.sun.management.jmxremote", "-Dcom.sun.management.jmxremote=true", ""),
+            ("-XX:-UseG1GC -XX:+UseG1GC", "-XX:-UseG1GC -XX:+UseG1GC", ""),
+            ("-XX:+UseZGC", "-XX:+UseZGC -XX:-UseZGC", "Blocker -XX:UseZGC"),
             ("-Dtoken=made-up", "-Dtoken=made-up-too", "Blocker -Dtoken"),
             ("-server -XX:+UseParNewGC -XX:+DisableExplicitGC -Xloggc:/a -Dlog4j.configuration=a -Dzookeeper.sasl.client=false", "", ""),
             ("/l/gc.log.0.current /l/server-2026-01-01.log", "/l/gc.log /l/server-2026-01-02.log", ""),
