@@ -250,12 +250,21 @@ impl<'a> Watch<'a> {
                 Subject::Group(group, _) => drop(groups.insert(group)),
             }
         }
-        let text = format!(
-            "{} records, and {} offsets",
-            counted(partitions, "partition still receives", "partitions still receive"),
-            counted(groups.len(), "group still commits", "groups still commit"),
-        );
-        (partitions + groups.len() > 0).then(|| Code::ActivityChecked.at(ALL_CLIENTS, text))
+        let counts = [
+            (
+                partitions,
+                "partition still receives records",
+                "partitions still receive records",
+            ),
+            (
+                groups.len(),
+                "group still commits offsets",
+                "groups still commit offsets",
+            ),
+        ];
+        let active = counts.into_iter().filter(|(count, ..)| *count > 0);
+        let parts = Vec::from_iter(active.map(|(count, one, many)| counted(count, one, many)));
+        (!parts.is_empty()).then(|| Code::ActivityChecked.at(ALL_CLIENTS, parts.join(", and ")))
     }
 
     fn in_state(&self, state: State) -> impl Iterator<Item = &Watched<'a>> {
