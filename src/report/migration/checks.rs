@@ -53,12 +53,20 @@ pub(crate) struct Check {
 }
 
 impl MigrationReport {
-    /// Returns true if the data check has failed, or if a restart has lost records that are newer than its baseline.
+    /// Returns true if the data check has failed, or if a restart has caused a loss that this check does not cover.
     pub(crate) fn has_failed_data_check(&self) -> bool {
-        self.checks
-            .iter()
-            .any(|it| it.name == DATA && it.status == Status::Failed)
-            || self.findings.iter().any(|it| it.is(Code::RecordsLost))
+        let has = |code| self.findings.iter().any(|it| it.is(code));
+        // The lost records can be newer than the baseline.
+        has(Code::RecordsLost)
+            || match self.data_check() {
+                Some(check) => check.status == Status::Failed,
+                None => has(Code::SegmentLost) || has(Code::RecordsDeleted),
+            }
+    }
+
+    fn data_check(&self) -> Option<&Check> {
+        let has_run = |it: &&Check| it.name == DATA && it.status != Status::NotChecked;
+        self.checks.iter().find(has_run)
     }
 
     /// Returns the summary of a run that has reached `result`, whatever its data check has found.
@@ -71,11 +79,7 @@ impl MigrationReport {
         } else {
             Diagnostic::ok(result)
         };
-        match self
-            .checks
-            .iter()
-            .find(|it| it.name == DATA && it.status != Status::NotChecked)
-        {
+        match self.data_check() {
             Some(check) => diagnostic.line(DATA, Escaped(&check.text)),
             None => diagnostic.line("not checked", DATA),
         }
