@@ -401,10 +401,8 @@ impl<'a> Driver<'a> {
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Activity => return self.check_activity(Extent::Frequent),
             Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
-            Check::Replicas(brokers) => match self.compare_replicas(goal, &brokers) {
-                Ok(harmful) => return self.conclude_start(harmful, "without its oldest records"),
-                Err(error) => Err(error),
-            },
+            Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
+            Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
             Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),

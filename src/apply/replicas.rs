@@ -12,8 +12,8 @@ use std::path::PathBuf;
 use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, rename};
-use kraft_bridge_observe::data_check::{BrokerRecord, Restart};
-use kraft_bridge_plan::sequencer::Goal;
+use kraft_bridge_observe::data_check::{BrokerRecord, Listing, Restart};
+use kraft_bridge_plan::sequencer::{Goal, Input};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::NodeId;
 
@@ -21,6 +21,7 @@ use super::{Driver, data, files, plain_text};
 
 const PENDING: &str = "pending";
 const PASSED: &str = "passed";
+const LOST_START: &str = "without its oldest records";
 
 impl Driver<'_> {
     /// Records the replicas of running brokers.
@@ -59,13 +60,34 @@ impl Driver<'_> {
         Ok(())
     }
 
+    /// Reports the losses that would spread. It needs no node task, which can take many seconds.
+    pub(super) fn check_log_starts(&mut self, brokers: &[NodeId]) -> anyhow::Result<Input> {
+        let restart = Restart {
+            brokers,
+            listing: &Listing::default(),
+            records: &read_records(self.plan, brokers)?,
+        };
+        // `check_replicas` repeats the requests, and reports their failure.
+        let changes = data::checker(self.plan)?.compare_replicas(&restart, false);
+        let harmful = self.note_spreading(changes.map(|it| it.spreading).unwrap_or_default());
+        self.conclude_start(harmful, LOST_START)
+    }
+
+    /// Reports all differences in the replicas of brokers that have caught up.
+    pub(super) fn check_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Input> {
+        match self.compare_replicas(goal, brokers) {
+            Ok(harmful) => self.conclude_start(harmful, LOST_START),
+            Err(error) => self.conclude(Err(error)),
+        }
+    }
+
     /// Compares the replicas of brokers that have started with their records, and restores lost log start offsets.
     /// Returns the brokers that must stop, because their losses would spread.
     ///
     /// # Errors
     ///
     /// Fails if a record is invalid or cannot be renamed.
-    pub(super) fn compare_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Vec<NodeId>> {
+    fn compare_replicas(&mut self, goal: Goal, brokers: &[NodeId]) -> anyhow::Result<Vec<NodeId>> {
         let (plan, records) = (self.plan, &read_records(self.plan, brokers)?);
         let unrecorded = brokers.iter().filter(|id| !records.contains_key(id));
         let problem = "its replicas were not checked: they were not recorded before its stop";
@@ -84,9 +106,7 @@ impl Driver<'_> {
             match data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none()) {
                 Ok(changes) => {
                     findings.extend(changes.findings);
-                    for (broker, losses) in changes.spreading {
-                        harmful.extend((!self.note(losses)).then_some(broker));
-                    }
+                    harmful = self.note_spreading(changes.spreading);
                 }
                 Err(error) => findings.push(gap("checked", &error)),
             }
@@ -109,6 +129,12 @@ impl Driver<'_> {
             }
         }
         Ok(harmful)
+    }
+
+    /// Reports the losses that would spread, and returns the brokers with one that is not accepted.
+    fn note_spreading(&mut self, losses: BTreeMap<NodeId, Vec<Finding>>) -> Vec<NodeId> {
+        let unaccepted = |(broker, findings)| (!self.note(findings)).then_some(broker);
+        losses.into_iter().filter_map(unaccepted).collect()
     }
 
     /// Reports findings, and returns true if none is a blocker.

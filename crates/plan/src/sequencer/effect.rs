@@ -104,6 +104,8 @@ pub enum Check {
     RecordReplicas(Vec<NodeId>),
     /// These brokers have the records that they had before their stops. Restores lost log start offsets.
     Replicas(Vec<NodeId>),
+    /// No election of these brokers, which may not have caught up yet, would spread a loss.
+    LogStarts(Vec<NodeId>),
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
     /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.

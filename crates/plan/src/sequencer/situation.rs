@@ -58,6 +58,7 @@ pub(super) struct Done {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum NodeCheck {
     Retention,
+    LogStarts,
     Started,
     Replicas,
     RecordReplicas,

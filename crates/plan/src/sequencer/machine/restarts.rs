@@ -54,8 +54,11 @@ struct OpenCheck {
 impl Sequencer {
     /// Returns an effect that changes nothing, as soon as no node is restarting.
     pub(super) fn begin_check(&mut self, effect: Effect) {
-        if matches!(effect, Effect::Check(Check::Retention(_) | Check::Started(_))) {
-            // Its failure is urgent: a broker with a shorter retention soon deletes messages.
+        if matches!(
+            effect,
+            Effect::Check(Check::Retention(_) | Check::LogStarts(_) | Check::Started(_))
+        ) {
+            // Its failure is urgent: the broker may be about to delete messages.
             return self.effects.push(effect);
         }
         self.continue_check(OpenCheck {

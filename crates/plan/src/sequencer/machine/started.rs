@@ -26,7 +26,14 @@ impl Sequencer {
         if !are_up || !matches!(self.history.step()?, Step::RestartBrokers(_)) {
             return None;
         }
-        self.due_start_comparison(observation, &starting.iter().map(|it| it.node).collect_vec())
+        let brokers = starting.iter().map(|it| it.node).collect_vec();
+        // Kafka can elect a replica as soon as it is in sync, long before the others are.
+        let mut new = brokers.clone();
+        new.retain(|&id| self.done.checks.insert((id, NodeCheck::LogStarts)));
+        if !new.is_empty() {
+            return Some(Check::LogStarts(new));
+        }
+        self.due_start_comparison(observation, &brokers)
     }
 
     /// Returns the comparison of those `nodes` with their records that have not had it since their start.

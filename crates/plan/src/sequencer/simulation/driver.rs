@@ -270,7 +270,9 @@ impl Driver {
                 let brokers = Vec::from_iter(self.cluster.settings.harmful);
                 return Some(Input::Harmful(brokers, "with a shorter retention"));
             }
-            Effect::Check(Check::Replicas(brokers)) if brokers.iter().any(|id| Some(*id) == self.damaged) => {
+            Effect::Check(Check::LogStarts(brokers) | Check::Replicas(brokers))
+                if brokers.iter().any(|id| Some(*id) == self.damaged) =>
+            {
                 return Some(Input::Harmful(Vec::from_iter(self.damaged), "without records"));
             }
             Effect::Check(Check::Unstarted) => {

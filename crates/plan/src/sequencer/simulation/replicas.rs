@@ -77,3 +77,12 @@ fn spreading_loss_stops_the_broker_in_every_goal() {
         driver.assert_reaches(goal);
     }
 }
+
+#[test]
+fn spreading_loss_is_found_before_the_broker_has_caught_up() {
+    let mut driver = Driver::standard(Method::Online);
+    driver.damaged = Some(NodeId(2));
+    driver.fail(Goal::Migrate);
+    let last = driver.effects.iter().rfind(|it| matches!(it, Effect::Check(_)));
+    assert!(matches!(last, Some(Effect::Check(Check::LogStarts(_)))));
+}

@@ -115,7 +115,11 @@ impl Driver {
             Effect::Execute(action) if action.is_check() => true,
             // It reports a node that does not respond as not checked.
             Effect::Check(
-                Check::Retention(_) | Check::Started(_) | Check::RecordReplicas(_) | Check::Replicas(_),
+                Check::Retention(_)
+                | Check::LogStarts(_)
+                | Check::Started(_)
+                | Check::RecordReplicas(_)
+                | Check::Replicas(_),
             ) => false,
             Effect::Check(_) => true,
             Effect::Sleep(_) => false,
