@@ -111,7 +111,11 @@ pub fn replica_directories(brokers: &Brokers) -> anyhow::Result<BTreeMap<PathBuf
                 .context("the entry has no file name")?
                 .to_string_lossy()
                 .into_owned();
-            let inode = std::fs::metadata(&entry)?;
+            let inode = match std::fs::metadata(&entry) {
+                // A running broker renames its temporary checkpoint files.
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => continue,
+                result => result?,
+            };
             if inode.is_dir() && !name.starts_with("__cluster_metadata") {
                 found.insert(entry, inode.ino());
             }
