@@ -71,8 +71,11 @@ impl Sequencer {
             .sorted()
             .dedup()
             .collect_vec();
+        let harm = format!("{} started {cause}", named("broker", harmful));
+        // The next run would otherwise be the first to report them, after another start of all brokers.
+        let exits = self.exits();
         self.execute(Action::Stop(brokers.clone()));
-        self.pending = Pending::Halt(format!("{} started {cause}", named("broker", harmful)), brokers);
+        self.pending = Pending::Halt(exits.into_values().chain([harm]).join("\n"), brokers);
     }
 
     pub(super) fn handle_halt(&mut self, reason: &str, brokers: &[NodeId], result: Result<(), String>) {

@@ -180,3 +180,14 @@ fn shorter_retention_stops_the_broker_in_every_goal() {
         }
     }
 }
+
+#[test]
+fn stop_of_a_harmful_broker_does_not_hide_a_failed_start() {
+    let mut driver = Driver::standard(Method::Offline);
+    driver.cluster.restarts.is_watched = true;
+    driver.cluster.settings.harmful = Some(NodeId(1));
+    driver.cluster.broken = Some((NodeId(2), Stage::Final));
+    let ending = format!("{:?}", driver.run(Goal::Migrate));
+    assert!(ending.contains("broker 1 started with a shorter"), "{ending}");
+    assert!(ending.contains("node 2 exited during its start"), "{ending}");
+}
