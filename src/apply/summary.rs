@@ -262,8 +262,9 @@ impl<'a> Summary<'a> {
         };
         let is_in_dual_write =
             self.goal == Goal::Migrate && position.is_at_confirmation && !position.is_finalize_in_doubt;
+        let is_stopped = |id| position.down.contains(id) && !position.unchecked.contains(id);
         let state = match manifest.method {
-            _ if manifest.brokers().all(|node| position.down.contains(&node.id)) => {
+            _ if manifest.brokers().all(|node| is_stopped(&node.id)) => {
                 "; the brokers are stopped, so the cluster is DOWN"
             }
             Method::Online if is_in_dual_write => {
@@ -280,14 +281,19 @@ impl<'a> Summary<'a> {
 
     /// Adds the nodes that are down, and the commands that continue and reverse an unfinished run.
     fn with_commands(&self, diagnostic: Diagnostic, first: &str, can_roll_back: bool) -> Diagnostic {
-        let nodes = self
-            .position
-            .down
-            .iter()
-            .filter_map(|id| self.plan.manifest.node(*id));
-        let down = nodes
-            .map(|node| format!("node {} on {}", node.id, node.host))
-            .join(", ");
+        let Position { down, unchecked, .. } = &self.position;
+        let describe = |id| {
+            let state = if unchecked.contains(id) {
+                " (started; its checks have not passed)"
+            } else {
+                ""
+            };
+            Some(format!(
+                "node {id} on {}{state}",
+                self.plan.manifest.node(*id)?.host
+            ))
+        };
+        let down = down.iter().filter_map(describe).join(", ");
         let diagnostic = diagnostic.lines("not ready", Some(down).filter(|down| !down.is_empty()));
         let diagnostic = diagnostic.line("continue", format!("{first}{}", self.command()));
         let (rollback, revert) = (self.rollback_command(), self.revert_command(""));

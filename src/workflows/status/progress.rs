@@ -120,6 +120,7 @@ mod tests {
                 is_finalize_in_doubt: false,
                 is_start_in_doubt: false,
                 running: [].into(),
+                unchecked: Vec::new(),
                 down: Vec::new(),
                 revert: None,
             };

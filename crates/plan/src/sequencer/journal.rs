@@ -193,6 +193,8 @@ pub struct Position {
     pub running: BTreeMap<NodeId, Launch>,
     /// The nodes that the plan has stopped or started, and that have not been ready since.
     pub down: Vec<NodeId>,
+    /// Those of `down` whose start has not failed. They may be serving clients.
+    pub unchecked: Vec<NodeId>,
     /// The revert; `None` unless the goal is a revert or its undo.
     pub revert: Option<RevertState>,
 }
@@ -205,11 +207,20 @@ pub struct Position {
 pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Rejection> {
     let history = History::replay(manifest, journal)?;
     let nodes = manifest.nodes.iter();
-    let down = nodes
+    let down: Vec<NodeId> = nodes
         .filter(|node| node.broker.is_some() || history.may_have_run(node.id))
         .map(|node| node.id)
         .filter(|&id| history.process(id) != Process::Ready)
         .collect();
+    let is_unchecked = |id: &NodeId| {
+        matches!(
+            history.process(*id),
+            Process::Starting {
+                has_failed: false,
+                ..
+            }
+        )
+    };
     Ok(Position {
         finished: history.procedure().next,
         total: history.procedure().steps.len(),
@@ -221,6 +232,7 @@ pub fn position(manifest: &Manifest, journal: &[Entry]) -> Result<Position, Reje
             && history.attempt.has_requested_finalize
             && !history.attempt.is_past_rollback,
         is_start_in_doubt: history.is_start_in_doubt(),
+        unchecked: down.iter().copied().filter(is_unchecked).collect(),
         down,
         revert: history.revert.map(|revert| revert.state),
         running: history.launches,

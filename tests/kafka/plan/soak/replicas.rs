@@ -129,6 +129,7 @@ fn lost_files_are_reported_before_the_next_stop() {
         assert_finding(&output, "error[records-lost]", "newest-0");
         assert_finding(&output, "error[records-lost]", "removed-0");
         assert_finding(&output, "warning[replica-copied]", "refilled-0");
+        assert!(output.contains("(started; its checks have not passed)"));
     }
     let output = migration.run("verify plan", 1);
     assert!(output.contains("follower-0/1") && output.contains("middle-0/1"));

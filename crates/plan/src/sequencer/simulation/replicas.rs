@@ -44,6 +44,7 @@ fn failed_comparison_is_repeated_with_the_same_record() {
     let mut driver = Driver::standard(Method::Online);
     driver.failing_check = Some(Check::Replicas(vec![NodeId(1)]));
     driver.fail(Goal::Migrate);
+    assert_eq!(driver.position().unchecked, [NodeId(1)]);
     driver.effects.clear();
 
     driver.fail(Goal::Migrate);
@@ -70,6 +71,7 @@ fn spreading_loss_stops_the_broker_in_every_goal() {
                 "{method:?} {goal:?}: {ending}"
             );
             assert!(!driver.cluster.is_listening(NodeId(2)));
+            assert!(!driver.position().unchecked.contains(&NodeId(2)));
             // That stop passes no gate.
             driver.cluster.violation = None;
         }
