@@ -74,9 +74,10 @@ macro_rules! settings { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_for_one_run: true;
     RetentionShortened = "retention-shortened", Blocker(ByCode),
         summary: "a broker has started with a shorter retention than it had before its stop",
-        impact: "the broker begins to delete messages 30 seconds after its start, so the run stops it",
+        impact: "the broker can delete messages or committed offsets within 30 seconds of its start, so the run \
+            stops it",
         fix: "correct the broker's start command or file; the next run starts it. Accept this blocker only if \
-            the messages may be deleted",
+            that data may be deleted",
         is_for_one_run: true;
     ProcessNotChecked = "process-not-checked", Warning,
         summary: "a node's process could not be compared with the one from before its stop",
