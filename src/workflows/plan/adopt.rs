@@ -232,14 +232,15 @@ fn options(
         controllers,
         ..request.options.clone()
     };
-    let target = options.release.line();
+    let (oldest, target) = (releases(quorum).min(), options.release.line());
+    let is_outdated = oldest.is_some_and(|it| it.line() < target);
     let is_online = !matches!(quorum.phase, Phase::Zookeeper | Phase::Finalized)
         || running
             .values()
             .any(|it| it.properties().is_true(ZOOKEEPER_METADATA_MIGRATION_ENABLE));
     if !request.has_method {
         // Only an online migration has steps that upgrade brokers in KRaft mode.
-        let needs_upgrade = releases(quorum).min().is_some_and(|it| it.line() < target)
+        let needs_upgrade = is_outdated
             && options
                 .controllers
                 .keys()
@@ -254,11 +255,10 @@ fn options(
         !is_online || options.method == Method::Online,
         "an online migration is in progress; pass --method online, or stop its controllers if it was rolled back"
     );
-    if let Some(release) = releases(quorum).min() {
+    if let Some(release) = oldest {
         check_release(release, options.release, options.method)?;
-        options.upgrades_after_finalize |= release.line() < target;
     }
-    options.upgrades_after_finalize |= quorum.phase == Phase::Finalized;
+    options.upgrades_after_finalize |= is_outdated || quorum.phase == Phase::Finalized;
     options.has_dynamic_quorum |= quorum.is_dynamic;
     // For the controllers that are down. The others get the directory that they report.
     let dedicated = running
