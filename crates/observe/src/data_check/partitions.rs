@@ -9,6 +9,7 @@ use super::baseline::{Baseline, BaselineGap, PartitionBaseline, TopicPartition};
 use super::compare::{Observation, Rule};
 use super::live::{FetchError, Fetched, LiveCluster, LivePartition, Retention, get};
 use super::remote;
+use super::replicas::is_repartition_topic;
 
 /// Compares one partition at shutdown with its live state.
 pub(super) struct PartitionCheck<'a> {
@@ -255,7 +256,7 @@ impl PartitionCheck<'_> {
 
     /// Decides whether retention can have removed the records below `end`.
     fn trimmed(&self, end: Offset) -> Fetched<Observation> {
-        Ok(if self.key.0.ends_with("-repartition") {
+        Ok(if is_repartition_topic(&self.key.0) {
             Rule::Trimmed.with("the oldest records were deleted, as Kafka Streams does in repartition topics")
         } else if self.may_expire(get(&self.live.retention, &self.key.0)?) {
             Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that")

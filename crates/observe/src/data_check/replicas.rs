@@ -115,6 +115,11 @@ pub(super) fn name((topic, index): &TopicPartition) -> String {
     format!("{topic}-{index}")
 }
 
+/// Returns true for a topic whose consumed records Kafka Streams deletes.
+pub(super) fn is_repartition_topic(topic: &str) -> bool {
+    topic.ends_with("-repartition")
+}
+
 impl Fetcher<'_> {
     /// Adds the replicas on the live brokers.
     pub(super) fn add_replicas(&mut self, live: &mut LiveCluster) {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::data_check::baseline::TopicPartition;
 use crate::data_check::compare::{Observation, Rule};
 use crate::data_check::live::{FetchError, Fetched, LiveCluster, Retention, get};
-use crate::data_check::replicas::{Retained, name};
+use crate::data_check::replicas::{Retained, is_repartition_topic, name};
 
 /// The replicas of a broker before its stop, by partition name.
 pub type BrokerRecord = BTreeMap<String, ReplicaRecord>;
@@ -133,7 +133,7 @@ impl Replica<'_> {
         let is_lost = replica.start > before.start
             && new.first_offset() == Some(replica.start)
             && old.has_segment_at(replica.start)
-            && !self.key.0.ends_with("-repartition")
+            && !is_repartition_topic(&self.key.0)
             && settings
                 .iter()
                 .all(|it| it.is_violated(replica, record, self.now));
