@@ -154,27 +154,29 @@ impl Restart<'_> {
                     .or_default()
                     .insert(name(key), record);
             }
-            let led = get(&live.partitions, key)
-                .ok()
-                .filter(|it| it.leader == Some(replica.broker));
-            for &broker in led
-                .iter()
-                .flat_map(|it| &it.isr)
-                .filter(|id| !self.brokers.contains(id))
-            {
-                let follower = Replica {
-                    broker,
-                    listing: None,
-                    ..replica
-                };
-                match self.recorded(&follower).map(|before| follower.lost_start(before)) {
-                    Some(Ok(Some(loss))) => outcome.found.push((key.clone(), loss)),
-                    Some(Err(error)) => outcome.add_gap(&follower, "checked", &error),
-                    _ => {}
-                }
-            }
+            self.check_successors(&replica, &mut outcome);
         }
         outcome
+    }
+
+    /// Adds the losses of the followers that can take over from `replica`, if it is a leader.
+    fn check_successors(&self, replica: &Replica<'_>, outcome: &mut Outcome) {
+        let partition = get(&replica.live.partitions, replica.key).ok();
+        let Some(led) = partition.filter(|it| it.leader == Some(replica.broker)) else {
+            return;
+        };
+        for &broker in led.isr.iter().filter(|id| !self.brokers.contains(id)) {
+            let follower = Replica {
+                broker,
+                listing: None,
+                ..*replica
+            };
+            match self.recorded(&follower).map(|before| follower.lost_start(before)) {
+                Some(Ok(Some(loss))) => outcome.found.push((replica.key.clone(), loss)),
+                Some(Err(error)) => outcome.add_gap(&follower, "checked", &error),
+                _ => {}
+            }
+        }
     }
 
     fn compare(&self, live: &LiveCluster) -> Outcome {
