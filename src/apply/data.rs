@@ -169,7 +169,7 @@ impl Driver<'_> {
     pub(super) fn check_data(&mut self) -> anyhow::Result<()> {
         let (plan, directory) = (self.plan, files::data(self.plan));
         let is_rollback = self.position()?.goal == Goal::RollBack;
-        let gap = if has_online_offsets(plan) {
+        let finding = if has_online_offsets(plan) {
             self.list_segments(&directory)?;
             match options(plan, None, &directory)?
                 .prepare()
@@ -183,21 +183,23 @@ impl Driver<'_> {
                     self.console.note(&findings);
                     return record::save_data(plan, &result.check, result.gaps, result.notices);
                 }
-                Err(error) => {
-                    Code::DataNotChecked.at("brokers", format!("{NOT_CHECKED}: {}", plain_text(&error)))
-                }
+                Err(error) => gap(NOT_CHECKED, &error),
             }
         } else {
             Code::StateMissing.at_file(&directory, format!("{NOT_CHECKED}: no offsets are recorded"))
         };
-        self.console.note(&[gap]);
+        self.console.note(&[finding]);
         record::discard_data(plan)
     }
 
     fn note_failure(&mut self, consequence: &str, error: &anyhow::Error) {
-        let problem = format!("{consequence}: {}", plain_text(error));
-        self.console.note(&[Code::DataNotChecked.at("brokers", problem)]);
+        self.console.note(&[gap(consequence, error)]);
     }
+}
+
+/// Returns the finding for a part of the data check that `error` has prevented.
+pub(super) fn gap(consequence: &str, error: &anyhow::Error) -> Finding {
+    Code::DataNotChecked.at("brokers", format!("{consequence}: {}", plain_text(error)))
 }
 
 /// Returns the partition of a finding at `partition a-0` or `replica: a-0/1`.

@@ -17,7 +17,8 @@ use kraft_bridge_plan::sequencer::{Goal, Input};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::NodeId;
 
-use super::{Driver, data, files, plain_text};
+use super::data::{self, gap};
+use super::{Driver, files};
 
 const PENDING: &str = "pending";
 const PASSED: &str = "passed";
@@ -48,8 +49,12 @@ impl Driver<'_> {
             listing,
             records,
         });
-        let (records, findings) =
-            result.unwrap_or_else(|error| (BTreeMap::new(), vec![gap("recorded", &error)]));
+        let (records, findings) = result.unwrap_or_else(|error| {
+            (
+                BTreeMap::new(),
+                vec![gap("the replicas were not recorded", &error)],
+            )
+        });
         if self.note_replicas(goal, findings) {
             let directory = files::data(plan);
             fs::create_dir_all(&directory).map_err(FileError::at(&directory, "create"))?;
@@ -108,7 +113,7 @@ impl Driver<'_> {
                     findings.extend(changes.findings);
                     harmful = self.note_spreading(changes.spreading);
                 }
-                Err(error) => findings.push(gap("checked", &error)),
+                Err(error) => findings.push(gap("the replicas were not checked", &error)),
             }
             // Nothing may delay the stop of a harmful broker. A revert has its own listings.
             if harmful.is_empty() && !is_revert {
@@ -146,13 +151,6 @@ impl Driver<'_> {
         }
         self.note(findings)
     }
-}
-
-fn gap(verb: &str, error: &anyhow::Error) -> Finding {
-    Code::DataNotChecked.at(
-        "brokers",
-        format!("the replicas were not {verb}: {}", plain_text(error)),
-    )
 }
 
 fn path(plan: &Plan, broker: NodeId, state: &str) -> PathBuf {
