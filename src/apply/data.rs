@@ -71,35 +71,33 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Repeats the data check of an earlier attempt if it has found losses that another restart could spread.
+    /// Repeats the data check of an earlier attempt if it has found [`losses`].
     fn remaining_losses(&mut self, directory: &Path, segments: &Listing) -> anyhow::Result<Vec<Finding>> {
-        let losses = |check: &DataCheck| {
-            let problems = check.problems.iter().filter_map(known);
-            Vec::from_iter(problems.filter(|it| [Code::SegmentLost, Code::RecordsDeleted].contains(&it.code)))
-        };
         let earlier = record::last_data(self.plan)?.map_or_else(Vec::new, |it| losses(&it.check));
         if earlier.is_empty() {
             return Ok(earlier);
         }
         let mut options = options(self.plan, None, directory)?;
         options.plan.listings.latest = segments.clone();
-        match options.prepare()?.run_online(true) {
-            Ok(now) => {
-                let mut gaps = now.gaps;
-                gaps.retain(|it| it.is(Code::RequestFailed) || it.is(Code::NotAuthorized));
-                gaps.extend(now.notices.into_iter().filter(|it| it.is(Code::DataNotChecked)));
-                if gaps.is_empty() && !segments.brokers.is_empty() {
-                    // Clients may have deleted records in other partitions since that attempt.
-                    let damaged = BTreeSet::from_iter(earlier.iter().map(partition_of));
-                    let mut losses = losses(&now.check);
-                    losses.retain(|it| damaged.contains(&partition_of(it)));
-                    return Ok(losses);
-                }
-                self.console.note(&Vec::from_iter(not_checked(&gaps)));
+        let now = match options.prepare()?.run_online(true) {
+            Ok(now) => now,
+            Err(error) => {
+                self.note_failure("the earlier losses were not checked again", &error);
+                return Ok(earlier);
             }
-            Err(error) => self.note_failure("the earlier losses were not checked again", &error),
+        };
+        let mut gaps = now.gaps;
+        gaps.retain(|it| it.is(Code::RequestFailed) || it.is(Code::NotAuthorized));
+        gaps.extend(now.notices.into_iter().filter(|it| it.is(Code::DataNotChecked)));
+        if !gaps.is_empty() || segments.brokers.is_empty() {
+            self.console.note(&Vec::from_iter(not_checked(&gaps)));
+            return Ok(earlier);
         }
-        Ok(earlier)
+        // Clients may have deleted records in other partitions since that attempt.
+        let damaged = BTreeSet::from_iter(earlier.iter().map(partition_of));
+        let mut remaining = losses(&now.check);
+        remaining.retain(|it| damaged.contains(&partition_of(it)));
+        Ok(remaining)
     }
 
     /// Reports the segments that stopped brokers have lost.
@@ -200,6 +198,12 @@ impl Driver<'_> {
 /// Returns the finding for a part of the data check that `error` has prevented.
 pub(super) fn gap(consequence: &str, error: &anyhow::Error) -> Finding {
     Code::DataNotChecked.at("brokers", format!("{consequence}: {}", plain_text(error)))
+}
+
+/// Returns the losses that another restart could spread.
+fn losses(check: &DataCheck) -> Vec<Finding> {
+    let problems = check.problems.iter().filter_map(known);
+    Vec::from_iter(problems.filter(|it| [Code::SegmentLost, Code::RecordsDeleted].contains(&it.code)))
 }
 
 /// Returns the partition of a finding at `partition a-0` or `replica: a-0/1`.
