@@ -99,7 +99,9 @@ fn wait_for_retired(quorum: &Quorum, ids: &[i32]) -> Vec<Value> {
 
 /// Runs a command that `status` printed.
 fn run(quorum: &Quorum, command: &Value) -> anyhow::Result<String> {
-    match command.as_str().unwrap().split_once(' ').unwrap() {
+    // No shell removes the quotes.
+    let command = command.as_str().unwrap().replace('\'', "");
+    match command.split_once(' ').unwrap() {
         ("kafka-features.sh", arguments) => quorum.tools.call(Tool::Features, arguments),
         ("kafka-cluster.sh", arguments) => quorum.tools.call(Tool::Cluster, arguments),
         other => panic!("unexpected command {other:?}"),
