@@ -12,8 +12,10 @@ use tokio_rustls::rustls::pki_types::ServerName;
 
 use crate::error::ConnectionError;
 
-/// Maximum response size. A leader always sends at least one whole batch, which is at most 8 MiB.
-const RESPONSE_BYTES_MAX: u32 = 32 * 1024 * 1024;
+/// Maximum size of a controller's response. A leader always sends at least one whole batch, which is at most 8 MiB.
+pub(crate) const CONTROLLER_RESPONSE_BYTES_MAX: u32 = 32 * 1024 * 1024;
+/// Maximum size of a broker's response, for which Kafka has no limit. The banners of HTTP and SSH decode to more.
+pub(crate) const BROKER_RESPONSE_BYTES_MAX: u32 = 1024 * 1024 * 1024;
 /// Read buffer size. Nearly all messages fit, and larger reads bypass the buffer.
 const BUFFER_BYTES: usize = 2048;
 /// Content type (alert) and major version with which a TLS server responds to plaintext.
@@ -74,7 +76,10 @@ pub(super) async fn open_stream(
 /// # Errors
 ///
 /// [`ConnectionError`] if the connection closes or the size prefix is invalid.
-pub(super) async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>, ConnectionError> {
+pub(super) async fn read_frame(
+    stream: &mut (impl AsyncRead + Unpin),
+    bytes_max: u32,
+) -> Result<Vec<u8>, ConnectionError> {
     let mut prefix = [0; 4];
     stream.read_exact(&mut prefix).await?;
     if prefix[..2] == TLS_ALERT {
@@ -83,7 +88,7 @@ pub(super) async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> Result<
     let size = i32::from_be_bytes(prefix);
     let length = u32::try_from(size)
         .ok()
-        .filter(|length| *length <= RESPONSE_BYTES_MAX)
+        .filter(|length| *length <= bytes_max)
         .ok_or(ConnectionError::FrameSize(i64::from(size)))?;
     let mut payload = Vec::new();
     stream.take(u64::from(length)).read_to_end(&mut payload).await?;
@@ -98,7 +103,7 @@ mod tests {
     use super::*;
 
     async fn read(bytes: &[u8]) -> Result<Vec<u8>, String> {
-        read_frame(&mut &bytes[..])
+        read_frame(&mut &bytes[..], CONTROLLER_RESPONSE_BYTES_MAX)
             .await
             .map_err(|error| error.to_string())
     }

@@ -29,7 +29,9 @@ use tokio_rustls::TlsConnector;
 
 use super::sasl::authenticate;
 use crate::error::ConnectionError;
-use crate::stream::{BoxedStream, open_stream, read_frame};
+use crate::stream::{
+    BROKER_RESPONSE_BYTES_MAX, BoxedStream, CONTROLLER_RESPONSE_BYTES_MAX, open_stream, read_frame,
+};
 use crate::tls::{TlsError, connector, reloading_connector};
 
 /// ApiVersions version that is tried first, the lowest that lists features whose minimum level is 0.
@@ -117,6 +119,7 @@ pub struct ClientConnection {
     api_versions: ApiVersionsResponse,
     /// Deadline for re-authentication, or `None` if sessions do not expire (`connections.max.reauth.ms`).
     reauth_deadline: Option<Instant>,
+    response_bytes_max: u32,
 }
 
 impl ClientConnection {
@@ -198,6 +201,11 @@ impl ClientConnection {
             correlation_id: 0,
             api_versions: ApiVersionsResponse::default(),
             reauth_deadline: None,
+            response_bytes_max: if settings.requires_controller {
+                CONTROLLER_RESPONSE_BYTES_MAX
+            } else {
+                BROKER_RESPONSE_BYTES_MAX
+            },
         })
     }
 
@@ -326,7 +334,9 @@ impl ClientConnection {
     async fn exchange(&mut self, frame: &[u8]) -> Result<Bytes, ConnectionError> {
         self.stream.write_all(frame).await?;
         self.stream.flush().await?;
-        Ok(read_frame(&mut self.stream).await?.into())
+        Ok(read_frame(&mut self.stream, self.response_bytes_max)
+            .await?
+            .into())
     }
 
     /// Waits until an idle connection fails and returns the cause. Cancel safe.

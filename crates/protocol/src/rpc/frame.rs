@@ -137,7 +137,7 @@ pub fn decode_response<R: Request>(
     version: i16,
     correlation_id: i32,
 ) -> Result<R::Response, ResponseError> {
-    let mut reader = Reader::zero_copy(bytes);
+    let mut reader = Reader::for_response(bytes);
     let found = i32::read(&mut reader, "correlation_id")?;
     if found != correlation_id {
         return Err(ResponseError::Correlation {

@@ -104,6 +104,8 @@ pub enum WireErrorKind {
 const EXPANSION_BYTES_MAX: usize = 512 * 1024;
 /// Factor by which the decoded values of a frame may exceed their encoded size.
 const FRAME_EXPANSION: usize = 8;
+/// That factor for a response, whose elements can be as short as the name of a group.
+const RESPONSE_EXPANSION: usize = 32;
 /// Maximum string length in bytes that Kafka reads or writes. A longer one in a record is fatal to JVM nodes.
 pub const STRING_BYTES_MAX: usize = 32_767;
 /// Maximum number of array elements that Kafka 4.2.2, 4.3.2 and later read, in requests and in records.
@@ -111,7 +113,7 @@ const ARRAY_ELEMENTS_MAX: usize = 1_000_000;
 
 /// Reads primitives sequentially from a slice.
 ///
-/// Decoded values may use at most the slice's length (eight times that for a frame) plus 512 KiB of memory.
+/// Decoded values may use at most the slice's length (a multiple of it for a frame) plus 512 KiB of memory.
 #[derive(Clone, Debug)]
 pub struct Reader<'a> {
     bytes: &'a [u8],
@@ -139,9 +141,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Creates a reader whose [`LogBytes`] values reference `bytes` without copying.
-    pub fn zero_copy(bytes: &'a Bytes) -> Reader<'a> {
+    /// Creates a reader for a response. Its [`LogBytes`] values reference `bytes` without copying.
+    pub fn for_response(bytes: &'a Bytes) -> Reader<'a> {
         Reader {
+            budget: bytes
+                .len()
+                .saturating_mul(RESPONSE_EXPANSION)
+                .saturating_add(EXPANSION_BYTES_MAX),
             shared: Some(bytes),
             ..Reader::new(bytes)
         }

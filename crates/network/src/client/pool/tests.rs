@@ -115,7 +115,7 @@ struct Socket(TcpStream);
 
 impl Socket {
     async fn receive(&mut self) -> (RequestHeader, AnyRequest) {
-        let payload = timeout(EVENT_TIMEOUT, read_frame(&mut self.0))
+        let payload = timeout(EVENT_TIMEOUT, read_frame(&mut self.0, u32::MAX))
             .await
             .unwrap()
             .unwrap();
@@ -141,14 +141,16 @@ impl Socket {
     }
 
     async fn assert_no_request(&mut self) {
-        timeout(QUIET_PERIOD, read_frame(&mut self.0))
+        timeout(QUIET_PERIOD, read_frame(&mut self.0, u32::MAX))
             .await
             .map(drop)
             .unwrap_err();
     }
 
     async fn assert_closed(&mut self) {
-        let end = timeout(EVENT_TIMEOUT, read_frame(&mut self.0)).await.unwrap();
+        let end = timeout(EVENT_TIMEOUT, read_frame(&mut self.0, u32::MAX))
+            .await
+            .unwrap();
         assert!(matches!(end, Err(ConnectionError::Closed)), "{end:?}");
     }
 }

@@ -106,3 +106,34 @@ fn controller_listener(host: &str) -> Vec<VoterEndpoint> {
         ..Default::default()
     }]
 }
+
+#[test]
+fn response_with_many_small_elements_is_decoded() {
+    use crate::rpc::{ElectLeadersRequest, ListGroupsRequest, MetadataRequest, OffsetFetchRequest};
+
+    fn many<T: Clone + Default>(list: &mut Vec<T>, count: usize) -> &mut T {
+        list.resize(count, T::default());
+        &mut list[0]
+    }
+    fn check<R: crate::rpc::Request<Response: Default>>(fill: impl Fn(&mut R::Response)) {
+        let (mut response, version) = (R::Response::default(), *R::VERSIONS.end());
+        fill(&mut response);
+        let frame = crate::rpc::response_frame::<R>(&response, version, 0).unwrap();
+        crate::rpc::decode_response::<R>(&frame[4..].to_vec().into(), version, 0).unwrap();
+    }
+    const COUNT: usize = 200_000;
+    check::<ListGroupsRequest>(|it| _ = many(&mut it.groups, COUNT));
+    check::<MetadataRequest>(|it| _ = many(&mut many(&mut it.topics, 1).partitions, COUNT));
+    check::<ElectLeadersRequest>(|it| {
+        _ = many(
+            &mut many(&mut it.replica_election_results, 1).partition_result,
+            COUNT,
+        )
+    });
+    check::<OffsetFetchRequest>(|it| {
+        _ = many(
+            &mut many(&mut many(&mut it.groups, 1).topics, 1).partitions,
+            COUNT,
+        )
+    });
+}
