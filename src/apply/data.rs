@@ -16,6 +16,7 @@ use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, replace};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::offsets_file;
+use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
@@ -54,20 +55,40 @@ impl Driver<'_> {
         record::discard_data(plan)?;
         files::recreate(&directory)?;
         files::write_json(&directory.join(RUNNING), &running)?;
-        // Offline, only a rollback needs the offsets, and it reports those that are missing.
-        let is_online = plan.manifest.method == Method::Online;
-        let read = || checker(plan)?.record(&Source::for_plan(plan).read()?.cluster);
-        match read() {
-            Ok(recording) => {
-                files::write_json(&directory.join(OFFSETS), &recording)?;
-                if is_online && !recording.is_complete() {
-                    let problem = "the offsets of some partitions or groups could not be recorded";
-                    self.console.note(&[Code::DataNotChecked.at("brokers", problem)]);
-                }
-            }
-            Err(error) if is_online => self.note_failure("the offsets could not be recorded", &error),
-            Err(_) => {}
+        self.record_offsets(&directory.join(OFFSETS))
+    }
+
+    /// Records the offsets, and sends the requests of the final check while the cluster is still unchanged.
+    fn record_offsets(&mut self, file: &Path) -> anyhow::Result<()> {
+        let (plan, mut checker) = (self.plan, checker(self.plan)?);
+        let recording = checker.record(|| Ok(Source::for_plan(plan).read()?.cluster));
+        if let Some(recording) = recording.as_ref().ok().filter(|it| !it.has_no_offsets()) {
+            files::write_json(file, recording)?;
         }
+        let tried = recording.and_then(|it| Ok((it.is_complete(), checker.try_requests(it)?)));
+        let has_requests = plan
+            .manifest
+            .source_release
+            .parse::<KafkaVersion>()
+            .is_ok_and(|it| it.line() >= (1, 1));
+        let finding = match (tried, plan.manifest.method) {
+            (Ok((_, Some(error))), method) if has_requests => {
+                let code = if method == Method::Offline {
+                    Code::DataCheckUnavailable
+                } else {
+                    Code::DataNotChecked
+                };
+                code.at("brokers", format!("a request of the data check fails: {error}"))
+            }
+            (Ok((false, _)), Method::Online) => Code::DataNotChecked.at(
+                "brokers",
+                "the offsets of some partitions or groups could not be recorded",
+            ),
+            (Err(error), Method::Online) => gap("the offsets could not be recorded", &error),
+            // Offline, only a rollback needs these offsets, and it reports those that are missing.
+            _ => return Ok(()),
+        };
+        self.note(vec![finding]);
         Ok(())
     }
 

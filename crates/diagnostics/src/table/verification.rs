@@ -150,6 +150,11 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
             DescribeConfigs on topics and Read on tiered topics. For offsets that were not recorded, use your \
             monitoring",
         is_inconclusive: true;
+    DataCheckUnavailable = "data-check-unavailable", Blocker(ByCode),
+        summary: "a request of the data check fails before an offline migration",
+        impact: "the check would also fail after the point of no return",
+        fix: "give the principal in broker-client.properties Describe on all topics and groups. After a timeout, \
+            raise request.timeout.ms in that file";
     DataChanged = "data-changed", Warning,
         summary: "a topic or a group was deleted, has expired or was reset during an online migration",
         impact: "clients can cause this, so it does not count as a loss",

@@ -31,6 +31,13 @@ pub(super) enum FetchError {
     Missing,
 }
 
+impl FetchError {
+    /// Returns true if the same request can succeed a few seconds later.
+    pub(super) fn is_transient(&self) -> bool {
+        matches!(self, FetchError::Code(code) if code.is_transient())
+    }
+}
+
 /// Responses of the live brokers. A missing entry means [`FetchError::Missing`].
 #[derive(Debug, Default)]
 pub(super) struct LiveCluster {
@@ -71,6 +78,18 @@ impl LiveCluster {
         self.partitions
             .iter()
             .filter_map(move |(key, it)| it.as_ref().ok()?.replicas.contains(&broker).then_some(key))
+    }
+
+    /// Returns the failures that keep a partition or a group from being checked.
+    pub(super) fn errors(&self) -> impl Iterator<Item = &FetchError> {
+        let offsets = [
+            &self.epoch_end_offsets,
+            &self.log_start_offsets,
+            &self.high_watermarks,
+        ];
+        errors(&self.partitions)
+            .chain(offsets.into_iter().flat_map(errors))
+            .chain(errors(&self.groups))
     }
 
     /// Returns true if a topic is known to use tiered storage.
@@ -116,4 +135,8 @@ pub(super) fn get<'a, K: Ord, T>(map: &'a BTreeMap<K, Fetched<T>>, key: &K) -> F
         .ok_or(FetchError::Missing)?
         .as_ref()
         .map_err(Clone::clone)
+}
+
+fn errors<K, T>(map: &BTreeMap<K, Fetched<T>>) -> impl Iterator<Item = &FetchError> {
+    map.values().filter_map(|it| it.as_ref().err())
 }

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::ensure;
 use kraft_bridge_log_dir::{GroupOffsets, OFFSETS_TOPIC};
 use kraft_bridge_migration::legacy::LegacyCluster;
-use kraft_bridge_network::clock::{pause, wall};
+use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_protocol::rpc::{ErrorCode, ListGroupsRequest};
 use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -13,11 +12,11 @@ use serde::{Deserialize, Serialize};
 use super::baseline::{
     Baseline, BaselineGap, GroupBaseline, PartitionBaseline, TopicPartition, coordinator_index,
 };
-use super::fetch::{Fetcher, READ_UNCOMMITTED, checked, fetch_offsets};
+use super::fetch::{Fetcher, READ_UNCOMMITTED, checked, fetch, fetch_offsets};
 use super::live::{FetchError, Fetched, LiveCluster, get};
-use super::{DataChecker, RETRY_INTERVAL};
+use super::{DataChecker, LOAD_TIMEOUT, RETRY_INTERVAL};
 
-/// The number of times that an incomplete recording is repeated, because a leader may have changed.
+/// The number of times that requests are repeated after an error that is not known to be transient.
 const RETRIES: usize = 3;
 /// A group that only a principal with access to all of them can describe.
 const PROBE_GROUP: &str = "kraft-bridge-permission-probe";
@@ -50,29 +49,49 @@ struct RecordedPartition {
 }
 
 impl DataChecker {
-    /// Records the offsets of the partitions in `source`, and of all groups.
+    /// Records the offsets of the partitions in ZooKeeper, which `source` reads, and of all groups. On a busy cluster,
+    /// no single attempt may be complete, so each fills the gaps of the earlier ones.
     ///
     /// # Errors
     ///
-    /// Fails if the brokers return the offsets of no partition.
-    pub fn record(mut self, source: &LegacyCluster) -> anyhow::Result<OnlineRecording> {
-        let epochs = Baseline::new(source, &BTreeMap::new());
-        let mut recording = self.record_once(&epochs)?;
-        for _ in 0..RETRIES {
-            if recording.is_complete() {
-                break;
-            }
+    /// Fails if ZooKeeper cannot be read, or if no broker responds.
+    pub fn record(
+        &mut self,
+        source: impl Fn() -> anyhow::Result<LegacyCluster>,
+    ) -> anyhow::Result<OnlineRecording> {
+        let (mut recording, mut is_transient) = self.record_once(&source()?)?;
+        let (clock, mut retries) = (Clock::start(), 0..RETRIES);
+        while !recording.is_complete()
+            && (retries.next().is_some() || is_transient && clock.elapsed() < LOAD_TIMEOUT)
+        {
             pause(RETRY_INTERVAL);
-            recording = self.record_once(&epochs)?;
+            let later;
+            (later, is_transient) = self.record_once(&source()?)?;
+            recording.fill_gaps(later);
         }
-        ensure!(
-            epochs.partitions.is_empty() || recording.offsets().any(Option::is_some),
-            "the brokers returned no offsets; the principal needs Describe on all topics and groups"
-        );
         Ok(recording)
     }
 
-    fn record_once(&mut self, epochs: &Baseline) -> anyhow::Result<OnlineRecording> {
+    /// Sends the requests with which `recording` will be compared. Returns an error that waiting does not resolve.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no broker responds.
+    pub fn try_requests(&mut self, recording: OnlineRecording) -> anyhow::Result<Option<String>> {
+        let is_lasting = |error: &&FetchError| !error.is_transient() && **error != FetchError::Missing;
+        let (baseline, mut retries) = (recording.into_baseline(), 0..RETRIES);
+        loop {
+            let live = fetch(&mut self.client, &self.bootstrap, &baseline)?;
+            match live.errors().find(is_lasting) {
+                Some(_) if retries.next().is_some() => pause(RETRY_INTERVAL),
+                error => return Ok(error.map(ToString::to_string)),
+            }
+        }
+    }
+
+    /// Returns a recording, and whether it has met a transient error.
+    fn record_once(&mut self, source: &LegacyCluster) -> anyhow::Result<(OnlineRecording, bool)> {
+        let epochs = &Baseline::new(source, &BTreeMap::new());
         let (mut fetcher, live) = fetch_offsets(&mut self.client, &self.bootstrap, epochs)?;
         // A search by time would read from tiered storage.
         let local = live
@@ -84,11 +103,13 @@ impl DataChecker {
             })
         });
         let mut recording = OnlineRecording::new(epochs, &live, &oldest, wall());
+        let mut is_transient = live.errors().any(FetchError::is_transient);
         if recording.partitions.contains_key(OFFSETS_TOPIC) {
             let result = fetcher.add_groups(&live, &mut recording.groups);
+            is_transient |= result.as_ref().is_err_and(FetchError::is_transient);
             recording.groups_gap = result.err().map(|error| error.to_string());
         }
-        Ok(recording)
+        Ok((recording, is_transient))
     }
 }
 
@@ -162,8 +183,31 @@ impl OnlineRecording {
         }
     }
 
+    /// Takes the missing values from a `later` recording, and drops the topics that were deleted in between.
+    fn fill_gaps(&mut self, later: OnlineRecording) {
+        self.partitions
+            .retain(|topic, _| later.partitions.contains_key(topic));
+        for (topic, partitions) in &mut self.partitions {
+            for (id, recorded) in partitions {
+                *recorded = recorded.or_else(|| *later.partitions[topic].get(id)?);
+            }
+        }
+        for (topic, id) in later.topic_ids {
+            self.topic_ids.entry(topic).or_insert(id);
+        }
+        if self.groups_gap.is_some() {
+            self.groups.extend(later.groups);
+            self.groups_gap = later.groups_gap;
+        }
+    }
+
     fn offsets(&self) -> impl Iterator<Item = &Option<RecordedPartition>> {
         self.partitions.values().flat_map(BTreeMap::values)
+    }
+
+    /// Returns true if the cluster has partitions, and none was recorded.
+    pub fn has_no_offsets(&self) -> bool {
+        !self.partitions.is_empty() && self.offsets().all(Option::is_none)
     }
 
     /// Returns true if every partition and group was recorded.
