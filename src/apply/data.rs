@@ -16,7 +16,6 @@ use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, replace};
 use kraft_bridge_log_dir::listing::BrokerListing;
 use kraft_bridge_log_dir::offsets_file;
-use kraft_bridge_metadata::version::KafkaVersion;
 use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
@@ -66,13 +65,8 @@ impl Driver<'_> {
             files::write_json(file, recording)?;
         }
         let tried = recording.and_then(|it| Ok((it.is_complete(), checker.try_requests(it)?)));
-        let has_requests = plan
-            .manifest
-            .source_release
-            .parse::<KafkaVersion>()
-            .is_ok_and(|it| it.line() >= (1, 1));
         let finding = match (tried, plan.manifest.method) {
-            (Ok((_, Some(error))), method) if has_requests => {
+            (Ok((_, Some(error))), method) => {
                 let code = if method == Method::Offline {
                     Code::DataCheckUnavailable
                 } else {

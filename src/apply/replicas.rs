@@ -13,12 +13,13 @@ use itertools::Itertools;
 use kraft_bridge_diagnostics::{Code, Finding, downgrade_blockers};
 use kraft_bridge_files::atomic_file::{FileError, rename};
 use kraft_bridge_observe::data_check::{BrokerRecord, Listing, Restart};
+use kraft_bridge_plan::document::Document;
 use kraft_bridge_plan::sequencer::{Goal, Input};
 use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::NodeId;
 
 use super::data::{self, gap};
-use super::{Driver, files};
+use super::{Driver, files, plain_text};
 
 const PENDING: &str = "pending";
 const PASSED: &str = "passed";
@@ -86,8 +87,8 @@ impl Driver<'_> {
         }
     }
 
-    /// Compares the replicas of brokers that have started with their records, and restores lost log start offsets.
-    /// Returns the brokers that must stop, because their losses would spread.
+    /// Compares the replicas of brokers that have started with their records, and restores lost log start offsets
+    /// and leaderships. Returns the brokers that must stop, because their losses would spread.
     ///
     /// # Errors
     ///
@@ -100,7 +101,7 @@ impl Driver<'_> {
             .map(|id| Code::DataNotChecked.at(format!("broker {id}"), problem))
             .collect_vec();
         let is_revert = matches!(goal, Goal::Revert(_) | Goal::UndoRevert);
-        let mut harmful = Vec::new();
+        let (mut harmful, mut leaderships) = (Vec::new(), BTreeMap::new());
         if !records.is_empty() {
             let listing = self.read_segments(brokers)?;
             let restart = Restart {
@@ -111,6 +112,7 @@ impl Driver<'_> {
             match data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none()) {
                 Ok(changes) => {
                     findings.extend(changes.findings);
+                    leaderships = changes.leaderships;
                     harmful = self.note_spreading(changes.spreading);
                 }
                 Err(error) => findings.push(gap("the replicas were not checked", &error)),
@@ -129,6 +131,13 @@ impl Driver<'_> {
             downgrade_blockers(&mut findings);
         }
         if self.note_replicas(goal, findings) && harmful.is_empty() {
+            if self.dry_run.is_none()
+                && !leaderships.is_empty()
+                && rebalances_leaders(plan)?
+                && let Err(error) = data::checker(plan)?.elect(&leaderships)
+            {
+                self.note(vec![Code::LeadersNotRestored.at("brokers", plain_text(&error))]);
+            }
             for broker in pending(plan, brokers) {
                 rename(&path(plan, broker, PENDING), &path(plan, broker, PASSED))?;
             }
@@ -151,6 +160,20 @@ impl Driver<'_> {
         }
         self.note(findings)
     }
+}
+
+/// Returns false if a node's file leaves the elections to the operator. The key cannot be set dynamically.
+fn rebalances_leaders(plan: &Plan) -> anyhow::Result<bool> {
+    for node in &plan.manifest.nodes {
+        for stage in plan.manifest.stages(node) {
+            let file = Document::load(&plan.config(node, stage))?;
+            let value = file.values().get("auto.leader.rebalance.enable");
+            if value.is_some_and(|it| !it.eq_ignore_ascii_case("true")) {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(true)
 }
 
 fn path(plan: &Plan, broker: NodeId, state: &str) -> PathBuf {

@@ -180,6 +180,11 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         summary: "deleted records had returned after a restart, and were deleted again",
         impact: "consumers could read them since the broker's start. Kafka 4.4 causes this if a start fails",
         fix: "check the consumers that have started from the earliest offset since then";
+    LeadersNotRestored = "leaders-not-restored", Warning,
+        summary: "a restarted broker did not get its leaderships back",
+        impact: "other brokers carry its load until Kafka rebalances the leaders, and the clients are tested later",
+        fix: "give the principal in broker-client.properties Alter on the cluster, or run `kafka-leader-election.sh \
+            --election-type preferred --all-topic-partitions`";
     ReplicaCopied = "replica-copied", Warning,
         summary: "a replica's segments were replaced during a restart",
         impact: "no record is missing, but the broker may have lost the files and fetched them from the leader",

@@ -115,6 +115,7 @@ pub(super) fn locate<'a>(
         .map_err(|error| anyhow::anyhow!("{server} {error}"))?;
     let mut live = LiveCluster {
         brokers: endpoints.keys().copied().collect(),
+        controller: metadata.controller_id,
         ..LiveCluster::default()
     };
     metadata
@@ -276,11 +277,7 @@ impl<'a> Fetcher<'a> {
         }
         let endpoint = self.endpoints.get(&broker).ok_or(FetchError::Missing)?;
         self.client.send(endpoint, request).map_err(|error| {
-            if let ConnectionError::NoCommonVersion {
-                missing_field: Some(_),
-                ..
-            } = error
-            {
+            if let ConnectionError::NoCommonVersion { .. } = error {
                 return FetchError::Unsupported;
             }
             let error = FetchError::Request(format!("broker {broker} at {endpoint} {error}"));

@@ -23,7 +23,7 @@ pub(super) enum FetchError {
     /// The request failed; the text names the broker and the cause.
     #[error("{0}")]
     Request(String),
-    /// The broker's version of the API lacks a field of the request.
+    /// The broker lacks the API, or a field of the request.
     #[error("the broker is too old for the request")]
     Unsupported,
     /// There was no broker to send the request to, or its response omits the value.
@@ -43,6 +43,8 @@ impl FetchError {
 pub(super) struct LiveCluster {
     /// Unfenced brokers.
     pub(super) brokers: BTreeSet<NodeId>,
+    /// A broker that is the controller, or forwards requests to it; `None` if that is unknown.
+    pub(super) controller: Option<NodeId>,
     pub(super) partitions: BTreeMap<TopicPartition, Fetched<LivePartition>>,
     /// Exclusive end of the last leader epoch before the shutdown in each leader's log; −1 if the log has no
     /// such epoch and no later one.

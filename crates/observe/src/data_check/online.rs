@@ -78,7 +78,9 @@ impl DataChecker {
     ///
     /// Fails if no broker responds.
     pub fn try_requests(&mut self, recording: OnlineRecording) -> anyhow::Result<Option<String>> {
-        let is_lasting = |error: &&FetchError| !error.is_transient() && **error != FetchError::Missing;
+        let is_lasting = |it: &&FetchError| {
+            !it.is_transient() && !matches!(it, FetchError::Missing | FetchError::Unsupported)
+        };
         let (baseline, mut retries) = (recording.into_baseline(), 0..RETRIES);
         loop {
             let live = fetch(&mut self.client, &self.bootstrap, &baseline)?;

@@ -102,7 +102,7 @@ pub enum Check {
     Activity,
     /// Records the replicas of these running brokers. No follower that takes over has lost its oldest records.
     RecordReplicas(Vec<NodeId>),
-    /// These brokers have the records that they had before their stops. Restores lost log start offsets.
+    /// These brokers have the records that they had before their stops. Restores log start offsets and leaderships.
     Replicas(Vec<NodeId>),
     /// No election of these brokers, which may not have caught up yet, would spread a loss.
     LogStarts(Vec<NodeId>),

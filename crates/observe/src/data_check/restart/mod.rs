@@ -1,5 +1,6 @@
 //! The data check of a restart: records a broker's replicas before its stop, and compares them after its start.
 
+mod elect;
 pub(super) mod record;
 mod repair;
 
@@ -12,6 +13,7 @@ use kraft_bridge_diagnostics::Finding;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset};
 
+use self::elect::Leaderships;
 use self::record::{BrokerRecord, Replica, ReplicaRecord};
 use super::baseline::TopicPartition;
 use super::compare::{Observation, Rule, restart_findings};
@@ -39,6 +41,8 @@ pub struct ReplicaChanges {
     pub spreading: BTreeMap<NodeId, Vec<Finding>>,
     /// All other differences.
     pub findings: Vec<Finding>,
+    /// The partitions that these brokers led before their stops, and of which they have lost nothing.
+    pub leaderships: Leaderships,
 }
 
 /// The result of one attempt.
@@ -47,6 +51,7 @@ pub(super) struct Outcome {
     pub(super) found: Vec<(TopicPartition, Observation)>,
     pub(super) records: BTreeMap<NodeId, BrokerRecord>,
     spreading: BTreeMap<NodeId, Vec<Finding>>,
+    pub(super) leaderships: Leaderships,
     /// The leaders and the log start offsets to restore.
     forgotten: BTreeMap<TopicPartition, (NodeId, Offset)>,
 }
@@ -94,6 +99,7 @@ impl DataChecker {
         })?;
         Ok(ReplicaChanges {
             spreading: outcome.spreading,
+            leaderships: outcome.leaderships,
             findings: restart_findings(outcome.found.into_iter().chain(restored)),
         })
     }
@@ -179,7 +185,7 @@ impl Restart<'_> {
         }
     }
 
-    fn compare(&self, live: &LiveCluster) -> Outcome {
+    pub(super) fn compare(&self, live: &LiveCluster) -> Outcome {
         let mut outcome = Outcome::default();
         for replica in self.replicas(live) {
             let Some(before) = self.recorded(&replica) else {
@@ -191,7 +197,11 @@ impl Restart<'_> {
                 let losses = outcome.spreading.entry(broker).or_default();
                 losses.push(loss.finding(name(key), false));
             }
-            match replica.loss(before) {
+            let loss = replica.loss(before);
+            if before.was_leader && loss == Ok(None) {
+                outcome.leaderships.insert(key.clone(), broker);
+            }
+            match loss {
                 Ok(Some(loss)) if spreading.is_some() && loss.rule != Rule::RecordsLost => {}
                 Err(error) => outcome.add_gap(&replica, "checked", &error),
                 Ok(Some(loss)) => outcome.found.push((key.clone(), loss)),

@@ -22,6 +22,8 @@ pub struct ReplicaRecord {
     topic_id: Option<String>,
     /// The partition's leader epoch; −1 before Kafka 2.1.
     pub(super) leader_epoch: LeaderEpoch,
+    #[serde(default)]
+    pub(super) was_leader: bool,
     start: Offset,
     /// The exclusive end of its committed records up to that epoch.
     end: Offset,
@@ -53,6 +55,7 @@ impl Replica<'_> {
         Ok(ReplicaRecord {
             topic_id: self.topic_id(),
             leader_epoch: get(&live.partitions, key)?.leader_epoch,
+            was_leader: get(&live.partitions, key)?.leader == Some(self.broker),
             start: match earlier {
                 Some(earlier) if self.lost_start(earlier)?.is_some() => earlier.start,
                 _ => replica.start,

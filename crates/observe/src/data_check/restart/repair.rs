@@ -1,4 +1,4 @@
-//! Restores lost log start offsets. This is the only request of the data check that changes the cluster.
+//! Restores lost log start offsets.
 //!
 //! A start of Kafka 4.4 that fails empties `log-start-offset-checkpoint`: see `findings/deleted-records-return.sh`.
 
