@@ -68,6 +68,7 @@ impl Driver<'_> {
             .take()
             .map_or_else(|| Recording::start(self.plan), Ok)?;
         let baseline = recording.finish(self.options.watch)?;
+        self.record_purges()?;
         files::write_json(&files::activity(self.plan), &baseline)
     }
 

@@ -3,6 +3,7 @@
 //! ```text
 //! state/data/offsets.json    the offsets before the first stop; offline, only a rollback uses them
 //! state/data/running.json    the segments before the first stop
+//! state/data/purged.json     the topics that were purged before the first start in KRaft mode
 //! state/data/stopped.json    offline: the segments during the outage
 //! state/data/latest.json     the segments at the last check, which `verify PLAN` reads too
 //! state/revert-data/         the last two files for a revert
@@ -32,6 +33,7 @@ use crate::DataCheckOptions;
 
 const OFFSETS: &str = "offsets.json";
 const RUNNING: &str = "running.json";
+const PURGED: &str = "purged.json";
 const STOPPED: &str = "stopped.json";
 const LATEST: &str = "latest.json";
 const NOT_CHECKED: &str = "the messages, segments and group offsets were not checked";
@@ -83,6 +85,21 @@ impl Driver<'_> {
             _ => return Ok(()),
         };
         self.note(vec![finding]);
+        Ok(())
+    }
+
+    /// Stores the topics that have been purged since the recording.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a file of the plan is invalid or cannot be written.
+    pub(super) fn record_purges(&mut self) -> anyhow::Result<()> {
+        let directory = files::data(self.plan);
+        match options(self.plan, None, &directory)?.prepare()?.find_purged() {
+            Ok(topics) if topics.is_empty() => {}
+            Ok(topics) => files::write_json(&directory.join(PURGED), &topics)?,
+            Err(error) => self.note_failure("the purged topics are unknown", &error),
+        }
         Ok(())
     }
 
@@ -243,6 +260,7 @@ pub(super) fn options(
 ) -> anyhow::Result<DataCheckOptions> {
     let mut options = without_recordings(plan);
     options.plan.listings = read_listings(directory)?;
+    options.plan.purged = files::read_json(&files::data(plan).join(PURGED))?.unwrap_or_default();
     match offsets {
         Some(offsets) => options.offsets.push(offsets),
         None => options.plan.online = files::read_json(&directory.join(OFFSETS))?,

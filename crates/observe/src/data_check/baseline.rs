@@ -26,6 +26,8 @@ pub struct Baseline {
     /// The origin of the offsets in an online migration; `None` if they are from stopped brokers.
     pub(super) online: Option<OnlineRecording>,
     pub(super) listings: Listings,
+    /// See [`super::PlanInputs::purged`].
+    pub(super) purged: BTreeSet<String>,
     /// The problems and gaps that do not affect the verdict.
     pub(super) accepted: Vec<Acceptance>,
     /// The recorded state of each partition.

@@ -25,6 +25,7 @@ mod hanging;
 mod live;
 mod online;
 mod partitions;
+mod purged;
 mod recording;
 mod remote;
 mod replicas;
@@ -35,6 +36,7 @@ mod segments;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::mem;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -86,6 +88,8 @@ pub struct PlanInputs {
     pub online: Option<OnlineRecording>,
     /// The recorded segment files.
     pub listings: Listings,
+    /// The topics whose oldest records were already being deleted in ZooKeeper mode.
+    pub purged: BTreeSet<String>,
     /// The blockers that count as warnings.
     pub accepted: Vec<Acceptance>,
     /// The brokers' files and network.
@@ -188,6 +192,7 @@ impl DataChecker {
         settle: impl Fn(&Comparison) -> Duration,
     ) -> anyhow::Result<Comparison> {
         (baseline.listings, baseline.accepted) = (self.plan.listings, self.plan.accepted);
+        baseline.purged = self.plan.purged;
         let (started, mut is_first) = (Clock::start(), true);
         loop {
             let waited = started.elapsed();

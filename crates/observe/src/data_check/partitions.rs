@@ -258,6 +258,9 @@ impl PartitionCheck<'_> {
     fn trimmed(&self, end: Offset) -> Fetched<Observation> {
         Ok(if is_repartition_topic(&self.key.0) {
             Rule::Trimmed.with("the oldest records were deleted, as Kafka Streams does in repartition topics")
+        } else if self.baseline.purged.contains(&self.key.0) {
+            Rule::Trimmed
+                .with("the oldest records were deleted, as they were before the first start in KRaft mode")
         } else if self.may_expire(get(&self.live.retention, &self.key.0)?) {
             Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that")
         } else {

@@ -115,9 +115,16 @@ pub(super) fn name((topic, index): &TopicPartition) -> String {
     format!("{topic}-{index}")
 }
 
-/// Returns true for a topic whose consumed records Kafka Streams deletes.
+/// Returns true for a topic whose consumed records Kafka Streams deletes. Those of a foreign-key join have a
+/// number, unless the join is named.
 pub(super) fn is_repartition_topic(topic: &str) -> bool {
-    topic.ends_with("-repartition")
+    let is_of_join = |stem: &str| {
+        let stem = stem
+            .trim_end_matches(|it: char| it.is_ascii_digit() || it == '-')
+            .to_ascii_lowercase();
+        stem.ends_with("-subscription-registration") || stem.ends_with("-subscription-response")
+    };
+    topic.ends_with("-repartition") || topic.strip_suffix("-topic").is_some_and(is_of_join)
 }
 
 impl Fetcher<'_> {

@@ -30,7 +30,7 @@ pub struct Listings {
 }
 
 impl Listing {
-    fn get(&self, broker: NodeId, partition: &str) -> Option<&ReplicaListing> {
+    pub(super) fn get(&self, broker: NodeId, partition: &str) -> Option<&ReplicaListing> {
         self.brokers.get(&broker)?.get(partition)
     }
 }

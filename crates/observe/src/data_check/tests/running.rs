@@ -4,6 +4,8 @@ use serde_json::json;
 
 use super::*;
 use crate::data_check::online::OnlineRecording;
+use crate::data_check::purged::purged;
+use crate::data_check::replicas::is_repartition_topic;
 use crate::data_check::{Listing, Listings};
 
 /// Returns the baseline of the unchanged cluster, in which each of `groups` is at offset 50.
@@ -139,5 +141,41 @@ fn failed_remote_read_is_a_problem_unless_it_was_not_attempted() {
             .insert(key("orders"), Err(FetchError::Code(code)));
         assert_eq!(fixture.codes(), expected);
         assert_eq!(fixture.compare().awaits_remote, awaits_remote);
+    }
+}
+
+#[test]
+fn deletion_is_a_problem_unless_the_topic_was_already_purged() {
+    let mut after = Fixture::new().with_log(70, 100, 100);
+    after
+        .live
+        .retention
+        .insert("orders".to_owned(), Ok(Retention::default()));
+    for (start, expected) in [
+        (10, "records-deleted"),
+        (30, "log-start-advanced"),
+        (50, "records-deleted"),
+    ] {
+        let (mut baseline, before) = (online(&[]), Fixture::new().with_log(start, 100, 100));
+        baseline.purged = purged(&baseline, &listing(&[0, 50]), &before.live);
+        assert_eq!(codes(&baseline, &after), expected, "{start}");
+    }
+}
+
+#[test]
+fn topics_of_a_foreign_key_join_are_repartition_topics() {
+    for (topic, expected) in [
+        (
+            "app-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-0000000015-topic",
+            true,
+        ),
+        ("app-orders-subscription-response-topic", true),
+        ("app-subscription-response", false),
+        (
+            "app-KTABLE-FK-JOIN-SUBSCRIPTION-STATE-STORE-0000000017-changelog",
+            false,
+        ),
+    ] {
+        assert_eq!(is_repartition_topic(topic), expected, "{topic}");
     }
 }
