@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::wire::{Reader, Wire, WireError};
 use kraft_bridge_protocol::{Offset, PartitionId, ProducerId, Timestamp};
+use serde::{Deserialize, Serialize};
 
 use super::GroupOffsets;
 use super::coordinator::schemas::{OffsetCommitValue, decode, key_string};
@@ -19,7 +20,7 @@ const COMMIT: i16 = 1;
 type Key = (String, String, PartitionId);
 
 /// A committed offset.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Commit {
     offset: Offset,
     /// Position in `__consumer_offsets`. The later commit wins, whichever transaction ends first.
@@ -32,10 +33,35 @@ pub(super) struct Commit {
 }
 
 /// State of the replay of one partition.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(into = "Entries", from = "Entries")]
 pub(super) struct GroupReplay {
     committed: BTreeMap<Key, Commit>,
     open_transactions: BTreeMap<ProducerId, BTreeMap<Key, Commit>>,
+}
+
+/// The commits with the producers of their open transactions. JSON has no map with compound keys.
+type Entries = Vec<(Option<ProducerId>, Vec<(Key, Commit)>)>;
+
+impl From<GroupReplay> for Entries {
+    fn from(replay: GroupReplay) -> Entries {
+        let open = replay
+            .open_transactions
+            .into_iter()
+            .map(|(id, commits)| (Some(id), commits));
+        let all = open.chain([(None, replay.committed)]);
+        all.map(|(id, commits)| (id, Vec::from_iter(commits))).collect()
+    }
+}
+
+impl From<Entries> for GroupReplay {
+    fn from(entries: Entries) -> GroupReplay {
+        let mut replay = GroupReplay::default();
+        for (transaction, commits) in entries {
+            *replay.commits_in(transaction) = BTreeMap::from_iter(commits);
+        }
+        replay
+    }
 }
 
 impl GroupReplay {
@@ -73,12 +99,15 @@ impl GroupReplay {
             committed_at: value.commit_timestamp,
             version,
         };
-        let commits = match record.transaction {
+        self.commits_in(record.transaction).insert(key, commit);
+        Ok(())
+    }
+
+    fn commits_in(&mut self, transaction: Option<ProducerId>) -> &mut BTreeMap<Key, Commit> {
+        match transaction {
             Some(producer) => self.open_transactions.entry(producer).or_default(),
             None => &mut self.committed,
-        };
-        commits.insert(key, commit);
-        Ok(())
+        }
     }
 
     fn end_transaction(&mut self, producer: ProducerId, is_committed: bool) {
@@ -101,11 +130,11 @@ impl GroupReplay {
     }
 
     /// Returns the earliest fixed expiry time of each group that has one.
-    pub(super) fn expiring_groups(self) -> BTreeMap<String, Timestamp> {
+    pub(super) fn expiring_groups(&self) -> BTreeMap<String, Timestamp> {
         let mut groups = BTreeMap::new();
-        for ((group, ..), commit) in self.committed {
+        for ((group, ..), commit) in &self.committed {
             if let Some(time) = commit.expires_at {
-                let earliest = groups.entry(group).or_insert(time);
+                let earliest = groups.entry(group.clone()).or_insert(time);
                 *earliest = time.min(*earliest);
             }
         }

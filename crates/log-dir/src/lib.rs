@@ -30,6 +30,7 @@ mod commits;
 pub mod coordinator;
 mod error;
 mod expected;
+mod group_log;
 mod groups;
 mod journal;
 pub mod listing;

@@ -9,8 +9,6 @@
 //! | transactions in progress | every record of the `__transaction_state` replicas |
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io::BufReader;
 use std::path::Path;
 
 use kraft_bridge_files::atomic_file::FileError;
@@ -19,14 +17,11 @@ use kraft_bridge_protocol::{LeaderEpoch, Offset, PartitionId};
 use kraft_bridge_raft::storage::file_names::LEADER_EPOCHS;
 
 use super::coordinator::read_transactions;
-use super::groups::GroupReplay;
 use super::plan::topic_id;
 use super::readers::read_all;
-use super::records::{self, RecordError};
 use super::replica_name::ReplicaKind;
 use super::scan::{HIGH_WATERMARKS, LogDir, ReplicaDir, checkpoint_entry, leader_epochs, read};
-use super::segments::SegmentFile;
-use super::{BrokerDirError, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets, SegmentSamples};
+use super::{BrokerDirError, OFFSETS_TOPIC, ReplicaOffsets, SegmentSamples};
 
 const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
 
@@ -99,7 +94,13 @@ fn offsets(
         leader_epoch: replica.last_leader_epoch,
         oldest_timestamp: oldest.and_then(|(sample, _)| sample.time),
         groups: match replica.name.topic.as_str() {
-            OFFSETS_TOPIC => group_offsets(files)?,
+            OFFSETS_TOPIC => samples
+                .group_log(replica)
+                .cloned()
+                .unwrap_or_default()
+                .advance(files)?
+                .replay
+                .finish(),
             _ => BTreeMap::new(),
         },
         pending_markers: match replica.name.topic.as_str() {
@@ -120,32 +121,4 @@ pub(super) fn checkpoint(path: &Path) -> Result<Checkpoint, BrokerDirError> {
         })
     });
     entries.collect()
-}
-
-fn group_offsets(files: &[SegmentFile]) -> Result<BTreeMap<String, GroupOffsets>, BrokerDirError> {
-    let mut replay = GroupReplay::default();
-    for (index, file) in files.iter().enumerate() {
-        replay_segment(&file.path, index + 1 == files.len(), &mut replay)?;
-    }
-    Ok(replay.finish())
-}
-
-fn replay_segment(path: &Path, is_active: bool, replay: &mut GroupReplay) -> Result<(), BrokerDirError> {
-    let mut file = BufReader::new(File::open(path).map_err(FileError::at(path, "open"))?);
-    let (mut batch, mut position) = (Vec::new(), 0);
-    loop {
-        let is_complete = records::read_batch(&mut file, &mut batch).map_err(FileError::at(path, "read"))?;
-        let applied = match is_complete {
-            true => records::for_each(&batch, &mut |record| replay.apply(record)),
-            // Kafka truncates a torn tail of the active segment, and preallocates with zeros.
-            false if is_active || batch.iter().all(|&byte| byte == 0) => return Ok(()),
-            false => Err(RecordError::Incomplete),
-        };
-        applied.map_err(|error| BrokerDirError::Batch {
-            path: path.to_owned(),
-            position,
-            error,
-        })?;
-        position += batch.len() as u64;
-    }
 }

@@ -1,4 +1,4 @@
-//! The batch headers at the start of every segment.
+//! The batch headers at the start of every segment, and the groups in `__consumer_offsets`.
 //!
 //! Reading them takes one disk access per segment. An offline migration therefore does it while the broker still
 //! runs, and during the outage reads only the files that have changed. No log end offset depends on a sample.
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::ops::Not;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use kraft_bridge_files::atomic_file::{FileError, if_exists};
@@ -15,18 +15,23 @@ use kraft_bridge_protocol::Timestamp;
 use kraft_bridge_protocol::batch::Format;
 use serde::{Deserialize, Serialize};
 
-use super::OFFSETS_TOPIC;
 use super::commits::expiring_groups;
+use super::group_log::GroupLog;
 use super::readers::read_all;
-use super::scan::{LogDir, ReplicaDir};
-use super::segments::{Fingerprint, Segments, open, walk};
+use super::scan::{LogDir, ReplicaDir, entries, file_names};
+use super::segments::{Fingerprint, SegmentFile, Segments, open, walk};
+use super::{OFFSETS_TOPIC, ReplicaKind, ReplicaName};
 
 /// Batches that start within this many bytes of the start of a segment are sampled.
 const SAMPLE_BYTES: u64 = 64 * 1024;
 
 /// The samples of a broker's segments. Each applies only to the unchanged file that it was read from.
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub struct SegmentSamples(BTreeMap<Fingerprint, Sample>);
+pub struct SegmentSamples {
+    segments: BTreeMap<Fingerprint, Sample>,
+    /// The replays of `__consumer_offsets`, by the name of the replica's directory.
+    groups: BTreeMap<String, GroupLog>,
+}
 
 /// Summary of the start of a segment.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -42,6 +47,34 @@ pub(super) struct Sample {
 }
 
 impl SegmentSamples {
+    /// Replays the replicas of `__consumer_offsets` in the directories of a running broker. One that the log cleaner
+    /// changes meanwhile, or that is corrupt, is left to the read of the stopped broker.
+    ///
+    /// # Errors
+    ///
+    /// [`FileError`] if a directory cannot be listed.
+    pub fn read_groups(&mut self, log_dirs: &[PathBuf]) -> Result<(), FileError> {
+        let is_read = |it: ReplicaName| it.topic == OFFSETS_TOPIC && it.kind == ReplicaKind::Current;
+        for directory in log_dirs.iter().filter(|it| it.exists()) {
+            let mut names = entries(directory)?;
+            names.retain(|(name, is_directory)| {
+                *is_directory && ReplicaName::parse(name).is_some_and(is_read)
+            });
+            let logs = read_all(names, |(name, _)| {
+                let path = directory.join(&name);
+                let files = SegmentFile::list(&path, &file_names(&path)?);
+                Ok(GroupLog::default().advance(&files).ok().map(|log| (name, log)))
+            })?;
+            self.groups.extend(logs.into_iter().flatten());
+        }
+        Ok(())
+    }
+
+    /// Returns the result of [`SegmentSamples::read_groups`] for a replica.
+    pub(super) fn group_log(&self, replica: &ReplicaDir) -> Option<&GroupLog> {
+        self.groups.get(&replica.directory)
+    }
+
     /// Adds the old formats and the expiring groups to the replicas of scanned directories, and keeps the samples
     /// that it had to read.
     ///
@@ -55,12 +88,14 @@ impl SegmentSamples {
                 .flat_map(|directory| &mut directory.replicas),
         );
         let added = read_all(replicas, |replica: &mut ReplicaDir| {
-            if replica.name.topic == OFFSETS_TOPIC {
+            if let Some(log) = self.group_log(replica) {
+                replica.expiring_groups = log.replay.expiring_groups();
+            } else if replica.name.topic == OFFSETS_TOPIC {
                 replica.expiring_groups = expiring_groups(&replica.segments.files)?;
             }
             self.add_formats(&mut replica.segments)
         })?;
-        self.0.extend(added.into_iter().flatten());
+        self.segments.extend(added.into_iter().flatten());
         Ok(())
     }
 
@@ -82,7 +117,7 @@ impl SegmentSamples {
     /// Returns the sample of a segment, and a fingerprint if it is new and can be kept. A deleted segment is empty.
     pub(super) fn get(&self, path: &Path) -> Result<(Sample, Option<Fingerprint>), FileError> {
         let metadata = if_exists(fs::metadata(path)).map_err(FileError::at(path, "stat"))?;
-        if let Some(known) = metadata.and_then(|metadata| self.0.get(&Fingerprint::new(&metadata))) {
+        if let Some(known) = metadata.and_then(|metadata| self.segments.get(&Fingerprint::new(&metadata))) {
             return Ok((*known, None));
         }
         let sample = open(path).and_then(|file| file.as_ref().map(read).transpose());

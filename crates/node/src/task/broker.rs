@@ -71,8 +71,11 @@ impl Runner<'_> {
         mode: PrepareMode,
     ) -> anyhow::Result<Option<String>> {
         let mut samples = SegmentSamples::default();
-        self.prepare_broker(stage, mode, FormatCheck::Sampled(&mut samples))?;
         let is_offline = self.plan.manifest.method == Method::Offline;
+        if is_offline {
+            samples.read_groups(&self.load(stage)?.log_dirs)?;
+        }
+        self.prepare_broker(stage, mode, FormatCheck::Sampled(&mut samples))?;
         Ok(is_offline.then(|| serde_json::to_string(&samples)).transpose()?)
     }
 
