@@ -1,118 +1,165 @@
-//! Samples the offsets that clients move: in the background for the baseline, and after restarts for the checks.
+//! Samples the offsets that clients move while a run continues, and judges them between its restarts.
 
-use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::thread::{self, JoinHandle};
+use std::sync::Arc;
+use std::thread;
 use std::time::Duration;
 
-use kraft_bridge_diagnostics::Severity;
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{count_blockers, downgrade_blockers};
 use kraft_bridge_network::clock::{Clock, pause};
 use kraft_bridge_observe::data_check::Sampler;
-use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::activity::{Baseline, Extent, Recorder, Watch, not_checked};
-use kraft_bridge_plan::sequencer::{Input, Progress};
+use kraft_bridge_plan::Stage;
+use kraft_bridge_plan::activity::{Extent, Tracker};
+use kraft_bridge_plan::sequencer::{Goal, Input, Progress};
+use parking_lot::Mutex;
 
-use super::{Driver, files, interrupt};
+use super::{Driver, data, files, interrupt};
 
 /// The interval at which a check reports the clients that it waits for.
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The time by which the recording delays a rollback. It continues during the restarts.
+const ROLLBACK_WATCH: Duration = Duration::from_secs(5);
+/// The number of samples that can show a steady rate. On a large cluster, they take longer than `--watch`.
+const SAMPLES_MIN: u64 = 6;
+const ROLLBACK_FIX: &str =
+    "check this application, and restart it if it has failed. A Connect task needs that";
 
-/// A thread that records the baseline while the earlier steps run. It ends when this is dropped.
-pub(super) struct Recording {
-    finish: Sender<Duration>,
-    thread: JoinHandle<Baseline>,
-}
+/// A tracker to which a thread adds samples until it is dropped.
+pub(super) type SharedTracker = Arc<Mutex<Tracker>>;
 
-impl Recording {
-    /// Starts the thread.
+impl Driver<'_> {
+    /// Returns the tracker of this run, after starting it if necessary. It begins a recording if the run `records` one.
     ///
     /// # Errors
     ///
-    /// Fails if the plan's client properties are invalid.
-    pub(super) fn start(plan: &Plan) -> anyhow::Result<Recording> {
-        let (mut sampler, mut recorder) = (Sampler::new(plan)?, Recorder::default());
-        let (finish, requests) = mpsc::channel();
-        let thread = thread::Builder::new().spawn(move || {
-            let minimum: Duration = loop {
-                recorder.add(sampler.sample());
-                match requests.recv_timeout(sampler.interval()) {
-                    Err(RecvTimeoutError::Timeout) => {}
-                    request => break request.unwrap_or_default(),
-                }
-            };
-            let watched = Duration::from_millis(recorder.watched_ms().unsigned_abs());
-            let clock = Clock::start();
-            while watched + clock.elapsed() < minimum && !interrupt::is_requested() {
+    /// Fails if the stored activity or the plan's client properties are invalid.
+    pub(super) fn track(&mut self, records: bool) -> anyhow::Result<SharedTracker> {
+        if let Some(tracker) = self
+            .tracker
+            .clone()
+            .filter(|it| !records || it.lock().recording().is_some())
+        {
+            return Ok(tracker);
+        }
+        let file = files::activity(self.plan);
+        // A rollback also expects the clients that the migration has stopped.
+        let stored = if records && self.goal == Goal::Migrate {
+            None
+        } else {
+            files::read_json(&file)?
+        };
+        let mut tracker =
+            stored.unwrap_or_else(|| Tracker::unrecorded(format!("{} is missing", file.display())));
+        if records {
+            tracker.begin_recording();
+        }
+        let tracker = self.tracker.insert(Arc::new(Mutex::new(tracker))).clone();
+        self.expose_clients()?;
+        let (mut sampler, shared) = (Sampler::new(data::checker(self.plan)?), Arc::downgrade(&tracker));
+        thread::Builder::new().spawn(move || {
+            while let Some(tracker) = shared.upgrade() {
+                let request = tracker.lock().request();
+                let sample = sampler.sample(&request);
+                tracker.lock().add(&request, sample);
+                let silent = tracker.lock().unexplained().cloned().collect();
+                let histories = sampler.histories(silent);
+                tracker.lock().explain(histories);
                 pause(sampler.interval());
-                recorder.add(sampler.sample());
             }
-            recorder.finish()
         })?;
-        Ok(Recording { finish, thread })
+        Ok(tracker)
     }
 
-    /// Returns the baseline, once it covers `minimum` or Ctrl-C was pressed.
-    fn finish(self, minimum: Duration) -> anyhow::Result<Baseline> {
-        self.finish.send(minimum)?;
-        Ok(self.thread.join().expect("sampling does not panic"))
+    /// Passes the brokers that a migration has started in their latest KRaft-mode stage to the tracker.
+    pub(super) fn expose_clients(&self) -> anyhow::Result<()> {
+        let running = self.position()?.running;
+        let launches = self.broker_ids().into_iter().filter_map(|id| running.get(&id));
+        let latest = launches
+            .filter(|it| matches!(it.stage, Stage::Kraft | Stage::Final))
+            .max_set_by_key(|it| it.stage);
+        if let (Some(tracker), Some(first), Goal::Migrate) = (&self.tracker, latest.first(), self.goal) {
+            tracker
+                .lock()
+                .expose(first.stage, latest.iter().map(|it| it.node).collect());
+        }
+        Ok(())
     }
-}
 
-impl Driver<'_> {
-    /// Completes the baseline and saves it.
+    /// Waits until the recording is long enough or Ctrl-C is pressed, and saves it.
     pub(super) fn record_activity(&mut self) -> anyhow::Result<()> {
         if self.dry_run.is_some() {
             return Ok(());
         }
-        let recording = self
-            .recording
-            .take()
-            .map_or_else(|| Recording::start(self.plan), Ok)?;
-        let baseline = recording.finish(self.options.watch)?;
-        self.record_purges()?;
-        files::write_json(&files::activity(self.plan), &baseline)
+        let (tracker, clock) = (self.track(true)?, Clock::start());
+        let (watch, samples_min) = match self.goal {
+            Goal::Migrate => (self.options.watch, SAMPLES_MIN.min(self.options.watch.as_secs())),
+            _ => (ROLLBACK_WATCH, 0),
+        };
+        let progress = || tracker.lock().recording().unwrap_or_default();
+        let rest = watch.saturating_sub(Duration::from_millis(progress().0.unsigned_abs()));
+        while (clock.elapsed() < rest || progress().1 < samples_min) && !interrupt::is_requested() {
+            pause(POLL_INTERVAL);
+        }
+        if self.goal == Goal::Migrate {
+            tracker.lock().end_recording();
+            self.record_purges()?;
+        }
+        self.save_activity()
     }
 
-    /// Compares the activity with the baseline. The run pauses if a client has stopped.
+    /// Judges the clients. A migration pauses if one has stopped, and a rollback only reports it.
     pub(super) fn check_activity(&mut self, extent: Extent) -> anyhow::Result<Input> {
-        let (plan, file) = (self.plan, files::activity(self.plan));
-        let mut findings = match files::read_json(&file)? {
-            Some(baseline) => {
-                let mut watch = Watch::new(&baseline, extent, &plan.manifest.accepted);
-                let mut sampler = Sampler::new(plan)?;
-                self.complete(&mut watch, &mut sampler)?;
-                let histories = sampler.histories(watch.stopped());
-                watch.reconsider(&histories);
-                self.complete(&mut watch, &mut sampler)?;
-                if watch.pending().is_some() {
-                    return Ok(Input::Paused);
-                }
-                watch.findings()
-            }
-            None => vec![not_checked(format!("{} is missing", file.display()))],
-        };
-        // A complete check follows the last restart.
-        findings.retain(|finding| extent == Extent::All || finding.severity == Severity::Blocker);
+        let (tracker, is_rollback) = (self.track(false)?, self.goal == Goal::RollBack);
+        self.expose_clients()?;
+        if is_rollback {
+            tracker
+                .lock()
+                .end_rollback(self.broker_ids().into_iter().collect());
+        }
+        let is_complete = self.await_clients(&tracker, extent);
+        self.save_activity()?;
+        if !is_complete && !is_rollback {
+            return Ok(Input::Paused);
+        }
+        let mut findings = tracker.lock().stops(&self.plan.manifest.accepted);
+        self.has_stopped_clients = count_blockers(&findings) > 0;
+        if is_rollback {
+            downgrade_blockers(&mut findings);
+            findings.iter_mut().for_each(|it| it.fix = ROLLBACK_FIX.into());
+        }
+        if extent == Extent::Final && count_blockers(&findings) == 0 {
+            findings.extend(tracker.lock().summary());
+        }
         self.console.findings.replace("activity", findings);
         Ok(match self.conclude(Ok(()))? {
-            Input::Executed(Err(_)) => {
-                self.has_stopped_clients = true;
-                Input::Paused
-            }
+            Input::Executed(Err(_)) => Input::Paused,
             passed => passed,
         })
     }
 
-    /// Adds samples until no client is pending, or Ctrl-C is pressed.
-    fn complete(&mut self, watch: &mut Watch<'_>, sampler: &mut Sampler) -> anyhow::Result<()> {
-        let mut reported = Clock::start();
-        while let Some(pending) = watch.pending().filter(|_| !interrupt::is_requested()) {
+    /// Waits until no client is pending. Returns false if Ctrl-C was pressed first.
+    fn await_clients(&mut self, tracker: &SharedTracker, extent: Extent) -> bool {
+        let (accepted, mut reported) = (&self.plan.manifest.accepted, Clock::start());
+        let pending = || tracker.lock().pending(extent, accepted);
+        tracker.lock().begin_check();
+        while let Some(reason) = pending() {
+            if interrupt::is_requested() {
+                return false;
+            }
             if reported.elapsed() >= REPORT_INTERVAL {
                 reported = Clock::start();
-                self.report(Progress::Waiting(format!("no client activity yet: {pending}")));
+                self.report(Progress::Waiting(reason));
             }
-            pause(sampler.interval());
-            watch.add(sampler.sample());
+            pause(POLL_INTERVAL);
         }
-        Ok(())
+        true
+    }
+
+    fn save_activity(&self) -> anyhow::Result<()> {
+        let file = files::activity(self.plan);
+        self.tracker
+            .iter()
+            .try_for_each(|it| files::write_json(&file, &*it.lock()))
     }
 }

@@ -23,9 +23,9 @@ pub(super) fn revert_data(plan: &Plan) -> PathBuf {
     plan.state().join("revert-data")
 }
 
-/// Returns the file with the activity of the clients before the first restart in KRaft mode.
+/// Returns the file with the activity of the clients. Version 0.2.0 wrote `activity.json`, in another format.
 pub(super) fn activity(plan: &Plan) -> PathBuf {
-    plan.state().join("activity.json")
+    plan.state().join("client-activity.json")
 }
 
 /// Returns the file with the samples of a broker's segments. Another build may sample differently.

@@ -58,7 +58,7 @@ use kraft_bridge_site::process::Supervisor;
 use kraft_bridge_site::{ExecutorOptions, Service, Site, Verb};
 use kraft_bridge_terminal::{Output, error_message};
 
-use self::activity::Recording;
+use self::activity::SharedTracker;
 use self::console::{Console, Event};
 use self::dry_run::DryRun;
 use self::findings::Findings;
@@ -93,6 +93,7 @@ pub(crate) struct ApplyOptions {
 
 struct Driver<'a> {
     plan: &'a Plan,
+    goal: Goal,
     options: &'a ApplyOptions,
     journal: Journal,
     observer: Observer,
@@ -109,8 +110,8 @@ struct Driver<'a> {
     capture: CaptureParts,
     /// The last check or action, if it failed.
     failed: Option<FailedAttempt>,
-    /// The activity of the clients since the beginning of the run, until its step has saved it.
-    recording: Option<Recording>,
+    /// The activity of the clients; `None` until a step needs it.
+    tracker: Option<SharedTracker>,
     has_stopped_clients: bool,
     watcher: Watcher,
 }
@@ -133,8 +134,8 @@ struct FailedAttempt {
 pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Output) -> anyhow::Result<bool> {
     let (mut driver, mut sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
-    if sequencer.plans(Operation::RecordActivity) {
-        driver.recording = Some(Recording::start(plan)?);
+    if sequencer.plans(Operation::CheckActivity) {
+        driver.track(sequencer.plans(Operation::RecordActivity))?;
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
@@ -223,12 +224,13 @@ impl<'a> Driver<'a> {
             .transpose()?;
         let driver = Driver {
             plan,
+            goal,
             options,
             reported_clients: Vec::new(),
             read_nodes: BTreeSet::new(),
             capture: CaptureParts::default(),
             failed: None,
-            recording: None,
+            tracker: None,
             has_stopped_clients: false,
             watcher: Watcher::default(),
             journal,
@@ -399,7 +401,7 @@ impl<'a> Driver<'a> {
             Check::Started(launches) => return self.check_started(goal, &launches),
             Check::TopicConfigs { with_batches } => self.check_topic_configs(with_batches),
             Check::Transactions(point) => self.note_transactions(point).map(drop),
-            Check::Activity => return self.check_activity(Extent::Frequent),
+            Check::Activity(extent) => return self.check_activity(extent),
             Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
             Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
             Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),
@@ -430,10 +432,11 @@ impl<'a> Driver<'a> {
             Action::Stop(nodes) => self.stop(&nodes),
             Action::Start(launches) => self
                 .keep_started_files(&launches)
+                .and_then(|()| self.expose_clients())
                 .and_then(|()| self.start_watched(&launches)),
             Action::Run(task, nodes) => self.run_task(task, nodes),
             Action::Cluster(Operation::CheckTransactions(point)) => return self.check_transactions(point),
-            Action::Cluster(Operation::CheckActivity) => return self.check_activity(Extent::All),
+            Action::Cluster(Operation::CheckActivity) => return self.check_activity(Extent::Final),
             Action::Cluster(operation) => self.operate(operation),
         };
         Ok(match self.conclude(result)? {

@@ -33,7 +33,7 @@ pub(super) struct Summary<'a> {
     /// The result of the check for other ZooKeeper sessions; `None` if it did not run.
     #[serde(skip)]
     pub(super) sessions: Option<Code>,
-    /// True if the run is paused because clients have stopped.
+    /// True if clients have stopped, which pauses a migration.
     #[serde(rename = "hasStoppedClients", skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_stopped_clients: bool,
     /// The nodes whose files in the plan are not known to equal what they run, once a run has reached its goal.
@@ -105,7 +105,7 @@ impl<'a> Summary<'a> {
     fn rolled_back(&self) -> Diagnostic {
         let result = "the cluster runs in ZooKeeper mode";
         let diagnostic = match &self.report {
-            Ok(report) => report.with_data_check(result),
+            Ok(report) => report.with_data_check(result, self.has_stopped_clients),
             Err(_) => Diagnostic::error(format!("{result}, but the result of the data check is unknown"))
                 .line(
                     "next",

@@ -49,7 +49,7 @@ pub(crate) struct Apply {
     /// Online: wait this long between the restarts of two brokers or batches.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     interval: Option<Duration>,
-    /// Record the activity of the clients for at least this long before the first restart in KRaft mode. Partitions
+    /// Record the activity of the clients for at least this long before the first restart in KRaft mode. Topics
     /// and groups that move four times in it are checked afterwards.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = WATCH, env = "KRAFT_BRIDGE_WATCH")]
     watch: Duration,

@@ -70,12 +70,16 @@ impl MigrationReport {
     }
 
     /// Returns the summary of a run that has reached `result`, whatever its data check has found.
-    pub(crate) fn with_data_check(&self, result: &str) -> Diagnostic {
+    pub(crate) fn with_data_check(&self, result: &str, has_stopped_clients: bool) -> Diagnostic {
         let diagnostic = if self.has_failed_data_check() {
             Diagnostic::error(format!("{result}, but the data check found problems")).line(
                 "next",
                 "repair the losses that the report lists before any broker restarts",
             )
+        } else if has_stopped_clients {
+            Diagnostic::warning(format!(
+                "{result}, but clients have stopped; see the warnings above"
+            ))
         } else {
             Diagnostic::ok(result)
         };

@@ -75,16 +75,24 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
     "Applications: activity", DEFAULT:
 
     PartitionStopped = "partition-stopped", Blocker(ByCode),
-        summary: "a partition received records at a steady rate before the restarts, and no longer does",
+        summary: "a topic received records at a steady rate until a restarted broker became its leader",
         impact: "its producer may be failing, possibly without an error",
         fix: "check the producer, and search the brokers' logs for \"unsupported version\". Upgrade the client and \
             continue, or return to ZooKeeper mode";
     GroupStopped = "group-stopped", Blocker(ByCode),
-        summary: "a group committed offsets at a steady rate before the restarts, and no longer does",
+        summary: "a group committed offsets at a steady rate until a restarted broker took over",
         impact: "its consumers may be failing. If only their commits fail, they process the records again after \
             their next rebalance",
         fix: "check the consumers, and search the brokers' logs for \"unsupported version\". Upgrade the client and \
             continue, or return to ZooKeeper mode";
+    ClientsStopped = "clients-stopped", Blocker(ByCode),
+        summary: "most topics or groups that had steady traffic are silent",
+        impact: "their clients may be unable to connect or to authenticate",
+        fix: "read the log of one of these applications. Repair the cause and continue, or return to ZooKeeper mode";
+    ClientSilent = "client-silent", Warning,
+        summary: "a topic or a group that had steady traffic is silent, but not since a restarted broker took over",
+        impact: "its application may have finished, paused or failed",
+        fix: "check these applications";
     ActivityNotChecked = "activity-not-checked", Warning,
         summary: "the activity of some clients could not be compared with that before the restarts",
         impact: "they may have stopped",
@@ -93,5 +101,5 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
         is_inconclusive: true;
     ActivityChecked = "activity-checked", Info,
         summary: "clients that were active before the restarts are still active",
-        impact: "a failing client remains unnoticed if a working one shares its partitions or its group";
+        impact: "a failing client remains unnoticed if a working one shares its topic or its group";
 }}}

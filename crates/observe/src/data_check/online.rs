@@ -1,6 +1,6 @@
 //! The baseline of an online migration and of any rollback, which is recorded from the running brokers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_log_dir::{GroupOffsets, OFFSETS_TOPIC};
 use kraft_bridge_migration::legacy::LegacyCluster;
@@ -107,7 +107,7 @@ impl DataChecker {
         let mut recording = OnlineRecording::new(epochs, &live, &oldest, wall());
         let mut is_transient = live.errors().any(FetchError::is_transient);
         if recording.partitions.contains_key(OFFSETS_TOPIC) {
-            let result = fetcher.add_groups(&live, &mut recording.groups);
+            let result = fetcher.add_groups(&live, None, &mut recording.groups);
             is_transient |= result.as_ref().is_err_and(FetchError::is_transient);
             recording.groups_gap = result.err().map(|error| error.to_string());
         }
@@ -116,10 +116,11 @@ impl DataChecker {
 }
 
 impl Fetcher<'_> {
-    /// Adds the offsets of every group that can be read, and fails if there may be others.
+    /// Adds the offsets of the `selected` groups, or of all, and fails if some may be missing.
     pub(super) fn add_groups(
         &mut self,
         live: &LiveCluster,
+        selected: Option<&BTreeSet<String>>,
         groups: &mut BTreeMap<String, GroupOffsets>,
     ) -> Fetched<()> {
         let mut result = Ok(());
@@ -129,6 +130,7 @@ impl Fetcher<'_> {
             // ListGroups omits the groups that the principal may not describe, without an error.
             let mut names = vec![PROBE_GROUP.to_owned()];
             result = result.and(listed.map(|listed| names.extend(listed.into_iter().map(|it| it.group_id))));
+            names.retain(|name| name == PROBE_GROUP || selected.is_none_or(|it| it.contains(name)));
             let read = self.in_batches(names.iter().map(|name| (broker, name)), |fetcher, _, names| {
                 fetcher.group_offsets(broker, names, &BTreeMap::new())
             });

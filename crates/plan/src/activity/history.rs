@@ -1,33 +1,38 @@
-//! The pauses of a partition in the last hour, from searches by timestamp.
+//! The pauses of a topic or a partition in the last hour, from searches by timestamp.
 
 use std::collections::BTreeMap;
 
 use kraft_bridge_protocol::Timestamp;
 
-/// The distance between two searches.
-const STEP_MS: i64 = 30_000;
-const SEARCHES: i64 = 120;
+const SEARCHES: i64 = 60;
+/// The length from which a single pause is an exception, such as a deployment.
+const EXCEPTION_MS: i64 = 60_000;
 
-/// The number of searches that have found each record, by its timestamp. Several find the record after a pause.
+/// The time that each record is known to have had no predecessor, by its timestamp.
 #[derive(Debug, Default)]
 pub struct History(BTreeMap<Timestamp, i64>);
 
 impl History {
-    /// Returns the times to search for.
+    /// Returns the times to search for. Their distances grow, so that no period hides between them.
     pub fn times(now: Timestamp) -> impl Iterator<Item = Timestamp> {
-        (1..=SEARCHES).map(move |index| Timestamp(now.0 - index * STEP_MS))
+        (1..=SEARCHES).map(move |index| Timestamp(now.0 - index * index * 1000))
     }
 
-    /// Adds the timestamp of the first record after one of those times; −1 if there is none.
-    pub fn add(&mut self, found: Timestamp) {
-        if found.0 >= 0 {
-            *self.0.entry(found).or_default() += 1;
+    /// Adds the timestamp of the first record from `time` on.
+    pub fn add(&mut self, time: Timestamp, found: Timestamp) {
+        let pause_ms = self.0.entry(found).or_default();
+        *pause_ms = found.0.saturating_sub(time.0).max(*pause_ms);
+    }
+
+    /// Returns a lower bound of the longest pause that is no exception. The time before the first record is no pause.
+    pub(super) fn longest_pause_ms(&self) -> i64 {
+        let mut pauses = Vec::from_iter(self.0.values().skip(1).copied());
+        pauses.sort_unstable();
+        let [longest, second] = [pauses.pop(), pauses.pop()].map(Option::unwrap_or_default);
+        if longest > EXCEPTION_MS.max(second.saturating_mul(4)) {
+            second
+        } else {
+            longest
         }
-    }
-
-    /// Returns an upper bound of each pause. The time before the first record is not one.
-    pub(super) fn pauses_ms(&self) -> Vec<i64> {
-        let repeated = self.0.values().skip(1).filter(|count| **count > 1);
-        repeated.map(|count| (count + 1) * STEP_MS).collect()
     }
 }

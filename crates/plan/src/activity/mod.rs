@@ -1,76 +1,110 @@
 //! Finds the clients that stop working, from the offsets that they move.
 //!
 //! ```text
-//! samples before the change ─▶ Recorder ─▶ Baseline ─┐
-//! samples after it ──────────────────────────────────┴─▶ Watch ─▶ findings
+//! samples ─▶ Readings ─▶ one Signal per subject ─▶ grouped by Client ─▶ reasons to wait, findings
 //! ```
 //!
 //! A broker counts a request with a removed version in no metric, and some libraries hide the error. The only sign is
-//! a high watermark or a committed offset that no longer moves.
+//! a high watermark or a committed offset that no longer moves. A [`Tracker`] receives samples during the whole run.
+//! It reports a blocker if traffic ends when a restarted broker takes it over, or if most traffic ends.
 
+mod client;
 mod history;
-mod recorder;
+mod readings;
+mod signal;
 #[cfg(test)]
 mod tests;
-mod watch;
+mod tracker;
+mod verdict;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use kraft_bridge_diagnostics::{Code, Finding};
+use kraft_bridge_protocol::{NodeId, Offset, PartitionId};
 use serde::{Deserialize, Serialize};
 
 pub use self::history::History;
-pub use self::recorder::{Baseline, Recorder};
-pub use self::watch::{Extent, Watch};
+pub use self::tracker::Tracker;
+use crate::Stage;
 
 /// The time that a working client may need after a restart: a session timeout of 45 s, and a rebalance.
 const RECOVERY_MS: i64 = 60_000;
-/// The location of the findings about all clients.
-const ALL_CLIENTS: &str = "clients";
 
 /// An offset that clients move.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Subject {
-    /// The high watermark of a partition, by topic and index.
-    Partition(String, i32),
-    /// The sum of the offsets that a group has committed for a topic, by group and topic.
-    Group(String, String),
+    /// The high watermarks of a topic, or that of one of its partitions.
+    Produce(String, Option<PartitionId>),
+    /// The offsets of a group in a topic. They depend on its coordinator.
+    Commit(String, String),
+    /// The slowest of those offsets. They depend on the topic's leaders.
+    Fetch(String, String),
 }
 
-/// The state of a [`Subject`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Reading {
-    /// The offset.
-    pub offset: i64,
-    /// True for a group that has nothing to consume.
-    pub is_caught_up: bool,
+/// The clients that a check waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// Between two restarts: those that already seem to have stopped.
+    Overdue,
+    /// After the first restart, and before a pause: those that a restarted broker has taken over.
+    Exposed,
+    /// After the last restart: also slower ones, and the frequent ones that have worked before.
+    Final,
 }
 
-/// The offsets at one time.
+/// The inputs of the next [`Sample`].
+#[derive(Clone, Debug, Default)]
+pub struct SampleRequest {
+    /// The stage in which the clients are tested; `None` before the first restart into one.
+    stage: Option<Stage>,
+    /// The brokers that run in that stage.
+    restarted: BTreeSet<NodeId>,
+    /// The groups to read; `None` for all.
+    pub groups: Option<BTreeSet<String>>,
+}
+
+/// A value, and whether a restarted broker has returned it.
+#[derive(Clone, Copy, Debug)]
+pub struct Served<T> {
+    value: T,
+    is_restarted: bool,
+}
+
+/// Values by topic and partition.
+pub type ByPartition<T> = BTreeMap<String, BTreeMap<PartitionId, T>>;
+
+/// The offsets that could be read at one time.
 #[derive(Clone, Debug, Default)]
 pub struct Sample {
     /// Milliseconds on a monotonic clock.
     pub time_ms: i64,
-    /// The subjects that could be read.
-    pub readings: BTreeMap<Subject, Reading>,
-    /// One of the reasons why others could not.
+    /// The high watermarks.
+    pub topics: ByPartition<Served<Offset>>,
+    /// The committed offsets of each group.
+    pub groups: BTreeMap<String, Served<ByPartition<Offset>>>,
+    /// One of the reasons why others could not be read.
     pub problem: Option<String>,
 }
 
-impl Sample {
-    /// Returns how far a subject has moved since `earlier`; `None` unless both samples have it.
-    fn distance(&self, earlier: &Sample, subject: &Subject) -> Option<i64> {
-        let (now, before) = (self.readings.get(subject)?, earlier.readings.get(subject)?);
-        Some(now.offset.saturating_sub(before.offset).saturating_abs())
+impl SampleRequest {
+    /// Returns a value from `broker`.
+    pub fn served<T>(&self, broker: NodeId, value: T) -> Served<T> {
+        Served {
+            value,
+            is_restarted: self.restarted.contains(&broker),
+        }
     }
 }
 
-/// Returns the finding for clients whose activity is unknown.
-pub fn not_checked(problem: impl Into<String>) -> Finding {
-    Code::ActivityNotChecked.at(ALL_CLIENTS, problem.into())
-}
+impl Subject {
+    /// Returns the name of the topic or the group.
+    pub fn name(&self) -> &str {
+        let (Subject::Produce(name, _) | Subject::Commit(name, _) | Subject::Fetch(name, _)) = self;
+        name
+    }
 
-fn per_hour(records: i64, elapsed_ms: i64) -> i64 {
-    records.saturating_mul(3_600_000) / elapsed_ms.max(1)
+    /// Returns true for a whole topic, and for a group's commits. The others only locate a failure.
+    fn is_main(&self) -> bool {
+        matches!(self, Subject::Produce(_, None) | Subject::Commit(..))
+    }
 }

@@ -1,199 +1,288 @@
-use kraft_bridge_diagnostics::{Acceptance, Severity, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Code, Severity};
 use kraft_bridge_protocol::Timestamp;
 
 use super::*;
 
-/// The second at which the baseline ends.
-const CHANGE: i64 = 120;
+/// The second at which broker 0 has restarted. It leads partition 0 of each topic, and broker 1 partition 1.
+const CHANGE: i64 = 3_600;
 
-type Readings = Vec<(Subject, Reading)>;
+/// Returns the offsets in both partitions at a second.
+type Offsets = Box<dyn Fn(i64) -> [i64; 2]>;
 
-fn partition(index: i32, offset: i64) -> (Subject, Reading) {
-    (
-        Subject::Partition("orders".to_owned(), index),
-        Reading {
-            offset,
-            is_caught_up: false,
-        },
-    )
+#[derive(Default)]
+struct Cluster {
+    topics: Vec<Offsets>,
+    /// The coordinator of the group `billing`, and its offsets in the first topic.
+    group: Option<(i32, Offsets)>,
+    outage: std::ops::Range<i64>,
+    accepted: Vec<Acceptance>,
+    tracker: Tracker,
+    now: i64,
 }
 
-fn group(offset: i64, is_caught_up: bool) -> (Subject, Reading) {
-    (
-        Subject::Group("billing".to_owned(), "orders".to_owned()),
-        Reading { offset, is_caught_up },
-    )
-}
-
-/// Samples `cluster` every second, and returns the findings and the seconds that they took.
-fn watch(
-    extent: Extent,
-    accepted: &[Acceptance],
-    mut cluster: impl FnMut(i64) -> Readings,
-) -> (Vec<Finding>, i64) {
-    let mut sample = |second| {
-        let readings = BTreeMap::from_iter(cluster(second));
-        let problem = readings.is_empty().then(|| "connection refused".to_owned());
-        Sample {
-            time_ms: second * 1000,
-            readings,
-            problem,
-        }
-    };
-    let mut recorder = Recorder::default();
-    (0..CHANGE).for_each(|second| recorder.add(sample(second)));
-    let baseline = serde_json::from_value(serde_json::to_value(recorder.finish()).unwrap()).unwrap();
-    let (mut watch, mut second) = (Watch::new(&baseline, extent, accepted), CHANGE);
-    while watch.pending().is_some() {
-        watch.add(sample(second));
-        second += 1;
+impl Cluster {
+    fn new(offsets: impl Fn(i64) -> [i64; 2] + 'static) -> Cluster {
+        Cluster::default().topic(offsets)
     }
-    (watch.findings(), second - CHANGE)
+
+    fn topic(mut self, offsets: impl Fn(i64) -> [i64; 2] + 'static) -> Cluster {
+        self.topics.push(Box::new(offsets));
+        self
+    }
+
+    /// Adds a group that commits these offsets every five seconds.
+    fn group(mut self, coordinator: i32, offsets: fn(i64) -> [i64; 2]) -> Cluster {
+        self.group = Some((coordinator, Box::new(move |t| offsets(t - t % 5))));
+        self
+    }
+
+    /// Records for a minute, and restarts broker 0.
+    fn start(mut self) -> Cluster {
+        self.now = CHANGE - 60;
+        self.tracker.begin_recording();
+        self.run(58);
+        self.tracker.end_recording();
+        self.restart(0);
+        self.run(2);
+        self.restart(1);
+        self
+    }
+
+    fn restart(&mut self, brokers: i32) {
+        self.tracker
+            .expose(Stage::Final, (0..brokers).map(NodeId).collect());
+    }
+
+    fn run(&mut self, seconds: i64) {
+        for _ in 0..seconds {
+            let request = self.tracker.request();
+            self.tracker.add(&request, self.sample(&request));
+            let histories = self
+                .tracker
+                .unexplained()
+                .map(|it| (it.clone(), self.history(it)));
+            self.tracker.explain(histories.collect());
+            self.now += 1;
+        }
+    }
+
+    fn sample(&self, request: &SampleRequest) -> Sample {
+        let mut sample = Sample {
+            time_ms: self.now * 1000,
+            ..Sample::default()
+        };
+        if self.outage.contains(&self.now) {
+            sample.problem = Some("connection refused".to_owned());
+            return sample;
+        }
+        let read = |offsets: &Offsets| (0..).map(PartitionId).zip(offsets(self.now).map(Offset));
+        for (name, offsets) in self.topics.iter().enumerate() {
+            let ends = read(offsets).map(|(id, end)| (id, request.served(NodeId(id.0), end)));
+            sample.topics.insert(name.to_string(), ends.collect());
+        }
+        if let Some((broker, offsets)) = &self.group {
+            let offsets = [("0".to_owned(), read(offsets).collect())].into();
+            sample
+                .groups
+                .insert("billing".to_owned(), request.served(NodeId(*broker), offsets));
+        }
+        sample
+    }
+
+    fn history(&self, subject: &Subject) -> History {
+        let (mut history, ends) = (
+            History::default(),
+            &self.topics[subject.name().parse::<usize>().unwrap()],
+        );
+        for time in History::times(Timestamp(self.now * 1000)) {
+            if let Some(found) = ((time.0 / 1000).max(1)..self.now).find(|&t| ends(t) != ends(t - 1)) {
+                history.add(time, Timestamp(found * 1000));
+            }
+        }
+        history
+    }
+
+    /// Returns the codes of the stopped clients, and the seconds that the check has taken.
+    fn check(&mut self, extent: Extent) -> (Vec<Code>, i64) {
+        let began = self.now;
+        self.tracker.begin_check();
+        while self.tracker.pending(extent, &self.accepted).is_some() {
+            self.run(1);
+        }
+        (
+            self.tracker
+                .stops(&self.accepted)
+                .iter()
+                .map(|it| it.code)
+                .collect(),
+            self.now - began,
+        )
+    }
+
+    /// Restarts broker 1, and returns all codes.
+    fn finish(&mut self) -> Vec<Code> {
+        self.restart(2);
+        let mut codes = self.check(Extent::Final).0;
+        codes.extend(self.tracker.summary().iter().map(|it| it.code));
+        codes
+    }
 }
 
-fn codes(cluster: impl FnMut(i64) -> Readings) -> Vec<Code> {
-    watch(Extent::All, &[], cluster)
-        .0
-        .iter()
-        .map(|it| it.code)
-        .collect()
+fn steady(t: i64) -> [i64; 2] {
+    [10 * t; 2]
 }
 
-fn silent_consumer(second: i64) -> Readings {
-    vec![partition(0, second), group(second.min(CHANGE) / 5, false)]
+fn stopped(t: i64) -> [i64; 2] {
+    steady(t.min(CHANGE))
+}
+
+fn rejected_by_broker_0(t: i64) -> [i64; 2] {
+    [stopped(t)[0], steady(t)[1]]
 }
 
 #[test]
-fn working_clients_pass_at_their_next_move() {
-    let (findings, seconds) = watch(Extent::All, &[], |t| {
-        vec![partition(0, t), partition(1, 7), group(t / 5, false)]
-    });
-    assert_eq!((findings.len(), seconds), (1, 6));
+fn client_that_has_worked_is_not_awaited_again() {
+    let mut cluster = Cluster::new(steady).group(0, steady).start();
+    assert!(matches!(cluster.check(Extent::Exposed), (codes, ..=6) if codes.is_empty()));
+    assert_eq!(cluster.check(Extent::Overdue), (vec![], 0));
+    assert_eq!(cluster.finish(), [Code::ActivityChecked]);
+}
+
+#[test]
+fn rejected_client_is_found_at_the_first_broker() {
+    for (cluster, code) in [
+        (Cluster::new(stopped).group(0, stopped), Code::PartitionStopped),
+        (Cluster::new(rejected_by_broker_0), Code::PartitionStopped),
+        (Cluster::new(steady).group(0, stopped), Code::GroupStopped),
+        (
+            Cluster::new(steady).group(1, rejected_by_broker_0),
+            Code::GroupStopped,
+        ),
+    ] {
+        assert_eq!(cluster.start().check(Extent::Exposed), (vec![code], 61));
+    }
+}
+
+#[test]
+fn commit_of_earlier_records_does_not_prove_a_fetch() {
+    let mut cluster = Cluster::new(steady)
+        .group(1, |t| rejected_by_broker_0(t - 7))
+        .start();
+    assert_eq!(cluster.check(Extent::Exposed).0, [Code::GroupStopped]);
+}
+
+#[test]
+fn stopped_client_blocks_the_next_run_until_it_is_accepted() {
+    let mut cluster = Cluster::new(steady).group(0, stopped).start();
+    for _ in 0..2 {
+        assert_eq!(cluster.check(Extent::Exposed).0, [Code::GroupStopped]);
+        cluster.tracker = serde_json::from_str(&serde_json::to_string(&cluster.tracker).unwrap()).unwrap();
+        cluster.restart(1);
+    }
+    cluster.accepted.push("group-stopped@billing".parse().unwrap());
+    assert_eq!(cluster.check(Extent::Exposed), (vec![], 2));
+    assert_eq!(cluster.finish(), [Code::GroupStopped, Code::ActivityChecked]);
     assert_eq!(
-        findings[0].problem,
-        "1 partition still receives records, and 1 group still commits offsets"
+        cluster.tracker.stops(&cluster.accepted)[0].severity,
+        Severity::Warning
     );
 }
 
 #[test]
-fn silent_consumer_blocks_until_it_is_accepted() {
-    let (findings, _) = watch(Extent::Frequent, &[], silent_consumer);
-    assert_eq!(
-        (findings[0].code, findings[0].severity),
-        (Code::GroupStopped, Severity::Blocker)
-    );
-
-    let accepted = ["group-stopped@billing".parse().unwrap()];
-    assert_eq!(watch(Extent::Frequent, &accepted, silent_consumer).1, 2);
-    let (findings, _) = watch(Extent::All, &accepted, silent_consumer);
-    assert_eq!(
-        (findings[0].code, findings[0].severity),
-        (Code::GroupStopped, Severity::Warning)
-    );
-}
-
-#[test]
-fn stopped_producer_is_not_blamed_on_its_consumer() {
-    let found = codes(|t| vec![partition(0, t.min(CHANGE)), group(t.min(CHANGE), true)]);
-    assert_eq!(found, [Code::PartitionStopped, Code::ActivityNotChecked]);
-}
-
-#[test]
-fn partition_has_stopped_unless_another_one_took_over() {
-    let found = codes(|t| vec![partition(0, t.min(CHANGE)), partition(1, t)]);
-    assert_eq!(found, [Code::PartitionStopped, Code::ActivityChecked]);
-    let found = codes(|t| vec![partition(0, t.min(CHANGE)), partition(1, t.max(CHANGE))]);
-    assert_eq!(found, [Code::ActivityNotChecked]);
-}
-
-#[test]
-fn idle_occasional_and_finished_clients_cause_no_alarm_and_no_wait() {
-    let offsets: [fn(i64) -> i64; 4] = [
-        |_| 7,
-        |t| t.min(CHANGE) / 50,
-        |t| t.clamp(100, CHANGE),
-        |t| t.min(100),
-    ];
-    for offset in offsets {
-        let (findings, seconds) = watch(Extent::All, &[], |t| vec![partition(0, offset(t))]);
-        assert_eq!(
-            (findings.len(), findings[0].code, seconds),
-            (1, Code::ActivityNotChecked, 0)
+fn later_silence_is_a_warning_in_a_few_topics_and_one_blocker_in_most() {
+    for (silent, expected) in [(3, vec![]), (80, vec![Code::ClientsStopped])] {
+        let mut cluster = Cluster::new(steady);
+        for _ in 0..silent {
+            cluster = cluster.topic(|t| steady(t.min(CHANGE + 10)));
+        }
+        cluster = cluster.start();
+        cluster.run(20);
+        assert_eq!(cluster.check(Extent::Overdue).0, expected);
+        assert!(cluster.now <= CHANGE + 71);
+        assert!(
+            cluster
+                .finish()
+                .ends_with(&[Code::ClientSilent, Code::ActivityChecked])
         );
     }
 }
 
 #[test]
-fn slow_client_is_judged_by_its_own_rate() {
-    let resumes_at = |end| move |t: i64| vec![partition(0, if t < end { t.min(CHANGE) } else { t } / 20)];
-    assert_eq!(codes(resumes_at(CHANGE + 200)), [Code::ActivityChecked]);
-    assert_eq!(codes(resumes_at(i64::MAX)), [Code::PartitionStopped]);
-    assert_eq!(watch(Extent::Frequent, &[], resumes_at(i64::MAX)).1, 0);
-}
-
-#[test]
-fn restart_during_the_baseline_hides_no_stop() {
-    let found = codes(|t| match t {
-        30..50 => Vec::new(),
-        50..100 => silent_consumer(29),
-        _ => silent_consumer(t),
-    });
-    assert_eq!(found[0], Code::GroupStopped);
-}
-
-#[test]
-fn unreadable_offsets_neither_pass_nor_fail() {
-    for readable in [0..CHANGE, CHANGE..i64::MAX] {
-        let (findings, _) = watch(Extent::All, &[], |t| {
-            Vec::from_iter(readable.contains(&t).then(|| partition(0, t)))
-        });
-        assert_eq!((findings.len(), findings[0].code), (1, Code::ActivityNotChecked));
-        assert!(findings[0].problem.contains("connection refused"));
+fn harmless_silence_causes_no_alarm_and_no_wait() {
+    let bursts = |t: i64| steady((t + 70) / 200 * 70 + ((t + 70) % 200).min(70));
+    for cluster in [
+        Cluster::new(|_| [7; 2]),
+        Cluster::new(|t| steady(t.min(CHANGE) / 50)),
+        Cluster::new(|t| steady(t.clamp(CHANGE - 20, CHANGE))),
+        Cluster::new(|t| steady(t.min(CHANGE - 20))),
+        Cluster::new(bursts).group(0, bursts),
+        // A sticky partitioner.
+        Cluster::new(|t| [t.min(CHANGE), t.max(CHANGE)]),
+        // A consumer with a backlog, which reads one partition at a time.
+        Cluster::new(steady).group(1, |t| [0, t]),
+    ] {
+        let (codes, seconds) = cluster.start().check(Extent::Exposed);
+        assert!(codes.is_empty() && seconds <= 4, "{codes:?} after {seconds} s");
     }
+}
+
+#[test]
+fn deleted_topic_has_not_stopped() {
+    let mut cluster = Cluster::new(steady).topic(steady).start();
+    cluster.topics.pop();
+    assert_eq!(cluster.finish(), [Code::ActivityChecked]);
+}
+
+#[test]
+fn restart_during_the_recording_hides_no_stop() {
+    let mut cluster = Cluster::new(|t| {
+        stopped(if (CHANGE - 45..CHANGE - 10).contains(&t) {
+            CHANGE - 45
+        } else {
+            t
+        })
+    });
+    cluster.outage = CHANGE - 45..CHANGE - 40;
+    assert_eq!(cluster.start().finish(), [Code::PartitionStopped]);
+}
+
+#[test]
+fn unreadable_offsets_are_not_checked() {
+    for outage in [0..CHANGE, CHANGE..i64::MAX] {
+        let mut cluster = Cluster {
+            outage,
+            ..Cluster::new(steady)
+        }
+        .start();
+        assert_eq!(cluster.finish(), [Code::ActivityNotChecked]);
+        assert!(
+            cluster.tracker.summary()[0]
+                .problem
+                .contains("connection refused")
+        );
+    }
+}
+
+#[test]
+fn rollback_reports_a_client_that_has_failed_during_its_restarts() {
+    let mut cluster = Cluster::new(steady).topic(|t| steady(t.min(10)));
+    cluster.tracker.begin_recording();
+    cluster.run(200);
+    cluster.tracker.end_rollback([NodeId(0), NodeId(1)].into());
+    assert_eq!(cluster.check(Extent::Final).0, [Code::PartitionStopped]);
 }
 
 #[test]
 fn random_arrivals_cause_no_alarm() {
-    for seed in 0..500 {
-        let (mut rng, mut offset) = (fastrand::Rng::with_seed(seed), 0);
-        let period = rng.u32(1..100);
-        let (findings, _) = watch(Extent::All, &[], |_| {
-            offset += i64::from(rng.u32(..period) == 0);
-            vec![partition(0, offset)]
-        });
-        assert_eq!(count_blockers(&findings), 0, "seed {seed}");
-    }
-}
-
-#[test]
-fn earlier_pauses_in_the_log_extend_the_wait() {
-    let sample = |second: i64| Sample {
-        time_ms: second * 1000,
-        readings: [partition(0, second.min(30))].into(),
-        problem: None,
-    };
-    let mut recorder = Recorder::default();
-    (0..30).for_each(|second| recorder.add(sample(second)));
-    let baseline = recorder.finish();
-    // The producer is active for 45 s of each period.
-    for (period, is_pending, is_stopped) in [
-        (45, false, true),
-        (200, true, false),
-        (900, false, false),
-        (3000, false, true),
-    ] {
-        let mut watch = Watch::new(&baseline, Extent::All, &[]);
-        (30..100).for_each(|second| watch.add(sample(second)));
-        let mut history = History::default();
-        for time in History::times(Timestamp(3_600_000)) {
-            let next = (time.0 / 1000..3500).find(|second| second % period < 45);
-            history.add(Timestamp(next.map_or(-1, |second| second * 1000)));
-        }
-        watch.reconsider(&[(partition(0, 0).0, history)].into());
-        assert_eq!(
-            (watch.pending().is_some(), watch.stopped().count() == 1),
-            (is_pending, is_stopped),
-            "{period}"
-        );
+    for seed in 0..300 {
+        let (mut rng, mut ends) = (fastrand::Rng::with_seed(seed), [0; 2]);
+        let period = rng.u32(1..30);
+        let log = Vec::from_iter((0..2 * CHANGE).map(|_| {
+            ends[rng.usize(..2)] += i64::from(rng.u32(..period) == 0);
+            ends
+        }));
+        let mut cluster = Cluster::new(move |t| log[usize::try_from(t).unwrap()]).start();
+        assert_eq!(cluster.check(Extent::Exposed).0, [], "seed {seed}");
+        assert!(!cluster.finish().contains(&Code::PartitionStopped), "seed {seed}");
     }
 }

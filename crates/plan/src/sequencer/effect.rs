@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     Action, CaughtUp, Entry, Followers, Launch, Observation, ProcessReports, Programs, Remedy, Restart, Scope,
 };
+use crate::activity::Extent;
 use crate::restart::RestartPoint;
 
 /// The direction of a run.
@@ -99,7 +100,7 @@ pub enum Check {
     /// The nodes' settings, log directories and processes are as before their stops, except for the planned changes.
     Started(Vec<Launch>),
     /// The clients are still active after a restart in KRaft mode.
-    Activity,
+    Activity(Extent),
     /// Records the replicas of these running brokers. No follower that takes over has lost its oldest records.
     RecordReplicas(Vec<NodeId>),
     /// These brokers have the records that they had before their stops. Restores log start offsets and leaderships.

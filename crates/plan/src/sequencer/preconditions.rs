@@ -18,8 +18,9 @@ pub(super) struct Preconditions {
     pub(super) has_paused: bool,
     /// True once [`Task::CheckPrepared`] or [`Task::CheckKraft`] has passed.
     pub(super) has_checked_brokers: bool,
-    /// The setup and the number of restarted brokers with which [`Check::Activity`] last ran.
-    pub(super) activity_checked_at: Option<(Setup, usize)>,
+    /// The setup and the number of restarted brokers with which [`Check::Activity`] last ran, and whether that was
+    /// within the interval between two restarts.
+    pub(super) activity_checked_at: Option<(Setup, usize, bool)>,
     /// The precondition that was checked since the last action or wait.
     pub(super) recent: Option<Check>,
 }

@@ -245,8 +245,16 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             (changes.has_written, Step::Run(Task::Undo, Group::All)),
             (changes.has_stopped_brokers, Step::StartBrokers(old)),
             (changes.has_stopped_brokers, Step::Cluster(Operation::CheckData)),
+            (
+                changes.has_stopped_brokers,
+                Step::Cluster(Operation::CheckActivity),
+            ),
         ]),
         Method::Online => included([
+            (
+                changes.has_stopped_brokers,
+                Step::Cluster(Operation::RecordActivity),
+            ),
             (changes.has_kraft_brokers, Step::RestartBrokers(migration)),
             (changes.has_migration_brokers, Step::Cluster(Operation::Rollback)),
             (changes.has_stopped_brokers, Step::RestartBrokers(old)),
@@ -254,6 +262,10 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             (changes.has_controllers, Step::StopControllers),
             (changes.has_written, Step::Run(Task::Undo, Group::Controllers)),
             (changes.has_stopped_brokers, Step::Cluster(Operation::CheckData)),
+            (
+                changes.has_stopped_brokers,
+                Step::Cluster(Operation::CheckActivity),
+            ),
         ]),
     }
 }

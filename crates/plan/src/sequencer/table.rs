@@ -142,7 +142,7 @@ steps! {
         .details("A transaction must not end while one of its partitions has no leader."),
     /// Save how regularly the partitions receive records and the groups commit.
     RecordActivity = "record-activity" => check("Record the activity of the clients"),
-    /// Wait until those partitions and groups have moved again, and pause if one has stopped.
+    /// Check that the restarted brokers serve those clients. A migration pauses if one has stopped.
     CheckActivity = "check-activity" => check("Check that the clients are still active"),
     /// Online: check that the controllers are waiting only for the brokers.
     CheckShadow = "check-shadow" => check("Check that the controllers can take over")

@@ -3,6 +3,7 @@
 use std::mem;
 
 use super::Sequencer;
+use crate::activity::Extent;
 use crate::sequencer::gates::Gate;
 use crate::sequencer::journal::Event;
 use crate::sequencer::situation::Decision;
@@ -54,10 +55,23 @@ impl Sequencer {
         }
     }
 
-    /// Returns true once after each restart that requires [`Check::Activity`].
-    pub(super) fn is_activity_check_due(&mut self, observation: &Observation) -> bool {
-        let checkpoint = self.situation(observation).activity_checkpoint();
-        checkpoint.is_some_and(|it| self.preconditions.activity_checked_at.replace(it) != Some(it))
+    /// Returns the check of the clients once after each restart that requires it, and again after the interval.
+    pub(super) fn due_activity_check(&mut self, observation: &Observation) -> Option<Check> {
+        let situation = self.situation(observation);
+        let (setup, restarted) = situation.activity_checkpoint()?;
+        let point = (
+            setup,
+            restarted,
+            self.pacer.remaining_interval(&situation).is_some(),
+        );
+        let previous = self.preconditions.activity_checked_at.replace(point);
+        let is_first = previous.is_none_or(|(earlier, ..)| earlier != setup);
+        let extent = if is_first || self.pacer.restarts_left() == 0 {
+            Extent::Exposed
+        } else {
+            Extent::Overdue
+        };
+        (previous != Some(point)).then_some(Check::Activity(extent))
     }
 
     fn due_precondition(&mut self, observation: &Observation, action: &Action) -> Option<Check> {

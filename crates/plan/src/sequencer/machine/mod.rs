@@ -282,9 +282,9 @@ impl Sequencer {
             self.done.stalls.update(followers, &exposed, self.now);
         }
         while let Some(step) = self.history.step() {
-            if self.is_activity_check_due(observation) {
+            if let Some(check) = self.due_activity_check(observation) {
                 self.announce(step);
-                self.check(Check::Activity);
+                self.check(check);
                 return Ok(());
             }
             if self.keep_pace(observation).is_break() {

@@ -286,7 +286,7 @@ impl Driver {
                 let problem = is_missing.then(|| "a program is missing".to_owned());
                 return Some(Input::Executed(problem.map_or(Ok(()), Err)));
             }
-            Effect::Check(Check::Activity) if self.failing_check == Some(Check::Activity) => {
+            Effect::Check(check @ Check::Activity(_)) if self.failing_check.as_ref() == Some(&check) => {
                 return Some(Input::Paused);
             }
             Effect::Check(check) => {

@@ -1,0 +1,134 @@
+//! The producers of one topic, or the commits or the fetches of one group.
+
+use std::mem::discriminant;
+
+use itertools::Itertools;
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding};
+use kraft_bridge_protocol::text::{short_list, span};
+
+use super::signal::{Signal, Trial};
+use super::{Extent, RECOVERY_MS, Subject, Tracker};
+
+/// The longest gap of a client that the last check waits for although it has worked: a default commit interval.
+const FREQUENT_MS: i64 = 7_000;
+
+/// The signals that stand for each other: one of them proves that the restarted brokers serve the client. Not empty.
+pub(super) struct Client<'a>(Vec<(&'a Subject, &'a Signal)>);
+
+impl Tracker {
+    /// Returns the clients whose topics and groups still exist.
+    pub(super) fn clients(&self) -> Vec<Client<'_>> {
+        let existing = self.signals.iter().filter(|(_, it)| !it.is_deleted());
+        let chunks = existing.chunk_by(|&(subject, _)| (discriminant(subject), subject.name()));
+        chunks
+            .into_iter()
+            .map(|(_, signals)| Client(signals.collect()))
+            .collect()
+    }
+}
+
+impl Client<'_> {
+    pub(super) fn is_topic(&self) -> bool {
+        matches!(self.0[0].0, Subject::Produce(..))
+    }
+
+    pub(super) fn name(&self) -> String {
+        format!("{} {}", self.noun(), self.0[0].0.name())
+    }
+
+    fn noun(&self) -> &'static str {
+        if self.is_topic() { "topic" } else { "group" }
+    }
+
+    /// Returns true if `predicate` holds for the whole topic, or for the group's commits in any topic.
+    pub(super) fn is(&self, predicate: impl Fn(&Signal) -> bool) -> bool {
+        self.0
+            .iter()
+            .any(|(subject, signal)| subject.is_main() && predicate(signal))
+    }
+
+    pub(super) fn is_proven(&self) -> bool {
+        self.0.iter().any(|(_, it)| it.trial == Trial::Proven)
+    }
+
+    pub(super) fn is_accepted(&self, accepted: &[Acceptance]) -> bool {
+        accepted.iter().any(|it| it.covers(&self.finding(String::new())))
+    }
+
+    /// Returns the signals whose silence would be evidence against the restarted brokers.
+    fn suspects(&self) -> impl Iterator<Item = &(&Subject, &Signal)> {
+        // A sticky partitioner moves on to a partition that had no steady traffic (KIP-794).
+        let others = self
+            .0
+            .iter()
+            .filter(|(_, it)| self.is_topic() && !it.is_steady && it.recent.is_read);
+        let shifted_ms = others
+            .map(|(_, it)| it.recent.silence_ms)
+            .min()
+            .unwrap_or(i64::MAX);
+        let is_proven = self.is_proven();
+        self.0.iter().filter(move |(_, it)| {
+            !is_proven
+                && matches!(it.trial, Trial::Suspect(_))
+                && it.is_expected()
+                && it.recent.silence_ms <= shifted_ms
+        })
+    }
+
+    /// Returns true if a check that has lasted for `check_ms` needs more samples. It waits for no signal whose limit
+    /// exceeds `limit_ms`.
+    pub(super) fn is_pending(&self, extent: Extent, check_ms: i64, limit_ms: i64) -> bool {
+        if self.stop().is_some() {
+            return false;
+        }
+        let mut suspects = self
+            .suspects()
+            .map(|it| it.1)
+            .filter(|it| it.limit_ms() <= limit_ms);
+        let is_loading =
+            check_ms < RECOVERY_MS && !self.is_proven() && self.is(|it| it.is_steady && !it.recent.is_read);
+        let is_due = |it: &Signal| {
+            it.is_expected()
+                && it.gap_ms <= FREQUENT_MS
+                && !(it.recent.has_moved || it.has_bursts() || it.is_overdue())
+        };
+        match extent {
+            Extent::Overdue => suspects.any(Signal::is_overdue),
+            Extent::Exposed => is_loading || suspects.any(|it| !it.has_bursts() || it.is_overdue()),
+            Extent::Final => is_loading || suspects.next().is_some() || self.is(is_due),
+        }
+    }
+
+    /// Returns the blocker if the client has stopped where a restarted broker took over.
+    pub(super) fn stop(&self) -> Option<Finding> {
+        let stopped = self.suspects().filter(|(_, it)| it.has_stopped()).collect_vec();
+        let (first, signal) = stopped.first()?;
+        let parts = short_list(stopped.iter().map(|(subject, _)| match subject {
+            Subject::Produce(topic, Some(id)) => format!("{topic}-{id}"),
+            Subject::Produce(topic, None) | Subject::Commit(_, topic) | Subject::Fetch(_, topic) => {
+                topic.clone()
+            }
+        }));
+        let (name, silence, gap) = (self.name(), span(signal.recent.silence_ms), span(signal.gap_ms));
+        let symptom = match first {
+            Subject::Produce(_, None) => format!("{name} received no records for {silence}"),
+            Subject::Produce(..) => format!("{parts} received no records for {silence}"),
+            Subject::Commit(..) => {
+                format!("{name} committed nothing for {silence}, although it lags behind in {parts}")
+            }
+            Subject::Fetch(..) => format!("{name} made no progress in partitions of {parts} for {silence}"),
+        };
+        Some(self.finding(format!(
+            "{symptom}, since a restarted broker took over; the longest earlier gap was {gap}"
+        )))
+    }
+
+    fn finding(&self, problem: String) -> Finding {
+        let code = if self.is_topic() {
+            Code::PartitionStopped
+        } else {
+            Code::GroupStopped
+        };
+        code.at_key(self.noun(), self.0[0].0.name(), problem)
+    }
+}

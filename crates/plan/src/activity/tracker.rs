@@ -1,0 +1,189 @@
+//! Follows all subjects through a migration and its rollback.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use kraft_bridge_protocol::NodeId;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::readings::Readings;
+use super::signal::{Signal, Trial};
+use super::{History, Sample, SampleRequest, Subject};
+use crate::Stage;
+
+/// Most groups never commit, so after this many samples, only one in as many reads all of them.
+const DISCOVERY_SAMPLES: u64 = 7;
+/// The age at which a client is not a short job, however long the recording is.
+const ESTABLISHED_MS: i64 = 600_000;
+
+/// The activity of all clients.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Tracker {
+    /// The subjects that have moved.
+    #[serde(serialize_with = "to_pairs", deserialize_with = "from_pairs")]
+    pub(super) signals: BTreeMap<Subject, Signal>,
+    /// The time for which the brokers responded during the recording.
+    pub(super) recorded_ms: i64,
+    /// The reason why no sample of the recording was complete.
+    pub(super) recording_gap: Option<String>,
+    pub(super) stage: Option<Stage>,
+    #[serde(skip)]
+    pub(super) run: Run,
+}
+
+/// The state that is not stored.
+#[derive(Debug, Default)]
+pub(super) struct Run {
+    is_recording: bool,
+    restarted: BTreeSet<NodeId>,
+    readings: Readings,
+    samples: u64,
+    time_ms: Option<i64>,
+    /// The problem of the last sample.
+    pub(super) problem: Option<String>,
+    /// The number of samples since the current check began, and their duration.
+    pub(super) check_samples: u64,
+    pub(super) check_ms: i64,
+}
+
+impl Tracker {
+    /// Creates a tracker whose recording is missing for this reason.
+    pub fn unrecorded(reason: String) -> Tracker {
+        Tracker {
+            recording_gap: Some(reason),
+            ..Tracker::default()
+        }
+    }
+
+    /// Begins to look for steady clients.
+    pub fn begin_recording(&mut self) {
+        self.run = Run {
+            is_recording: true,
+            ..Run::default()
+        };
+        (self.recorded_ms, self.recording_gap) = (0, Some("no broker has responded".to_owned()));
+    }
+
+    /// Returns the duration of the recording in milliseconds, and its number of samples; `None` if there is none in
+    /// progress.
+    pub fn recording(&self) -> Option<(i64, u64)> {
+        self.run
+            .is_recording
+            .then_some((self.recorded_ms, self.run.samples))
+    }
+
+    /// Ends the recording of a migration. The clients that are active now must remain so.
+    pub fn end_recording(&mut self) {
+        self.choose_steady(Signal::is_active);
+    }
+
+    /// Ends the recording of a rollback. Each client that was ever steady must work on these brokers from now on.
+    pub fn end_rollback(&mut self, brokers: BTreeSet<NodeId>) {
+        self.choose_steady(|_| true);
+        self.signals.values_mut().for_each(|it| it.recent.silence_ms = 0);
+        self.stage = None;
+        self.expose(Stage::Rollback, brokers);
+    }
+
+    fn choose_steady(&mut self, is_eligible: fn(&Signal) -> bool) {
+        self.run.is_recording = false;
+        let age_ms = ESTABLISHED_MS.min(self.recorded_ms / 2);
+        for signal in self.signals.values_mut() {
+            signal.is_steady |= signal.was_regular(age_ms) && is_eligible(signal);
+        }
+    }
+
+    /// Notes the brokers that have started in `stage`. A client's success in another stage no longer counts.
+    pub fn expose(&mut self, stage: Stage, restarted: BTreeSet<NodeId>) {
+        self.run.restarted = restarted;
+        if self.stage.replace(stage) != Some(stage) {
+            self.run.readings = Readings::default();
+            self.run.time_ms = None;
+            self.signals.values_mut().for_each(Signal::reset_trial);
+        }
+    }
+
+    /// Begins a check, which needs samples from after this call.
+    pub fn begin_check(&mut self) {
+        (self.run.check_samples, self.run.check_ms) = (0, 0);
+        self.signals
+            .values_mut()
+            .for_each(|it| it.recent.has_moved = false);
+    }
+
+    /// Returns the inputs of the next sample.
+    pub fn request(&self) -> SampleRequest {
+        let Run {
+            samples,
+            is_recording,
+            ..
+        } = self.run;
+        let reads_all =
+            is_recording && (samples < DISCOVERY_SAMPLES || samples.is_multiple_of(DISCOVERY_SAMPLES));
+        let groups = self.signals.keys().filter(|it| matches!(it, Subject::Commit(..)));
+        SampleRequest {
+            stage: self.stage,
+            restarted: self.run.restarted.clone(),
+            groups: (!reads_all).then(|| groups.map(|it| it.name().to_owned()).collect()),
+        }
+    }
+
+    /// Adds the response to `request`.
+    pub fn add(&mut self, request: &SampleRequest, mut sample: Sample) {
+        if request.stage != self.stage {
+            return;
+        }
+        let Tracker { run, signals, .. } = self;
+        run.problem = sample.problem.take();
+        (run.samples, run.check_samples) = (run.samples + 1, run.check_samples + 1);
+        let Some(last_ms) = run.time_ms.replace(sample.time_ms) else {
+            return run.readings.add(sample, |_, _| ());
+        };
+        let elapsed_ms = sample.time_ms - last_ms;
+        run.check_ms += elapsed_ms;
+        if run.is_recording {
+            let has_response = run.problem.is_none() || !sample.topics.is_empty();
+            self.recorded_ms += if has_response { elapsed_ms } else { 0 };
+            self.recording_gap = self.recording_gap.take().and(run.problem.clone());
+        }
+        signals.values_mut().for_each(|it| it.recent.is_read = false);
+        run.readings
+            .add(sample, |subject, reading| match signals.get_mut(&subject) {
+                Some(signal) => signal.add(reading, elapsed_ms),
+                None if reading.has_moved => signals.entry(subject).or_default().add(reading, elapsed_ms),
+                None => {}
+            });
+        let unread = signals.values_mut().filter(|it| !it.recent.is_read);
+        unread.for_each(|it| it.miss(run.problem.is_none()));
+    }
+
+    /// Returns the topics and partitions whose logs can explain a silence. The recording may have seen only one burst.
+    pub fn unexplained(&self) -> impl Iterator<Item = &Subject> {
+        let is_due = |(subject, signal): &(&Subject, &Signal)| {
+            let matters = subject.is_main() || matches!(signal.trial, Trial::Suspect(_));
+            matches!(subject, Subject::Produce(..))
+                && matters
+                && signal.pause_ms.is_none()
+                && signal.is_late()
+        };
+        self.signals.iter().filter(is_due).map(|(subject, _)| subject)
+    }
+
+    /// Adds the searches of those logs.
+    pub fn explain(&mut self, histories: Vec<(Subject, History)>) {
+        for (subject, history) in histories {
+            self.signals
+                .entry(subject)
+                .and_modify(|it| it.pause_ms = Some(history.longest_pause_ms()));
+        }
+    }
+}
+
+/// JSON has no map with compound keys.
+fn to_pairs<S: Serializer>(signals: &BTreeMap<Subject, Signal>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_seq(signals.iter().filter(|(_, it)| !it.is_deleted()))
+}
+
+fn from_pairs<'a, D: Deserializer<'a>>(deserializer: D) -> Result<BTreeMap<Subject, Signal>, D::Error> {
+    Vec::deserialize(deserializer).map(BTreeMap::from_iter)
+}
