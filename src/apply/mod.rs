@@ -65,7 +65,7 @@ use self::findings::Findings;
 use self::parts::CaptureParts;
 pub(crate) use self::preview::Preview;
 use self::record::Recorder;
-pub(crate) use self::remedy::parallel_argument;
+pub(crate) use self::remedy::pace_arguments;
 use self::revert::{Revert, RevertChanges};
 pub(crate) use self::settings::process_settings;
 use self::summary::Summary;

@@ -1,24 +1,22 @@
 //! The `next:` lines of a run or a dry run that has failed.
 
 use kraft_bridge_health::Parallel;
-use kraft_bridge_plan::sequencer::{Goal, Remedy};
+use kraft_bridge_plan::sequencer::{Goal, Pace, Remedy};
 use kraft_bridge_plan::{Plan, quoted};
 
 use super::ApplyOptions;
 
-/// Returns the option as it is written on a command line, with a leading space; nothing for the default.
-pub(crate) fn parallel_argument(parallel: Parallel) -> String {
-    if parallel == Parallel::default() {
-        String::new()
-    } else {
-        format!(" --parallel {parallel}")
-    }
+/// Returns `--parallel` and `--interval` unless they have their defaults, each with a leading space.
+pub(crate) fn pace_arguments(pace: &Pace) -> String {
+    let parallel = (pace.parallel != Parallel::default()).then(|| format!(" --parallel {}", pace.parallel));
+    let interval = (!pace.awaits_metadata).then(|| format!(" --interval {}s", pace.interval.as_secs()));
+    parallel.into_iter().chain(interval).collect()
 }
 
 /// Returns the command of a remedy in backticks, after its condition if it has one.
 pub(super) fn describe(remedy: Remedy, plan: &Plan, goal: Goal, options: &ApplyOptions) -> String {
     let path = quoted(&plan.path);
-    let arguments = options.executor.arguments() + &parallel_argument(options.pace.parallel);
+    let arguments = options.executor.arguments() + &pace_arguments(&options.pace);
     let refresh = format!("kraft-bridge plan --refresh {path}");
     match remedy {
         Remedy::Refresh => format!("`{refresh}`"),

@@ -14,7 +14,7 @@ use kraft_bridge_site::containers::Deliverables;
 use kraft_bridge_terminal::{Diagnostic, Terminal};
 use serde::Serialize;
 
-use super::{ApplyOptions, files, parallel_argument, plain_text, record, remedy, revert};
+use super::{ApplyOptions, files, pace_arguments, plain_text, record, remedy, revert};
 use crate::report::migration::MigrationReport;
 
 /// The result of a run.
@@ -94,11 +94,7 @@ impl<'a> Summary<'a> {
     }
 
     fn apply_command(&self) -> String {
-        let mut arguments =
-            self.options.executor.arguments() + &parallel_argument(self.options.pace.parallel);
-        if let seconds @ 1.. = self.options.pace.interval.as_secs() {
-            arguments += &format!(" --interval {seconds}s");
-        }
+        let arguments = self.options.executor.arguments() + &pace_arguments(&self.options.pace);
         format!("`{}{arguments}`", self.plan.command(Goal::Migrate))
     }
 
@@ -116,8 +112,10 @@ impl<'a> Summary<'a> {
     }
 
     fn rollback_command(&self) -> String {
-        let parallel = parallel_argument(self.options.pace.parallel);
-        format!("`{}{parallel}`", self.plan.command(Goal::RollBack))
+        // The interval of a cautious migration must not slow down its rollback.
+        let mut pace = self.options.pace.clone();
+        pace.awaits_metadata |= self.goal != Goal::RollBack && !pace.interval.is_zero();
+        format!("`{}{}`", self.plan.command(Goal::RollBack), pace_arguments(&pace))
     }
 
     fn revert_command(&self, options: &str) -> String {

@@ -15,7 +15,7 @@ use super::Outcome;
 use super::plan_args::{AcceptArgs, PlanArgs};
 use super::verify::duration;
 use crate::apply;
-use crate::apply::{ApplyOptions, Preview, parallel_argument};
+use crate::apply::{ApplyOptions, Preview, pace_arguments};
 
 const TIMEOUT: &str = "30m";
 const WATCH: &str = "30s";
@@ -46,9 +46,6 @@ pub(crate) struct Apply {
     /// Pause before this step of the runbook: its number, or a part of its title.
     #[arg(long, value_name = "STEP")]
     until: Option<String>,
-    /// Online: wait this long between the restarts of two brokers or batches.
-    #[arg(long, value_name = "DURATION", value_parser = duration)]
-    interval: Option<Duration>,
     /// Record the activity of the clients for at least this long before the first restart in KRaft mode. Topics
     /// and groups that move four times in it are checked afterwards.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = WATCH, env = "KRAFT_BRIDGE_WATCH")]
@@ -81,6 +78,10 @@ pub(super) struct ExecutorArgs {
     /// restart together.
     #[arg(long, value_name = "rack|N", default_value_t)]
     parallel: Parallel,
+    /// Online: wait this long between the restarts of two brokers or batches. Default: 305s if two batches cover all
+    /// brokers, so that clients can refresh their metadata, and otherwise 0s.
+    #[arg(long, value_name = "DURATION", value_parser = duration, env = "KRAFT_BRIDGE_INTERVAL")]
+    interval: Option<Duration>,
     /// Maximum wait for a node or its replicas at each step. There is no limit if you stop and start the nodes.
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = TIMEOUT)]
     timeout: Duration,
@@ -97,7 +98,6 @@ impl Apply {
         options.pace = Pace {
             limit: self.limit,
             until: self.until,
-            interval: self.interval.unwrap_or_default(),
             ..options.pace
         };
         apply::run(&plan, Goal::Migrate, &options, out).map(Outcome::from_success)
@@ -170,11 +170,17 @@ impl ExecutorArgs {
             timeout: self.timeout,
             hook_timeout: self.hook_timeout,
             watch: duration(WATCH).map_err(anyhow::Error::msg)?,
-            pace: Pace {
-                parallel: self.parallel,
-                ..Pace::default()
-            },
+            pace: self.pace(),
         })
+    }
+
+    fn pace(&self) -> Pace {
+        Pace {
+            interval: self.interval.unwrap_or_default(),
+            awaits_metadata: self.interval.is_none(),
+            parallel: self.parallel,
+            ..Pace::default()
+        }
     }
 
     /// Returns the given options as they are written on a command line, each with a leading space.
@@ -188,7 +194,7 @@ impl ExecutorArgs {
                 arguments += &format!(" --{name} {}s", value.as_secs().max(1));
             }
         }
-        arguments + &parallel_argument(self.parallel)
+        arguments + &pace_arguments(&self.pace())
     }
 
     fn given(&self) -> ExecutorOptions {

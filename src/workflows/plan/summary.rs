@@ -92,6 +92,7 @@ impl Summary {
         );
         fields.extend((!self.is_adopted).then(|| ("restarts:", self.restarts())));
         fields.extend(self.rounds().map(|rounds| ("rounds:", rounds)));
+        fields.extend(self.interval().map(|interval| ("interval:", interval)));
         fields.extend(manifest.controllers().filter_map(|node| {
             let url = self.status_pages.get(&node.id)?;
             Some(("status page:", format!("{url} on {}", node.host)))
@@ -122,6 +123,18 @@ impl Summary {
                 batch_list(&cost.rack_batches),
             );
             format!("{single}, or {rack} with `apply --parallel rack`, in {batches}")
+        })
+    }
+
+    /// Describes the default of `--interval`, if two batches cover all brokers.
+    fn interval(&self) -> Option<String> {
+        let option = if self.manifest.brokers().count() == 2 {
+            ""
+        } else {
+            " with `--parallel rack`"
+        };
+        (self.cost.rack_batches.len() == 2).then(|| {
+            format!("5 min between restarts{option}, so that clients learn that a broker is back; see `--interval`")
         })
     }
 

@@ -42,6 +42,8 @@ pub(super) struct History {
     repairs: Vec<Step>,
     /// The nodes that run with other addresses of the controllers than the plan has, in ascending order.
     pub(super) outdated: Vec<NodeId>,
+    /// The end of the last rolling restart, if that was of half of the brokers. No batch of several is larger.
+    pub(super) half_restarted_at: Option<Timestamp>,
     pub(super) attempt: Attempt,
     pub(super) revert: Option<Revert>,
 }
@@ -69,6 +71,7 @@ impl History {
             suspended: None,
             repairs: Vec::new(),
             outdated: Vec::new(),
+            half_restarted_at: None,
             attempt: Attempt::default(),
             revert: None,
         };
@@ -227,7 +230,13 @@ impl History {
                 let (since, has_failed) = (entry.time, true);
                 self.set(nodes, Process::Starting { since, has_failed });
             }
-            Event::Ready { nodes } => self.set(nodes, Process::Ready),
+            Event::Ready { nodes } => {
+                if matches!(self.step(), Some(Step::RestartBrokers(_))) {
+                    self.half_restarted_at =
+                        (2 * nodes.len() == manifest.brokers().count()).then_some(entry.time);
+                }
+                self.set(nodes, Process::Ready);
+            }
             Event::Ordered(order) => {
                 self.attempt.order = Some(order.clone());
                 self.attempt.stopped_at = None;

@@ -13,6 +13,9 @@ use super::step::{Group, Step};
 use super::{Progress, Rejection};
 use crate::{Manifest, Method};
 
+/// A little more than the default of `metadata.max.age.ms`, after which a client knows a broker that has returned.
+const METADATA_REFRESH: Duration = Duration::from_secs(305);
+
 /// The pace of one run. The default restarts one broker at a time, without pauses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Pace {
@@ -22,6 +25,9 @@ pub struct Pace {
     pub until: Option<String>,
     /// The time from the end of one restart to the next stop.
     pub interval: Duration,
+    /// True to wait for five minutes after the restart of half of the brokers. Clients may know only the other
+    /// half, and those before Kafka 4 do not return to their bootstrap servers (KIP-899).
+    pub awaits_metadata: bool,
     /// The brokers that may restart together.
     pub parallel: Parallel,
 }
@@ -97,9 +103,37 @@ impl Pacer {
 
     /// Returns the rest of the interval, if a restart is next.
     pub(super) fn remaining_interval(&self, situation: &Situation<'_>) -> Option<Duration> {
-        let waited = elapsed(self.last_ready?, situation.now);
-        (situation.restarts_in_step()? > 0 && waited < self.pace.interval)
-            .then(|| self.pace.interval - waited)
+        let since = if self.pace.awaits_metadata {
+            // A broker that is down must return first.
+            situation
+                .history
+                .half_restarted_at
+                .filter(|_| situation.are_brokers_up())
+        } else {
+            self.last_ready
+        };
+        let rest = self
+            .interval(situation.history)
+            .saturating_sub(elapsed(since?, situation.now));
+        (situation.restarts_in_step()? > 0 && !rest.is_zero()).then_some(rest)
+    }
+
+    /// Returns the interval that follows the last restart.
+    pub(super) fn interval(&self, history: &History) -> Duration {
+        if self.pace.awaits_metadata && history.half_restarted_at.is_some() {
+            METADATA_REFRESH
+        } else {
+            self.pace.interval
+        }
+    }
+
+    /// Returns the reason to wait for the interval.
+    pub(super) fn reason(&self) -> &'static str {
+        if self.pace.awaits_metadata {
+            "for five minutes after a restart, clients may know only the brokers that stop next; `--interval 0s` skips this"
+        } else {
+            "the interval between two restarts has not passed"
+        }
     }
 
     /// Counts a restart that has just ended in a step that began at `step_since`, and returns its report.
@@ -107,10 +141,11 @@ impl Pacer {
         &mut self,
         brokers: Vec<NodeId>,
         remaining: usize,
+        interval: Duration,
         step_since: Timestamp,
         now: Timestamp,
     ) -> Progress {
-        let interval_ms = i64::try_from(self.pace.interval.as_millis()).unwrap_or(i64::MAX);
+        let interval_ms = i64::try_from(interval.as_millis()).unwrap_or(i64::MAX);
         let allowed_at = self
             .last_ready
             .replace(now)

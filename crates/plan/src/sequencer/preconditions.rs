@@ -55,10 +55,13 @@ impl Situation<'_> {
         let has_own_step = restarted == brokers.len()
             && setup.stage == self.manifest.kraft_stage()
             && self.pacer.restarts_left() > 0;
-        let are_up = brokers
-            .iter()
-            .all(|&id| self.history.process(id) == Process::Ready && self.observation.is_running(id));
-        (restarted > 0 && are_up && !has_own_step).then_some((setup, restarted))
+        (restarted > 0 && self.are_brokers_up() && !has_own_step).then_some((setup, restarted))
+    }
+
+    /// Returns true if all brokers run, and none is being restarted.
+    pub(super) fn are_brokers_up(&self) -> bool {
+        let mut brokers = self.manifest.brokers().map(|node| node.id);
+        brokers.all(|id| self.history.process(id) == Process::Ready && self.observation.is_running(id))
     }
 
     /// Returns true if `action` begins an online migration. The blockers of its later restarts must stop it here.

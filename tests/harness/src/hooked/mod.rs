@@ -209,6 +209,10 @@ impl HookedCluster {
         command.args(arguments.split_whitespace()).current_dir(&self.dir);
         // The test traffic is frequent enough for that.
         command.env("KRAFT_BRIDGE_WATCH", "6s");
+        // Two brokers would take five minutes per restart.
+        if self.options.racks == 2 {
+            command.env("KRAFT_BRIDGE_INTERVAL", "0s");
+        }
         command
     }
 

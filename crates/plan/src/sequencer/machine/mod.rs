@@ -350,7 +350,13 @@ impl Sequencer {
                 if let (Step::RestartBrokers(_), Event::Ready { nodes }) = (step, event) {
                     let remaining = self.situation(observation).remaining_restarts();
                     let since = self.step_since.unwrap_or(self.now);
-                    let restarted = self.pacer.count_restart(nodes, remaining, since, self.now);
+                    let restarted = self.pacer.count_restart(
+                        nodes,
+                        remaining,
+                        self.pacer.interval(&self.history),
+                        since,
+                        self.now,
+                    );
                     self.report(restarted);
                 }
             }

@@ -31,9 +31,13 @@ impl Sequencer {
         let situation = self.situation(observation);
         if self.pacer.is_pause_due(&situation) {
             self.effects.push(Effect::Exit(Ending::Paused));
-        } else if let Some(rest) = self.pacer.remaining_interval(&situation) {
+        } else if let Some(rest) = self
+            .pacer
+            .remaining_interval(&situation)
+            .filter(|_| !self.is_dry_run)
+        {
             (self.progress_at, self.are_transactions_stale) = (self.now, true);
-            self.report_wait("the interval between two restarts has not passed".to_owned());
+            self.report_wait(self.pacer.reason().to_owned());
             self.pending = Pending::Sleep(Scope::Nodes);
             self.effects.push(Effect::Sleep(rest.min(RETRY_INTERVAL)));
         } else {

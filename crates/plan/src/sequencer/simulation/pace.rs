@@ -20,6 +20,22 @@ impl Driver {
             .count()
     }
 
+    /// Returns the times between the restarts of brokers, in units of 100 seconds.
+    fn intervals(&self) -> Vec<i64> {
+        let times = self.journal.iter().filter_map(|entry| match &entry.event {
+            Event::Ready { nodes }
+            | Event::Executing {
+                action: Action::Stop(nodes),
+            } if self.cluster.is_broker(nodes[0]) => Some(entry.time.0),
+            _ => None,
+        });
+        let gaps = times
+            .skip(1)
+            .tuples()
+            .map(|(ready, stop)| (stop - ready) / 100_000);
+        gaps.collect()
+    }
+
     fn are_brokers_serving(&self) -> bool {
         self.cluster
             .manifest
@@ -83,18 +99,7 @@ fn interval_separates_the_restarts_and_is_not_part_of_the_timeout() {
     driver.pace.interval = Duration::from_secs(100);
     driver.assert_migrates();
 
-    let times = driver.journal.iter().filter_map(|entry| match &entry.event {
-        Event::Ready { nodes }
-        | Event::Executing {
-            action: Action::Stop(nodes),
-        } if driver.cluster.is_broker(nodes[0]) => Some(entry.time.0),
-        _ => None,
-    });
-    let gaps = times
-        .skip(1)
-        .tuples()
-        .map(|(ready, stop)| (stop - ready) / 100_000);
-    assert_eq!(gaps.collect_vec(), [1; 8]);
+    assert_eq!(driver.intervals(), [1; 8]);
     let reports = driver.effects.iter().filter_map(|effect| match effect {
         Effect::Report(Progress::Restarted {
             remaining,
@@ -207,4 +212,15 @@ fn closed_terminal_does_not_separate_an_outage_from_its_data_check() {
         .iter()
         .position(|it| matches!(it, Effect::Execute(Action::Stop(_))));
     driver.assert_migrates();
+}
+
+#[test]
+fn clients_get_time_to_refresh_their_metadata_if_two_batches_cover_all_brokers() {
+    for (parallel, expected) in [("1", 0), ("2", 3)] {
+        let mut driver = Driver::new(&Scenario::two_pairs(), 1);
+        (driver.pace.parallel, driver.pace.awaits_metadata) = (parallel.parse().unwrap(), true);
+        driver.answer = false;
+        driver.complete(Goal::RollBack).unwrap();
+        assert_eq!(driver.intervals().into_iter().dedup().collect_vec(), [expected]);
+    }
 }

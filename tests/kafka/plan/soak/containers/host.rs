@@ -87,7 +87,9 @@ impl Host {
         let mut command = command(&self.dir, "restricted");
         command.arg(PROGRAM).args(arguments.split_whitespace());
         // The test traffic is frequent enough for that.
-        command.env("KRAFT_BRIDGE_WATCH", "10s");
+        command
+            .env("KRAFT_BRIDGE_WATCH", "10s")
+            .env("KRAFT_BRIDGE_INTERVAL", "0s");
         let file = self.dir.join("logs/kraft-bridge.out");
         fs::write(&file, "").unwrap();
         let mut process = Process::start("kraft-bridge", command, &file).unwrap();
