@@ -36,6 +36,8 @@ pub struct DifferenceTracker {
     window: Duration,
     candidates: BTreeMap<DifferenceKey, Candidate>,
     settled: u64,
+    /// The owners that have differed in every read since [`DifferenceTracker::narrow`]; `None` before that.
+    open: Option<BTreeSet<Entity>>,
 }
 
 #[derive(Clone, Debug)]
@@ -53,6 +55,7 @@ impl DifferenceTracker {
             window,
             candidates: BTreeMap::new(),
             settled: 0,
+            open: None,
         }
     }
 
@@ -82,30 +85,51 @@ impl DifferenceTracker {
         });
         self.candidates
             .extend(found.into_iter().map(|(key, item)| (key, new(item))));
+        self.open = self.open.as_ref().map(|open| open & &self.owners());
+    }
+
+    /// Leaves the entities that are equal now, or in a later read, to the next pass. On a busy cluster, some change is
+    /// always in flight.
+    pub fn narrow(&mut self) {
+        if self.open.is_none() {
+            self.open = Some(self.owners());
+        }
+    }
+
+    /// Reverts [`DifferenceTracker::narrow`].
+    pub fn widen(&mut self) {
+        self.open = None;
+    }
+
+    fn owners(&self) -> BTreeSet<Entity> {
+        self.candidates.keys().map(|(entity, _)| owner(entity)).collect()
     }
 
     /// Returns the confirmed and pending differences, and resets the settled count.
     pub fn confirm(&mut self, rounds: u32) -> ConfirmedDifferences {
         let settled = std::mem::take(&mut self.settled);
-        let (confirmed, pending): (Vec<_>, Vec<_>) = self
-            .candidates
-            .iter()
-            .partition(|(_, candidate)| self.is_confirmed(candidate));
+        let pending = self.pending().cloned().collect();
+        self.widen();
+        let confirmed = self.candidates.iter().filter(|(_, it)| self.is_confirmed(it));
         ConfirmedDifferences {
-            keys: confirmed.into_iter().map(|(key, _)| key.clone()).collect(),
-            pending: pending
-                .into_iter()
-                .map(|(_, candidate)| candidate.item.clone())
-                .collect(),
+            keys: confirmed.map(|(key, _)| key.clone()).collect(),
+            pending,
             settling: Settling { rounds, settled },
         }
     }
 
-    /// Returns whether any difference is not confirmed yet.
+    /// Returns whether any difference of this pass is not confirmed yet.
     pub fn has_pending(&self) -> bool {
-        self.candidates
-            .values()
-            .any(|candidate| !self.is_confirmed(candidate))
+        self.pending().next().is_some()
+    }
+
+    fn pending(&self) -> impl Iterator<Item = &DiffItem> {
+        let unconfirmed = self.candidates.values().filter(|it| !self.is_confirmed(it));
+        unconfirmed.map(|it| &it.item).filter(|it| {
+            self.open
+                .as_ref()
+                .is_none_or(|open| open.contains(&owner(&it.entity)))
+        })
     }
 
     fn is_confirmed(&self, candidate: &Candidate) -> bool {
@@ -125,6 +149,14 @@ impl DifferenceTracker {
         let paths = self.candidates.keys().map(|(entity, _)| entity.path());
         // Some KRaft entities have no valid znode path.
         paths.filter(|path| is_valid_path(path)).collect()
+    }
+}
+
+/// Returns the entity whose absence would hide a difference in `entity`.
+fn owner(entity: &Entity) -> Entity {
+    match Scope::for_entity(entity) {
+        Scope::Topic(name) => Entity::Topic(name),
+        _ => entity.clone(),
     }
 }
 
@@ -225,5 +257,21 @@ mod tests {
         let mut tracker = DifferenceTracker::new(Duration::ZERO);
         tracker.record_pass(at(0), &all_scopes(), vec![topic("orders", "b")]);
         assert!(!tracker.has_pending());
+    }
+
+    #[test]
+    fn narrowed_pass_ends_once_each_entity_was_equal() {
+        let mut tracker = DifferenceTracker::new(WINDOW);
+        tracker.record_pass(at(0), &all_scopes(), vec![topic("orders", "b")]);
+        tracker.narrow();
+        tracker.record_pass(
+            at(1),
+            &all_scopes(),
+            vec![topic("orders", "c"), topic("audit", "b")],
+        );
+        assert!(tracker.has_pending());
+        tracker.record_pass(at(2), &all_scopes(), vec![topic("audit", "b")]);
+        assert!(!tracker.has_pending() && tracker.confirm(2).pending.is_empty());
+        assert!(tracker.has_pending(), "the next pass covers the later change");
     }
 }

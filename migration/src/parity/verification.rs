@@ -107,6 +107,9 @@ impl<K: KraftSource> Verification<K> {
         self.round(options)?;
         loop {
             let now = self.start.elapsed();
+            if now - started > self.window {
+                self.settle.narrow();
+            }
             if !self.settle.has_pending() || now - started > self.window * WINDOWS_MAX {
                 return Ok(self.settle.confirm(rounds));
             }
@@ -128,6 +131,7 @@ impl<K: KraftSource> Verification<K> {
         if self.relation.replace(relation) != Some(relation) {
             // The relation determines which differences are explained, even in unchanged scopes.
             scopes.insert(Scope::All);
+            self.settle.widen();
         }
         let found = parity::unexplained(observed, wanted, options, &scopes);
         self.settle
