@@ -11,6 +11,7 @@ use super::releases::Releases;
 use super::translate;
 use crate::controller_keys::{
     AUTHORIZATION, BOTH_ROLES, CONTROLLERS_ONLY, POLICIES, TIERED_LIMITS, ZOOKEEPER_SESSION_TIMEOUT,
+    default_zookeeper_session_ms,
 };
 use crate::document::Document;
 
@@ -67,7 +68,7 @@ impl SharedSettings {
         };
         SharedSettings {
             brokers: brokers.iter().map(values).collect(),
-            session_millis: brokers.iter().filter_map(session_millis).max(),
+            session_millis: brokers.iter().filter_map(|it| session_millis(it, releases)).max(),
         }
     }
 
@@ -90,11 +91,15 @@ impl SharedSettings {
     }
 }
 
-/// Returns the session timeout that a broker is configured for, if it is longer than the controllers' default.
-fn session_millis(broker: &Broker) -> Option<u32> {
+/// Returns the session timeout that a broker has, if it is longer than the controllers' default.
+fn session_millis(broker: &Broker, releases: &Releases) -> Option<u32> {
     let millis = |key| broker.resolved.get(key)?.parse::<u32>().ok();
-    let granted = millis(ZOOKEEPER_SESSION_TIMEOUT).map(|millis| millis.min(SESSION_MILLIS_MAX));
-    granted
-        .max(millis(BROKER_SESSION_TIMEOUT_MS))
-        .filter(|millis| *millis > SESSION_MILLIS_DEFAULT)
+    let default = default_zookeeper_session_ms(releases.brokers[&broker.id].earliest.line());
+    Some(
+        millis(ZOOKEEPER_SESSION_TIMEOUT)
+            .unwrap_or(default)
+            .min(SESSION_MILLIS_MAX),
+    )
+    .max(millis(BROKER_SESSION_TIMEOUT_MS))
+    .filter(|millis| *millis > SESSION_MILLIS_DEFAULT)
 }

@@ -14,7 +14,7 @@ use super::context::Context;
 use super::definitions::{LAST_SOURCE, number};
 use super::file::File;
 use crate::Stage;
-use crate::controller_keys::ZOOKEEPER_SESSION_TIMEOUT;
+use crate::controller_keys::{ZOOKEEPER_SESSION_TIMEOUT, default_zookeeper_session_ms};
 
 /// Compares the final files of a plan with the source release. Reports each change once.
 pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding> {
@@ -39,15 +39,13 @@ pub(super) fn findings(files: &[File<'_>], context: &Context<'_>) -> Vec<Finding
 }
 
 fn shorter_session(controller: &File<'_>, context: &Context<'_>) -> Option<Finding> {
-    // Kafka 2.5 raised the default.
-    let line = if context.source < (2, 5) {
-        (1, 1)
-    } else {
-        LAST_SOURCE
-    };
-    let originals = context.originals.iter();
-    let was: usize = originals
-        .filter_map(|old| number(&old.properties, ZOOKEEPER_SESSION_TIMEOUT, line))
+    let default = default_zookeeper_session_ms(context.source) as usize;
+    let values = context
+        .originals
+        .iter()
+        .map(|old| old.properties.get(ZOOKEEPER_SESSION_TIMEOUT));
+    let was = values
+        .filter_map(|it| it.map_or(Ok(default), str::parse).ok())
         .max()?;
     let now = effective(controller, BROKER_SESSION_TIMEOUT_MS, context)?;
     let problem = format!("{BROKER_SESSION_TIMEOUT_MS}={now} replaces {ZOOKEEPER_SESSION_TIMEOUT}={was}");

@@ -319,7 +319,11 @@ fn controllers_bind_all_interfaces_if_the_brokers_do() {
 
 #[test]
 fn controllers_get_the_longest_zookeeper_session() {
-    for (millis, expected) in [(6000, None), (30_000, Some("30000")), (600_000, Some("40000"))] {
+    for (millis, expected) in [
+        (6000, Some("18000")),
+        (30_000, Some("30000")),
+        (600_000, Some("40000")),
+    ] {
         let second = format!("{PLAIN}broker.id=2\nzookeeper.session.timeout.ms={millis}");
 
         let generated = Setup::new(&[PLAIN, &second])

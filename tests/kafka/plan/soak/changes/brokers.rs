@@ -15,8 +15,8 @@ use crate::plan::migration::Migration;
 
 const LOST: i32 = 3;
 const ADDED: i32 = 4;
-/// Longer than the default of `broker.session.timeout.ms`.
-const FENCING_DELAY: Duration = Duration::from_secs(12);
+/// Longer than the plan's `broker.session.timeout.ms`.
+const FENCING_DELAY: Duration = Duration::from_secs(21);
 
 /// Adds a newly formatted broker, with a copy of another broker's current file.
 pub(super) fn add_in_kraft_mode(migration: &mut Migration) {
