@@ -88,7 +88,7 @@ impl Driver<'_> {
 
     /// Waits until the recording is long enough or Ctrl-C is pressed, and saves it.
     pub(super) fn record_activity(&mut self) -> anyhow::Result<()> {
-        if self.dry_run.is_some() {
+        if self.is_dry_run {
             return Ok(());
         }
         let (tracker, clock) = (self.track(true)?, Clock::start());

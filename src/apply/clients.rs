@@ -26,7 +26,7 @@ impl Driver<'_> {
         }
         // Counts and uptimes differ at every read, which is no reason to print a finding again.
         let subjects = Vec::from_iter(findings.iter().map(|it| (it.code, it.path.clone())));
-        if subjects != self.reported_clients || count_blockers(&findings) > 0 && self.dry_run.is_none() {
+        if subjects != self.reported_clients || count_blockers(&findings) > 0 && !self.is_dry_run {
             self.reported_clients = subjects;
             self.console.findings.replace("clients", findings);
         }

@@ -4,12 +4,13 @@ use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 use std::{fmt, thread};
 
+use itertools::Itertools;
 use kraft_bridge_diagnostics::{Finding, name_brokers};
 use kraft_bridge_network::clock::pause;
 use kraft_bridge_plan::sequencer::Progress;
 use kraft_bridge_protocol::text::{counted, exact_span, span};
 use kraft_bridge_site::{Instruct, Instruction};
-use kraft_bridge_terminal::{FindingsText, Output, Terminal};
+use kraft_bridge_terminal::{FindingsText, Output, Terminal, needs_review};
 use serde::Serialize;
 
 use super::findings::Findings;
@@ -26,8 +27,13 @@ pub(super) enum Event {
     Instruction(Instruction),
     /// The question of a confirmation.
     Question(String),
-    /// The findings of checks. Before the question, those of all steps so far.
+    /// The findings of checks.
     Findings(Vec<Finding>),
+    /// Before the question, the findings and the other warnings that this run has already printed.
+    Earlier {
+        findings: Vec<Finding>,
+        warnings: Vec<String>,
+    },
     #[serde(untagged)]
     Progress(Progress),
 }
@@ -37,11 +43,13 @@ pub(super) enum Event {
 pub(super) struct Console {
     pub(super) out: Output,
     pub(super) findings: Findings,
+    /// The distinct texts of [`Progress::Warning`] so far.
+    pub(super) warnings: Vec<String>,
 }
 
 impl Console {
     /// Adds findings to the current step. They are printed before the next stop or start or at the end of the run,
-    /// and with the confirmation. A blocker fails the current action.
+    /// and summarized at the confirmation. A blocker fails the current action.
     pub(super) fn note(&mut self, findings: &[Finding]) {
         self.findings.add(None, findings.iter().cloned());
     }
@@ -66,10 +74,14 @@ impl Console {
         }
     }
 
-    /// Prints all findings and the question, and returns true if the answer is `yes` or `--yes` has confirmed it.
+    /// Prints the findings and the question, and returns true if the answer is `yes` or `--yes` has confirmed it.
     pub(super) fn confirm(&mut self, question: String, is_confirmed: bool) -> io::Result<bool> {
-        let findings = self.findings.take_all();
-        self.print_findings(findings);
+        let ([new, mut findings], warnings) = (self.findings.take_all(), self.warnings.clone());
+        self.print_findings(new);
+        findings.retain(needs_review);
+        if !findings.is_empty() || !warnings.is_empty() {
+            self.print(&Event::Earlier { findings, warnings });
+        }
         if is_confirmed {
             return Ok(true);
         }
@@ -109,6 +121,18 @@ fn read_answer() -> io::Result<Option<String>> {
     reader.join().expect("reading a line does not panic")
 }
 
+/// Returns one line for each code, and one for the other warnings.
+fn summarize(findings: &[Finding], warnings: &[String]) -> String {
+    let codes = findings.iter().map(|it| it.code).sorted().dedup_with_count();
+    let codes = codes.map(|(count, code)| (count, format!("{code}: {}", code.info().summary)));
+    let lines = codes.chain(warnings.last().map(|last| (warnings.len(), last.clone())));
+    let mut lines = lines.map(|(count, text)| match count - 1 {
+        0 => format!("- {text}"),
+        more => format!("- {text} (and {more} more)"),
+    });
+    format!("reported above:\n{}", lines.join("\n"))
+}
+
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (margin, text) = match self {
@@ -145,6 +169,7 @@ impl fmt::Display for Event {
                 let text = FindingsText::for_run(findings).to_string();
                 return writeln!(f, "\n{}", text.trim_end());
             }
+            Event::Earlier { findings, warnings } => (String::new(), summarize(findings, warnings)),
             Event::Question(question) => (String::new(), question.clone()),
         };
         let lines = text

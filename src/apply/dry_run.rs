@@ -73,7 +73,7 @@ fn drive(
     out: &mut Output,
 ) -> anyhow::Result<DryRun> {
     let (mut driver, sequencer) = Driver::new(copy, goal, options, out)?;
-    driver.dry_run = Some(DryRun::default());
+    driver.is_dry_run = true;
     let mut sequencer = sequencer.dry_run();
     let problem = match driver.drive(goal, &mut sequencer) {
         Ok(Ending::Failed { step, problem, .. }) => {
@@ -90,10 +90,10 @@ fn drive(
             .map(|it| remedy::describe(*it, plan, goal, options))
             .collect(),
         steps: sequencer.planned(),
-        findings: driver.console.findings.take_all(),
+        findings: driver.console.findings.take_all().concat(),
         problem: problem.or(driver.console.findings.take_problem()),
         revert: driver.revert.and_then(|revert| revert.changes(plan)),
-        ..driver.dry_run.unwrap_or_default()
+        warnings: driver.console.warnings,
     })
 }
 

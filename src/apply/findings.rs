@@ -21,8 +21,10 @@ pub(super) struct Findings {
     by_source: BTreeMap<String, BTreeSet<Reported>>,
     /// The title of the current step.
     step: String,
-    /// The findings that this run has added, each with whether it was printed.
-    added: BTreeMap<Reported, bool>,
+    /// The findings that this run has added.
+    added: BTreeSet<Reported>,
+    /// The [`identity`] of the findings that this run has printed.
+    printed: BTreeSet<Reported>,
     /// The blockers since the last [`Findings::take_problem`].
     blockers: BTreeSet<Finding>,
     /// The blockers of the current step, for the migration report.
@@ -72,17 +74,17 @@ impl Findings {
         }
     }
 
-    /// Drops the findings with these codes, so that they are printed again if a later check repeats them.
+    /// Drops the findings with these codes, because their check runs again.
     pub(super) fn forget(&mut self, codes: &[Code]) {
         let is_kept = |(finding, _): &Reported| !codes.contains(&finding.code);
-        self.added.retain(|reported, _| is_kept(reported));
+        self.added.retain(is_kept);
         for findings in self.by_source.values_mut() {
             findings.retain(is_kept);
         }
     }
 
     fn insert(&mut self, source: String, reported: Reported) {
-        self.added.entry(reported.clone()).or_default();
+        self.added.insert(reported.clone());
         self.remedies.extend(Remedy::for_finding(&reported.0));
         if reported.0.severity == Severity::Blocker {
             self.step_blockers.insert(reported.0.clone());
@@ -101,17 +103,17 @@ impl Findings {
 
     /// Returns the findings of this run that have not been printed.
     pub(super) fn take_new(&mut self) -> Vec<Finding> {
-        merge(self.take_unprinted())
+        let new = self.added.iter().filter(|it| self.printed.insert(identity(it)));
+        merge(new.cloned().collect())
     }
 
-    /// Returns the findings of all steps so far.
-    pub(super) fn take_all(&mut self) -> Vec<Finding> {
-        let mut all = self.take_unprinted();
-        all.retain(|(finding, _)| self.blockers.contains(finding));
-        all.extend(self.by_source.values().flatten().cloned());
-        self.added
-            .extend(all.iter().map(|reported| (reported.clone(), true)));
-        merge(all)
+    /// Returns the findings of all steps so far: those that this run has not printed, and the others.
+    pub(super) fn take_all(&mut self) -> [Vec<Finding>; 2] {
+        let blockers = self.added.iter().filter(|(it, _)| self.blockers.contains(it));
+        let all = self.by_source.values().flatten().chain(blockers).cloned();
+        let (earlier, new): (Vec<_>, Vec<_>) = all.partition(|it| self.printed.contains(&identity(it)));
+        self.printed.extend(new.iter().chain(&self.added).map(identity));
+        [new, earlier].map(merge)
     }
 
     /// Returns the findings of all steps so far, and those that this run has added and replaced.
@@ -120,20 +122,28 @@ impl Findings {
             self.by_source
                 .values()
                 .flatten()
-                .chain(self.added.keys())
+                .chain(&self.added)
                 .cloned()
                 .collect(),
         )
     }
+}
 
-    fn take_unprinted(&mut self) -> Vec<Reported> {
-        let added = self.added.iter_mut();
-        added
-            .filter_map(|(reported, is_printed)| {
-                (!std::mem::replace(is_printed, true)).then(|| reported.clone())
-            })
-            .collect()
+/// Returns a finding without the details that differ whenever its check runs.
+fn identity(reported: &Reported) -> Reported {
+    let (mut finding, node) = reported.clone();
+    let varies = [
+        Code::ActivityChecked,
+        Code::ActivityNotChecked,
+        Code::PartitionStopped,
+        Code::GroupStopped,
+        Code::ClientsStopped,
+        Code::LeadersNotRestored,
+    ];
+    if varies.contains(&finding.code) {
+        finding.problem.clear();
     }
+    (finding, node)
 }
 
 /// Returns each finding once. One about a file of the nodes names them, because their hosts use the same paths.
@@ -190,7 +200,7 @@ mod tests {
         }
         assert_eq!(problems(findings.take_new()), ["nodes 1, 2: v0", "v1"]);
         assert!(findings.take_new().is_empty());
-        assert_eq!(findings.take_all().len(), 2);
+        assert_eq!(findings.take_all().map(|it| it.len()), [0, 2]);
     }
 
     #[test]
@@ -206,9 +216,9 @@ mod tests {
 
         let mut second = Findings::load(&path).unwrap();
         second.begin_step(2, "verify");
-        assert_eq!(problems(second.take_all()), ["prepare"]);
+        assert_eq!(problems(second.take_all().concat()), ["prepare"]);
         second.begin_step(1, "export");
-        assert!(second.take_all().is_empty());
+        assert!(second.take_all().concat().is_empty());
     }
 
     #[test]
@@ -217,5 +227,15 @@ mod tests {
         findings.add(None, [Code::RevertCompression.at("a", "zstd")]);
         assert!(findings.take_problem().unwrap().contains("1 blocker"));
         assert_eq!(findings.take_problem(), None);
+    }
+
+    #[test]
+    fn repeated_check_prints_its_warning_once() {
+        let mut findings = Findings::default();
+        for expected in [1, 0] {
+            findings.forget(&[Code::OldFormatRetention]);
+            findings.add(None, [warning("a", "v0")]);
+            assert_eq!(findings.take_new().len(), expected);
+        }
     }
 }

@@ -60,7 +60,6 @@ use kraft_bridge_terminal::{Output, error_message};
 
 use self::activity::SharedTracker;
 use self::console::{Console, Event};
-use self::dry_run::DryRun;
 use self::findings::Findings;
 use self::parts::CaptureParts;
 pub(crate) use self::preview::Preview;
@@ -101,8 +100,8 @@ struct Driver<'a> {
     console: Console,
     /// `None` unless the goal is a revert or its undo.
     revert: Option<Revert<'a>>,
-    /// The result so far; `None` unless this is a dry run, which prints no progress.
-    dry_run: Option<DryRun>,
+    /// A dry run prints no progress.
+    is_dry_run: bool,
     /// The code and path of the findings about clients that this run last reported.
     reported_clients: Vec<(Code, String)>,
     /// The nodes whose settings this run has read.
@@ -238,10 +237,11 @@ impl<'a> Driver<'a> {
             site,
             console: Console {
                 out: out.clone(),
+                warnings: Vec::new(),
                 findings: Findings::load(&files::findings(plan, goal))?,
             },
             revert,
-            dry_run: None,
+            is_dry_run: false,
         };
         Ok((driver, sequencer))
     }
@@ -342,7 +342,7 @@ impl<'a> Driver<'a> {
     }
 
     fn restore_definitions(&mut self) -> anyhow::Result<()> {
-        self.site.restore(self.dry_run.is_some()).map(|it| self.warn(it))
+        self.site.restore(self.is_dry_run).map(|it| self.warn(it))
     }
 
     /// Lets the site write the final definitions if the run has reached its goal.
@@ -372,9 +372,10 @@ impl<'a> Driver<'a> {
     fn conclude(&mut self, result: anyhow::Result<()>) -> anyhow::Result<Input> {
         self.console.findings.save()?;
         // A dry run continues after blockers, to report all of them.
-        let blockers = match self.dry_run {
-            Some(_) => None,
-            None => self.console.findings.take_problem(),
+        let blockers = if self.is_dry_run {
+            None
+        } else {
+            self.console.findings.take_problem()
         };
         let problem = result.err().map(|error| plain_text(&error)).or(blockers);
         Ok(Input::Executed(problem.map_or(Ok(()), Err)))
@@ -383,7 +384,7 @@ impl<'a> Driver<'a> {
     /// Like [`Driver::conclude`], but has the sequencer stop the `harmful` brokers, which have started with `cause`.
     fn conclude_start(&mut self, harmful: Vec<NodeId>, cause: &'static str) -> anyhow::Result<Input> {
         let result = self.conclude(Ok(()));
-        if harmful.is_empty() || self.dry_run.is_some() {
+        if harmful.is_empty() || self.is_dry_run {
             result
         } else {
             Ok(Input::Harmful(harmful, cause))
@@ -520,18 +521,20 @@ impl<'a> Driver<'a> {
             self.discard_failure();
             self.console.findings.begin_step(*number, title);
         }
-        if let (Progress::Waiting(reason), Some(failed), None) = (&progress, &self.failed, &self.dry_run)
+        if let (Progress::Waiting(reason), Some(failed), false) = (&progress, &self.failed, self.is_dry_run)
             && *reason == failed.problem
         {
             let blockers = self.console.findings.step_blockers.clone();
             self.console.print_findings(Vec::from_iter(blockers));
         }
-        match (&mut self.dry_run, progress) {
-            (None, progress) => self.console.print(&Event::Progress(progress)),
-            (Some(result), Progress::Warning(text)) if !result.warnings.contains(&text) => {
-                result.warnings.push(text)
+        if let Progress::Warning(text) = &progress {
+            if self.console.warnings.contains(text) {
+                return;
             }
-            (Some(_), _) => {}
+            self.console.warnings.push(text.clone());
+        }
+        if !self.is_dry_run {
+            self.console.print(&Event::Progress(progress));
         }
     }
 }

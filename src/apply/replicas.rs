@@ -109,7 +109,7 @@ impl Driver<'_> {
                 listing: &listing,
                 records,
             };
-            match data::checker(plan)?.compare_replicas(&restart, self.dry_run.is_none()) {
+            match data::checker(plan)?.compare_replicas(&restart, !self.is_dry_run) {
                 Ok(changes) => {
                     findings.extend(changes.findings);
                     leaderships = changes.leaderships;
@@ -131,7 +131,7 @@ impl Driver<'_> {
             downgrade_blockers(&mut findings);
         }
         if self.note_replicas(goal, findings) && harmful.is_empty() {
-            if self.dry_run.is_none()
+            if !self.is_dry_run
                 && !leaderships.is_empty()
                 && rebalances_leaders(plan)?
                 && let Err(error) = data::checker(plan)?.elect(&leaderships)

@@ -184,7 +184,7 @@ impl<'a> Revert<'a> {
 impl<'a> Driver<'a> {
     /// Waits for ZooKeeper if the site has to start it.
     pub(super) fn restore_zookeeper(&mut self) -> anyhow::Result<()> {
-        let Some(fix) = self.site.restore_zookeeper(self.dry_run.is_some())? else {
+        let Some(fix) = self.site.restore_zookeeper(self.is_dry_run)? else {
             return Ok(());
         };
         self.report(Progress::Waiting("ZooKeeper is not accepting connections".into()));

@@ -52,7 +52,7 @@ impl Driver<'_> {
             } else {
                 self.console.findings.replace(&check, findings);
             }
-            if matches!(goal, Goal::Revert(_)) && !restart.is_interrupted && self.dry_run.is_none() {
+            if matches!(goal, Goal::Revert(_)) && !restart.is_interrupted && !self.is_dry_run {
                 self.keep_for_undo(&Reading { launch, ..reading })?;
             }
         }
