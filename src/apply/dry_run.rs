@@ -62,6 +62,7 @@ pub(super) fn dry_run(
     }
     result.findings.sort();
     result.findings.dedup();
+    out.report_unmatched(&options.newly_accepted, &result.findings);
     Ok(result)
 }
 

@@ -40,7 +40,7 @@ use std::fs;
 use std::time::Duration;
 
 use anyhow::Context;
-use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers};
+use kraft_bridge_diagnostics::{Acceptance, Code, Finding, accept, count_blockers};
 use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_network::clock::{Clock, pause, wall};
 use kraft_bridge_observe::cluster::{Observer, missing_entry};
@@ -88,6 +88,8 @@ pub(crate) struct ApplyOptions {
     pub(crate) pace: Pace,
     /// The shortest time for which the activity of the clients is recorded.
     pub(crate) watch: Duration,
+    /// The values of `--accept` in this command, which the plan already includes.
+    pub(crate) newly_accepted: Vec<Acceptance>,
 }
 
 struct Driver<'a> {
@@ -171,6 +173,7 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     };
     let report = recorder.end(plan, &ending, &driver.console.findings);
     driver.console.print_new_findings();
+    out.report_unmatched(&options.newly_accepted, &driver.console.findings.seen());
     let mut summary = Summary::new(&ending, plan, goal, options, report)?;
     summary.sessions = sessions;
     summary.other_files = other_files;

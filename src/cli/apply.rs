@@ -6,13 +6,12 @@ use std::time::Duration;
 
 use clap::Args;
 use kraft_bridge_health::Parallel;
-use kraft_bridge_plan::Plan;
 use kraft_bridge_plan::sequencer::{Goal, Pace};
 use kraft_bridge_site::ExecutorOptions;
 use kraft_bridge_terminal::Output;
 
 use super::Outcome;
-use super::plan_args::{AcceptArgs, PlanArgs};
+use super::plan_args::{AcceptArgs, OpenPlan, PlanArgs};
 use super::verify::duration;
 use crate::apply;
 use crate::apply::{ApplyOptions, Preview, pace_arguments};
@@ -137,7 +136,7 @@ impl ExecutorArgs {
     /// Fails like `apply`.
     pub(super) fn resume(
         &self,
-        plan: &Plan,
+        plan: &OpenPlan,
         goal: Goal,
         is_confirmed: bool,
         out: &mut Output,
@@ -152,7 +151,7 @@ impl ExecutorArgs {
     /// Fails if the run could not start.
     pub(super) fn preview(
         &self,
-        plan: &Plan,
+        plan: &OpenPlan,
         goal: Goal,
         accept: &AcceptArgs,
         out: &mut Output,
@@ -163,7 +162,7 @@ impl ExecutorArgs {
     }
 
     /// Returns the options of a run with the given executor, or else with that of the plan's last run.
-    fn or_last_used(&self, plan: &Plan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
+    fn or_last_used(&self, plan: &OpenPlan, is_confirmed: bool) -> anyhow::Result<ApplyOptions> {
         Ok(ApplyOptions {
             executor: ExecutorOptions::choose(plan, self.is_given().then(|| self.given()))?,
             is_confirmed,
@@ -171,6 +170,7 @@ impl ExecutorArgs {
             hook_timeout: self.hook_timeout,
             watch: duration(WATCH).map_err(anyhow::Error::msg)?,
             pace: self.pace(),
+            newly_accepted: plan.newly_accepted.clone(),
         })
     }
 

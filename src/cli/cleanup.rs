@@ -88,6 +88,7 @@ impl Cleanup {
             }
             _ => output?,
         };
+        out.report_unmatched(&self.accept, &output.assessment.findings);
         out.print(&output)?;
         Ok(Outcome::from_blockers(&output.assessment.blockers))
     }

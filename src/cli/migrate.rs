@@ -63,6 +63,7 @@ impl Migrate {
             other_voters: self.other_voter,
         };
         let output = migrate(&Source::from(&self.source), &destination, &options)?;
+        out.report_unmatched(&options.accepted, &output.findings);
         out.print(&output)?;
         Ok(Outcome::from_success(output.blockers == 0))
     }

@@ -151,7 +151,7 @@ impl Plan {
                 upgrades_after_finalize: self.upgrade_after_finalize,
                 metrics: self.metrics,
                 has_command_config: self.command_config.is_some(),
-                accepted: self.accept,
+                accepted: self.accept.clone(),
             },
             broker_configs: self.broker_config,
             from: self.from,
@@ -167,6 +167,7 @@ impl Plan {
             self.containers.open()?,
             &self.output.context("pass --output")?,
         )?;
+        out.report_unmatched(&self.accept, &summary.report.findings);
         out.print(&summary)?;
         Ok(Outcome::from_success(summary.report.is_clear()))
     }
@@ -177,6 +178,7 @@ fn refresh(request: &RefreshRequest, directory: &Path, out: &mut Output) -> anyh
     let result = refresh_plan(request, directory, &mut |plan, nodes| {
         process_settings(plan, nodes, &executor)
     })?;
+    out.report_unmatched(&request.accepted, &result.report.findings);
     out.print(&result)?;
     Ok(Outcome::from_success(result.report.is_clear()))
 }

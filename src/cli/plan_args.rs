@@ -23,8 +23,8 @@ pub(super) struct PlanArgs {
 /// Blockers to add to those that a plan accepts.
 #[derive(Debug, Args)]
 pub(super) struct AcceptArgs {
-    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key. The plan
-    /// remembers it, except in a dry run and for running settings; can be repeated.
+    /// Treat blockers with this code (shown in brackets) as warnings, everywhere or at one znode or key, where `*`
+    /// matches any text. The plan remembers it, except in a dry run and for running settings; can be repeated.
     #[arg(long, value_name = "CODE[@ZNODE]")]
     accept: Vec<Acceptance>,
 }
@@ -34,6 +34,8 @@ pub(super) struct AcceptArgs {
 pub(super) struct OpenPlan {
     #[deref]
     plan: Plan,
+    /// The values of `--accept` in this command.
+    pub(super) newly_accepted: Vec<Acceptance>,
     _gateway: Gateway,
 }
 
@@ -42,7 +44,11 @@ pub(super) fn open_plan(directory: &Path) -> anyhow::Result<OpenPlan> {
     let mut plan = Plan::load(directory)?;
     hide_from_git(&plan.path);
     let _gateway = attach(&mut plan)?;
-    Ok(OpenPlan { plan, _gateway })
+    Ok(OpenPlan {
+        plan,
+        newly_accepted: Vec::new(),
+        _gateway,
+    })
 }
 
 impl PlanArgs {
@@ -65,6 +71,7 @@ impl AcceptArgs {
     pub(super) fn add_to(&self, mut plan: OpenPlan, is_saved: bool) -> anyhow::Result<OpenPlan> {
         let accepted = plan.manifest.accepted.iter().chain(&self.accept);
         plan.plan.manifest.accepted = accepted.cloned().sorted().dedup().collect();
+        plan.newly_accepted.clone_from(&self.accept);
         if is_saved && !self.accept.is_empty() {
             save_accepted(&plan)?;
         }

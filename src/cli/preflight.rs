@@ -61,6 +61,7 @@ impl Preflight {
             let accepted = [&self.accept[..], &plan.manifest.accepted].concat();
             let mut report = check_plan_with(&plan, source, &self.accept)?;
             report.add_clients(check_clients(&plan, |_| true)?, &accepted);
+            out.report_unmatched(&self.accept, &report.findings);
             out.print_with(&report, &report.conclusion())?;
             return Ok(Outcome::from_success(report.is_clear()));
         }
@@ -73,6 +74,7 @@ impl Preflight {
             None => MigrationMethod::Offline(self.release_version),
         };
         let output = crate::preflight(&source, &method, &self.accept)?;
+        out.report_unmatched(&self.accept, &output.report.findings);
         out.print(&output)?;
         Ok(Outcome::from_success(output.is_clear()))
     }

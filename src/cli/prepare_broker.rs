@@ -86,6 +86,7 @@ impl PrepareBroker {
             formats,
         )?;
         out.print(&output)?;
+        out.report_unmatched(&self.accept, &output.plan.findings);
         Ok(Outcome::from_success(
             !output.plan.is_blocked() && !output.failed_check,
         ))

@@ -56,9 +56,10 @@ impl RevertBroker {
             old_config,
             from,
             to,
-            accept: self.accept,
+            accept: self.accept.clone(),
             apply: self.apply,
         })?;
+        out.report_unmatched(&self.accept, &output.findings);
         out.print_with(&output, &output.conclusion())?;
         Ok(Outcome::from_success(count_blockers(&output.findings) == 0))
     }

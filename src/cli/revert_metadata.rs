@@ -66,9 +66,10 @@ impl RevertMetadata {
             old_configs: self.old_config,
             zookeeper_jaas: self.zookeeper_jaas,
             release: self.to.unwrap_or(ZkRelease::NEWEST),
-            accepted: self.accept,
+            accepted: self.accept.clone(),
             mode,
         })?;
+        out.report_unmatched(&self.accept, &output.findings);
         out.print(&output)?;
         Ok(Outcome::from_success(output.is_clear()))
     }

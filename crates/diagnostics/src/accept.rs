@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use itertools::Itertools;
+use wildmatch::WildMatch;
 
 use super::{Accept, Class, Code, Finding, Severity};
 
@@ -11,7 +12,7 @@ use super::{Accept, Class, Code, Finding, Severity};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Acceptance {
     code: Code,
-    /// The znode, file or configuration key; `None` for all.
+    /// The znode, file or configuration key, in which `*` and `?` are wildcards; `None` for all.
     path: Option<String>,
 }
 
@@ -105,7 +106,19 @@ impl Acceptance {
 
     /// Returns true if the finding has this code and location.
     pub fn covers(&self, finding: &Finding) -> bool {
-        let is_at = |path: &String| *path == finding.path || Some(path.as_str()) == finding.key();
+        let is_at = |path: &String| {
+            let names = [
+                Some(&*finding.path),
+                finding.key(),
+                finding.path.strip_prefix("partition "),
+            ];
+            // A pattern could skip partition states, and `*` is the name of a znode with ACLs.
+            let pattern = matches!(policy(self.code), Some(Accept::ByCode)).then(|| WildMatch::new(path));
+            names
+                .into_iter()
+                .flatten()
+                .any(|name| name == path || pattern.as_ref().is_some_and(|it| it.matches(name)))
+        };
         self.code == finding.code && self.path.as_ref().is_none_or(is_at)
     }
 }
@@ -213,5 +226,17 @@ mod tests {
         for text in ["undecodable@/brokers/topics/orders", "unreadable@/brokers/seqid"] {
             assert!(text.parse::<Acceptance>().is_ok(), "{text}");
         }
+    }
+
+    #[test]
+    fn pattern_matches_keys_and_partitions_but_skips_no_znode() {
+        let covers = |text: &str, finding: &Finding| text.parse::<Acceptance>().unwrap().covers(finding);
+        let deleted = Code::RecordsDeleted.at("partition orders-12", "");
+        assert!(covers("records-deleted@orders-*", &deleted) && !covers("records-deleted@audit-*", &deleted));
+        assert!(covers(
+            "group-stopped@job-?",
+            &Code::GroupStopped.at_key("group", "job-1", "")
+        ));
+        assert_eq!(remaining_blockers("undecodable@/config/*").len(), 3);
     }
 }

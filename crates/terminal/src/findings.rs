@@ -14,6 +14,9 @@ use super::Diagnostic;
 /// Maximum number of findings described per diagnostic.
 const EXAMPLES_MAX: usize = 5;
 
+/// Maximum number of `--accept` options that a run prints per diagnostic.
+const OPTIONS_MAX: usize = 10;
+
 /// The part that the findings of one diagnostic share.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Group<'a> {
@@ -99,9 +102,15 @@ impl fmt::Display for FindingsText<'_> {
             let options = accept
                 .iter()
                 .unique()
-                .take(if self.is_for_run { usize::MAX } else { 1 })
+                .take(if self.is_for_run { OPTIONS_MAX } else { 1 })
                 .join(" ");
-            let accept = (!options.is_empty()).then(|| format!("to continue anyway, pass `{options}`"));
+            let is_cut = self.is_for_run && accept.iter().unique().count() > OPTIONS_MAX;
+            let rest = if is_cut {
+                " and so on; `*` in a name matches any text"
+            } else {
+                ""
+            };
+            let accept = (!options.is_empty()).then(|| format!("to continue anyway, pass `{options}`{rest}"));
             let diagnostic = diagnostic
                 .code(code)
                 .line("impact", impact)

@@ -16,6 +16,7 @@ mod tests;
 use std::fmt::Display;
 use std::io::{self, BufWriter, StdoutLock, Write};
 
+use kraft_bridge_diagnostics::{Acceptance, Finding};
 use serde::Serialize;
 
 pub use self::diagnostic::{Diagnostic, Level};
@@ -104,6 +105,16 @@ impl Output {
     pub fn error(&mut self, error: &anyhow::Error) {
         // A failure to write to stderr cannot be reported.
         drop(io::stderr().write_all(error::render(error, Terminal::stderr()).as_bytes()));
+    }
+
+    /// Prints a warning to stderr for each value of `--accept` that covers none of a command's `findings`.
+    pub fn report_unmatched(&mut self, given: &[Acceptance], findings: &[Finding]) {
+        for value in given
+            .iter()
+            .filter(|value| !findings.iter().any(|it| value.covers(it)))
+        {
+            self.warning(format!("--accept {value} matches no finding of this run"));
+        }
     }
 
     /// Prints a warning to stderr, for a command whose stdout is data. With `--json`, logs it instead.
