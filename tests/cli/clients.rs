@@ -206,6 +206,7 @@ fn evidence(sign: Sign) -> String {
         Sign::ScramLibrdkafkaBefore(_) => "software version on a listener with SCRAM".into(),
         Sign::TopicPrefix(prefix) => format!("topics named `{prefix}*`"),
         Sign::AlterConfigs => "any AlterConfigs request".into(),
+        Sign::ReadsOffsets => "`BytesOutPerSec` of `__consumer_offsets`".into(),
         Sign::ZeroTimeout => "a request log at DEBUG".into(),
         Sign::ClientId(id) => format!("client id `{id}` in a request log at DEBUG"),
         Sign::None => "none".into(),

@@ -22,6 +22,9 @@ const SENDERS_MAX: usize = 100;
 pub struct Evidence {
     pub(super) brokers: BTreeMap<NodeId, Broker>,
     pub(super) software: BTreeSet<Software>,
+    /// True if a client has fetched from `__consumer_offsets`.
+    #[serde(default)]
+    pub(super) has_offsets_reader: bool,
     /// The clients in request logs, by subject.
     pub(super) senders: BTreeMap<String, BTreeSet<String>>,
     /// The libraries that the brokers report, by subject.
@@ -96,6 +99,7 @@ impl Evidence {
                        exporter's rules or a release before Kafka 2.0";
             broker.gap = (!broker.is_checked).then(|| gap.to_owned());
         }
+        self.has_offsets_reader |= metrics.has_offsets_reader;
         self.software.extend(metrics.software);
         for (request, version, library) in metrics.deprecated {
             if let Some(subject) = subject(&request, version) {

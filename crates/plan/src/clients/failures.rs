@@ -68,6 +68,14 @@ pub(super) fn findings(manifest: &Manifest, files: &[Properties], evidence: &Evi
                     .then(|| format!("{} received that request", brokers(counters.into_keys())));
                 report(ALTER_CONFIGS, fact, false);
             }
+            Sign::ReadsOffsets => {
+                let fact = "a client reads __consumer_offsets";
+                report(
+                    "lag-monitor",
+                    evidence.has_offsets_reader.then(|| fact.to_owned()),
+                    false,
+                );
+            }
             Sign::ZeroTimeout => report(ZERO_TIMEOUT, None, !manifest.keeps_controllers),
             Sign::ClientId(id) => report(id, None, false),
             Sign::Sends(_) | Sign::TopicPrefix(_) | Sign::None => {}

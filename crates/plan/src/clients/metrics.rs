@@ -9,7 +9,7 @@ use super::formats::{FormatError, Sample, samples};
 use super::{REMOVED, normalized};
 
 /// The patterns of the MBeans that the check uses, each with its attribute.
-pub const MBEANS: [(&str, &str); 3] = [
+pub const MBEANS: [(&str, &str); 4] = [
     (
         "kafka.network:type=RequestMetrics,name=*RequestsPerSec,*",
         "Count",
@@ -17,6 +17,11 @@ pub const MBEANS: [(&str, &str); 3] = [
     (
         "kafka.server:type=socket-server-metrics,clientSoftwareName=*,*",
         "connections",
+    ),
+    // A pattern, because the MBean is absent until a client fetches. Replication has another one.
+    (
+        "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec,topic=__consumer_offsets,*",
+        "Count",
     ),
     ("java.lang:type=Runtime", "Uptime"),
 ];
@@ -43,6 +48,8 @@ pub struct Metrics {
     /// The requests with removed versions that other metrics show to have been received.
     received: BTreeSet<String>,
     pub(super) software: BTreeSet<Software>,
+    /// True if a client has fetched from `__consumer_offsets`.
+    pub(super) has_offsets_reader: bool,
     /// Request, version and library, from `DeprecatedRequestsPerSec` of Kafka 3.7 and later.
     pub(super) deprecated: Vec<(String, i16, String)>,
 }
@@ -74,6 +81,11 @@ impl Metrics {
     }
 
     fn add(&mut self, sample: &Sample) {
+        if sample.label("topic") == Some("__consumer_offsets") && sample.value > 0 {
+            let name = sample.label("name").map(normalized).unwrap_or_default();
+            self.has_offsets_reader |=
+                name == "bytesoutpersec" || sample.name.contains("topicmetricsbytesout");
+        }
         if sample.label("error").or(sample.label("version")).is_some() && sample.value > 0 {
             let is_affected = |name: &&str| REMOVED.iter().any(|row| row.request.eq_ignore_ascii_case(name));
             self.received

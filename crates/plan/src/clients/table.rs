@@ -64,6 +64,8 @@ pub enum Sign {
     TopicPrefix(&'static str),
     /// Any AlterConfigs request.
     AlterConfigs,
+    /// A fetch from `__consumer_offsets` that is not replication.
+    ReadsOffsets,
     /// A topic request with timeout 0 in a request log.
     ZeroTimeout,
     /// This default client id in a request log.
@@ -172,6 +174,13 @@ pub const FAILURES: &[Failure] = &[
         sign: Sign::Sends(&[("Fetch", 0), ("ListOffsets", 0)]),
         symptom: "it serves stale lag, and reports good health",
         remedy: "try a newer release or `kafka-version`",
+    },
+    Failure {
+        client: "Burrow up to 1.9.4 or kminion 2.2.14 in the mode `offsetsTopic`",
+        since: Release::V4_1,
+        sign: Sign::ReadsOffsets,
+        symptom: "it cannot decode new commits, so it reports a growing lag and its own health as good",
+        remedy: "upgrade Burrow to 1.9.5, and use kminion's mode `adminApi`",
     },
     Failure {
         client: "librdkafka before 1.8.2",

@@ -204,3 +204,36 @@ fn mirror_maker_is_reported_only_for_kafka_4() {
     assert_eq!(topic_findings(Release::V4_0, topics.iter()).len(), 1);
     assert!(topic_findings(Release::V3_9, topics.iter()).is_empty());
 }
+
+#[test]
+fn reader_of_the_offsets_topic_is_reported() {
+    for (text, expected) in [
+        (
+            "kafka.server:name=BytesOutPerSec,topic=TOPIC,type=BrokerTopicMetrics:Count=7",
+            1,
+        ),
+        (
+            r#"kafka_server_brokertopicmetrics_bytesout_total{topic="TOPIC"} 7"#,
+            1,
+        ),
+        (
+            r#"kafka_server_brokertopicmetrics_bytesout_total{topic="TOPIC"} 0"#,
+            0,
+        ),
+        (
+            r#"kafka_server_brokertopicmetrics_bytesin_total{topic="TOPIC"} 7"#,
+            0,
+        ),
+        (
+            r#"kafka_server_brokertopicmetrics_bytesout_total{topic="orders"} 7"#,
+            0,
+        ),
+    ] {
+        let evidence = evidence_of(&text.replace("TOPIC", "__consumer_offsets"));
+        assert_eq!(
+            findings(&evidence, "", Code::ClientIncompatible).len(),
+            expected,
+            "{text}"
+        );
+    }
+}
