@@ -149,9 +149,13 @@ impl ControllerServer {
             let zk_end = migration.zookeeper_offset();
             let status = *status.borrow();
             // Clone the image so that the lock is not held while counting.
-            let (end, image) = {
+            let (end, image, unclean_elections) = {
                 let loaded = image.read();
-                (loaded.end, loaded.replay.image().clone())
+                (
+                    loaded.end,
+                    loaded.replay.image().clone(),
+                    loaded.unclean_elections,
+                )
             };
             let quorum = QuorumMetrics {
                 is_active: status.leader_epoch(node_id).is_some(),
@@ -164,6 +168,7 @@ impl ControllerServer {
             let mut metrics = Metrics::collect(&quorum, &image, &times);
             let (phase, response) = (Phase::from_migration(migration.phase()), migration.describe());
             let health = health.view(quorum.epoch, &response);
+            metrics.add_unclean_elections(unclean_elections);
             metrics.add_zero_timeouts(migration.zero_timeouts.total());
             metrics.add_status(phase, &response, health.as_ref().and_then(HealthView::current));
             metrics

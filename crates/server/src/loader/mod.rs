@@ -23,7 +23,7 @@ use kraft_bridge_config::{AuthorizerConfig, KafkaConfig};
 use kraft_bridge_controller::is_delta_boundary;
 use kraft_bridge_metadata::authorizer::{Authorizer, HostMatching};
 use kraft_bridge_metadata::image::{Replay, check_feature_level};
-use kraft_bridge_metadata::records::MetadataRecord;
+use kraft_bridge_metadata::records::{LeaderRecovery, MetadataRecord};
 use kraft_bridge_migration::diff::Scope;
 use kraft_bridge_protocol::batch::Batch;
 use kraft_bridge_protocol::{Epoch, Offset, OffsetAndEpoch, Timestamp};
@@ -58,6 +58,8 @@ pub(super) struct LoadedImage {
     pub(super) authorizer: Option<Arc<Authorizer>>,
     /// The scopes changed since the migration task last took them. `None` without an online migration.
     pub(super) touched: Option<BTreeSet<Scope>>,
+    /// The number of unclean leader elections since the image has caught up.
+    pub(super) unclean_elections: u64,
 }
 
 impl LoadedImage {
@@ -115,8 +117,9 @@ impl LoadedImage {
             let offset = batch.header.base_offset;
             let record = record.map_err(|error| LoaderError::Batch { offset, error })?;
             if record.offset >= from {
-                let touched = self.touched.as_mut();
-                touches_acls |= replay_record(&mut self.replay, record.offset, record.value, touched)?;
+                let (offset, record) = (record.offset, decode(record.offset, record.value)?);
+                self.unclean_elections += u64::from(self.has_caught_up && is_unclean_election(&record));
+                touches_acls |= replay_record(&mut self.replay, offset, record, self.touched.as_mut())?;
             }
         }
         Ok(touches_acls)
@@ -307,14 +310,18 @@ impl MetadataLoader {
     }
 }
 
+/// Returns true if a record elects a leader that may lack committed records (KIP-704).
+fn is_unclean_election(record: &MetadataRecord) -> bool {
+    matches!(record, MetadataRecord::PartitionChange(it) if it.leader_recovery_state.0 == Some(LeaderRecovery::Recovering))
+}
+
 /// Replays a record and adds its scope to `touched`. Returns whether it may affect ACLs.
 fn replay_record(
     replay: &mut Replay,
     offset: Offset,
-    bytes: &[u8],
+    record: MetadataRecord,
     touched: Option<&mut BTreeSet<Scope>>,
 ) -> Result<bool, LoaderError> {
-    let record = decode(offset, bytes)?;
     if is_delta_boundary(&record, offset, replay) {
         return apply(replay, offset, record).map(|()| false);
     }

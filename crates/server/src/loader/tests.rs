@@ -288,9 +288,7 @@ fn touched_scopes_collapse_to_all_at_the_limit() {
         topic_id: Uuid::from_u128(7),
         ..Default::default()
     });
-    let mut bytes = Vec::new();
-    record.encode(0, &mut bytes).unwrap();
-    replay_record(&mut Replay::default(), Offset(0), &bytes, Some(&mut touched)).unwrap();
+    replay_record(&mut Replay::default(), Offset(0), record, Some(&mut touched)).unwrap();
     assert!(
         touched == BTreeSet::from([Scope::All]),
         "{} scopes",

@@ -17,6 +17,8 @@ use super::times::{Histogram, QueueStats, QueueTimes};
 const CONTROLLER: &str = "kafka_controller_kafkacontroller";
 /// `kafka.controller:type=ControllerEventManager`
 const QUEUE: &str = "kafka_controller_controllereventmanager";
+/// `kafka.controller:type=ControllerStats`
+const STATS: &str = "kafka_controller_controllerstats";
 /// The reported quantiles, with the label values that the JMX exporter uses.
 const QUANTILES: [(&str, f64); 6] = [
     ("0.50", 0.5),
@@ -70,6 +72,18 @@ impl Metrics {
         let mut text = String::new();
         encode(&mut text, &self.0)?;
         Ok(text)
+    }
+
+    /// Adds the number of unclean leader elections, under both names that published rules give it.
+    pub(crate) fn add_unclean_elections(&mut self, count: u64) {
+        for name in ["uncleanleaderelectionspersec", "uncleanleaderelections_total"] {
+            self.add(
+                STATS,
+                name,
+                "Number of unclean leader elections since this node started",
+                count,
+            );
+        }
     }
 
     /// Adds a gauge to `family`.

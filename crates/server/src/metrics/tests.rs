@@ -57,6 +57,7 @@ fn all_metrics() -> String {
     let phases = [MigrationPhase::Migration, MigrationPhase::PreMigration];
     let mut counts = Metrics::default();
     counts.add_zero_timeouts(0);
+    counts.add_unclean_elections(0);
     phases.map(|phase| text(&status(phase), health)).concat() + &counts.text().unwrap()
 }
 
