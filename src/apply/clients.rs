@@ -34,6 +34,15 @@ impl Driver<'_> {
     }
 }
 
+/// Reports the controllers whose metrics no client has fetched. The gates report one that does not respond.
+pub(super) fn check_monitoring(plan: &Plan, findings: &mut Findings) {
+    let mut reports = reports_of_plan(plan);
+    reports.retain(|_, it| it.as_ref().is_ok_and(|it| it.was_never_scraped));
+    let finding =
+        |id| Code::MetricsNotScraped.at(format!("controller {id}"), "no client has fetched /metrics");
+    findings.replace("monitoring", reports.keys().map(finding));
+}
+
 /// Reports the topic requests with timeout 0. They are no blockers if the plan keeps its controllers.
 ///
 /// # Errors

@@ -409,6 +409,10 @@ impl<'a> Driver<'a> {
             Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
             Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
             Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),
+            Check::Monitoring => {
+                clients::check_monitoring(self.plan, &mut self.console.findings);
+                Ok(())
+            }
             Check::Capture => operations::check_capture(self.plan),
             Check::Prepared(brokers) => self.run_task(Task::CheckRestart, brokers),
             Check::RevertConfigs => in_revert(&mut self.revert)?.check_configs(),

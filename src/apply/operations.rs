@@ -18,7 +18,7 @@ use kraft_bridge_plan::{Method, Plan};
 use kraft_bridge_protocol::features::KRAFT_VERSION;
 use kraft_bridge_protocol::rpc::{MigrationAction, MigrationPhase};
 
-use super::clients::zero_timeouts;
+use super::clients::{check_monitoring, zero_timeouts};
 use super::verification::verify;
 use super::{Driver, Findings, data, files};
 use crate::workflows::plan_check::check_plan;
@@ -50,6 +50,7 @@ impl Driver<'_> {
             Operation::CheckFinalize => {
                 if confirmation_token(plan)?.is_some() {
                     preflight(plan, findings)?;
+                    check_monitoring(plan, findings);
                     findings.replace("zero timeouts", zero_timeouts(plan)?);
                 }
                 Ok(())

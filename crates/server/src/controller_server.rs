@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use kraft_bridge_config::KafkaConfig;
 use kraft_bridge_files::DirLock;
@@ -145,6 +146,7 @@ impl ControllerServer {
         let (node_id, status, image) = (self.node_id, self.status.clone(), Arc::clone(&self.image));
         let (times, migration, health) = (self.times.clone(), self.migration.clone(), self.health.clone());
         move || {
+            migration.is_scraped.store(true, Ordering::Relaxed);
             // Read this before the status, so that it cannot exceed the high watermark.
             let zk_end = migration.zookeeper_offset();
             let status = *status.borrow();

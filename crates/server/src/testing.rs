@@ -44,6 +44,7 @@ pub(super) fn test_apis(
             replayed: watch::channel(None).1,
             progress: None,
             zero_timeouts: std::sync::Arc::default(),
+            is_scraped: std::sync::Arc::default(),
             outage: Outage::default(),
         },
         updating_features: Mutex::default(),

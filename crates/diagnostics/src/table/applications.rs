@@ -71,6 +71,11 @@ macro_rules! applications { ($($earlier:tt)*) => { codes! { $($earlier)*
     ZeroTimeoutChecked = "zero-timeout-checked", Info,
         summary: "the controllers have received no topic request with timeout 0",
         impact: "this covers only the clients that have managed topics during dual write since then";
+    MetricsNotScraped = "metrics-not-scraped", Warning,
+        summary: "no monitoring system collects a controller's metrics",
+        impact: "after the takeover, alerts on the brokers' controller metrics are blind: offline partitions read 0",
+        fix: "add the scrape configuration and the rules in the plan's alerts.yml. The runbook lists the alerts that \
+            change";
 
     "Applications: activity", DEFAULT:
 

@@ -107,6 +107,8 @@ pub enum Check {
     Replicas(Vec<NodeId>),
     /// No election of these brokers, which may not have caught up yet, would spread a loss.
     LogStarts(Vec<NodeId>),
+    /// The controllers' metrics are being collected before the takeover.
+    Monitoring,
     /// No transaction has become exposed during a pause.
     Transactions(RestartPoint),
     /// Online: the target release accepts the topic configs. The controllers enforce that only once it has registered.

@@ -33,6 +33,15 @@ impl Situation<'_> {
             && self.upgraded_brokers().is_empty()
     }
 
+    /// Returns true if the controllers take over once the `stopped` brokers are back.
+    fn precedes_takeover(&self, stopped: &[NodeId]) -> bool {
+        let setup = Setup::online_broker(self.manifest, Stage::Migration);
+        let mut others = self.manifest.brokers().filter(|it| !stopped.contains(&it.id));
+        !self.is_rollback()
+            && self.history.step() == Some(Step::RestartBrokers(setup))
+            && others.all(|it| self.is_restarted(it.id, setup))
+    }
+
     /// Returns the running brokers that were started with the target release.
     fn upgraded_brokers(&self) -> Vec<NodeId> {
         select(&Group::Brokers.ids(self.manifest), |id| {
@@ -93,6 +102,7 @@ impl Situation<'_> {
             Action::Start(launches) if self.is_first_upgrade(launches) => Some(Check::TopicConfigs {
                 with_batches: !run.has_checked_brokers,
             }),
+            Action::Stop(stopped) if self.precedes_takeover(stopped) => Some(Check::Monitoring),
             _ if self.manifest.method == Method::Online || self.history.is_repairing() => None,
             Action::Cluster(Operation::VerifyMetadata) | Action::Run(Task::CheckPrepared, _) => {
                 (run.has_paused && !self.history.is_past_rollback()).then_some(Check::Capture)

@@ -91,6 +91,8 @@ crate::messages! {
         zero_timeouts: Vec<ZeroTimeoutClient>, since 0, tag 4;
         /// The ids of this process's ZooKeeper sessions.
         zookeeper_sessions: Vec<i64>, since 0, tag 5;
+        /// True if no client has fetched this process's `/metrics`.
+        was_never_scraped: bool, since 0, tag 6;
     }
 
     /// One client's requests of one API that had a timeout of 0 or less.

@@ -1,6 +1,7 @@
 //! The online migration API: status, `kraft-bridge finalize` and `kraft-bridge rollback`.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use kraft_bridge_diagnostics::{Blocker, BlockerCode};
@@ -53,6 +54,8 @@ pub(crate) struct MigrationApi {
     /// timed out.
     pub(crate) outage: Outage,
     pub(crate) zero_timeouts: Arc<ZeroTimeouts>,
+    /// True once `/metrics` has been fetched.
+    pub(crate) is_scraped: Arc<AtomicBool>,
 }
 
 impl MigrationApi {
@@ -62,6 +65,7 @@ impl MigrationApi {
             counting_since: self.zero_timeouts.since,
             zero_timeouts: self.zero_timeouts.clients(),
             zookeeper_sessions: open_sessions(),
+            was_never_scraped: !self.is_scraped.load(Ordering::Relaxed),
             ..self.perform(request).await
         }
     }

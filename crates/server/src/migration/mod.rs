@@ -68,6 +68,7 @@ pub(super) fn start(
         progress: migration.is_some().then_some(progress_rx),
         outage: Outage::default(),
         zero_timeouts: Arc::default(),
+        is_scraped: Arc::default(),
     };
     let Some(migration) = migration else {
         return Ok(api);
