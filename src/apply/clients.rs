@@ -3,8 +3,8 @@
 use kraft_bridge_diagnostics::{Code, Finding, accept, count_blockers, downgrade_blockers};
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::Source;
-use kraft_bridge_plan::Plan;
-use kraft_bridge_plan::sequencer::Timeline;
+use kraft_bridge_plan::sequencer::{Goal, Timeline};
+use kraft_bridge_plan::{Plan, Program};
 use kraft_bridge_protocol::NodeId;
 
 use super::{Driver, Findings, files};
@@ -14,6 +14,19 @@ use crate::workflows::zero_timeouts::since_takeover;
 use crate::workflows::zookeeper_sessions;
 
 impl Driver<'_> {
+    /// Names the clients that can fail if this run returns a broker from Kafka 4 to an older release.
+    pub(super) fn warn_about_downgrade(&mut self) -> anyhow::Result<()> {
+        let running = self.position()?.running;
+        let is_upgraded = |id| running.get(&id).is_some_and(|it| it.program == Program::KafkaNew);
+        let is_downgrade = matches!(self.goal, Goal::RollBack | Goal::Revert(_))
+            && self.plan.manifest.release.is_at_least_4()
+            && self.broker_ids().into_iter().any(is_upgraded);
+        let text = "franz-go before 1.21.0 keeps sending the request versions of Kafka 4, and reports a SASL error; \
+                    restart such clients afterwards";
+        self.warn(is_downgrade.then(|| text.to_owned()));
+        Ok(())
+    }
+
     /// Reads the selected brokers again, and reports the clients that will fail.
     pub(super) fn check_clients(&mut self, is_selected: impl Fn(NodeId) -> bool) -> anyhow::Result<()> {
         let manifest = &self.plan.manifest;

@@ -274,6 +274,7 @@ impl<'a> Driver<'a> {
         if matches!(goal, Goal::Revert(_)) {
             self.restore_zookeeper()?;
         }
+        self.warn_about_downgrade()?;
         // A step of the system clock must not expire a gate.
         let (start, clock) = (wall(), Clock::start());
         let mut input = Some(Input::Begin);

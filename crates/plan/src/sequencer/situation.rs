@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kraft_bridge_health::Phase;
+use kraft_bridge_metadata::release::Release;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 
 use super::gates::{Gate, Wait, require};
@@ -22,6 +23,22 @@ const START_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The time in which an action may still take effect after it failed or its run was killed.
 pub(super) const LATE_EFFECT_PERIOD: Duration = Duration::from_secs(10);
+
+/// The changes for clients that begin with the feature levels of a release, so that dual write has not tested them.
+const FEATURE_CHANGES: [(Release, &str); 3] = [
+    (
+        Release::V4_1,
+        "Setting min.insync.replicas for a single broker fails.",
+    ),
+    (
+        Release::V4_0,
+        "Java 4 producers switch to transaction version 2 when they reconnect, possibly after this run.",
+    ),
+    (
+        Release::V4_0,
+        "Flink's connector 5.0.0 then logs a fenced producer and data loss on a restore; nothing is lost.",
+    ),
+];
 
 /// The decision when no gate is closed.
 #[derive(Debug)]
@@ -135,10 +152,7 @@ impl Situation<'_> {
             Step::Confirm => Ok(Decision::Confirm(self.question())),
             // The first confirmation has shown the findings.
             Step::ConfirmFeatures if self.options.is_confirmed => Ok(Decision::Finish),
-            Step::ConfirmFeatures => Ok(Decision::Confirm(format!(
-                "Enable the features of Kafka {}? Older brokers cannot join the cluster afterwards.",
-                self.manifest.release
-            ))),
+            Step::ConfirmFeatures => Ok(Decision::Confirm(self.features_question())),
             Step::ConfirmOutage => Ok(Decision::Confirm(self.outage_question())),
             Step::Resume(group) => self.resume(group),
             Step::StopBrokers => self.stop_brokers(),
@@ -187,6 +201,16 @@ impl Situation<'_> {
              returns it to ZooKeeper.",
             self.manifest.cluster_id
         )
+    }
+
+    fn features_question(&self) -> String {
+        let release = self.manifest.release;
+        let mut question = format!(
+            "Enable the features of Kafka {release}? Older brokers cannot join the cluster afterwards."
+        );
+        let changes = FEATURE_CHANGES.iter().filter(|(since, _)| *since <= release);
+        question.extend(changes.map(|(_, change)| format!("\n- {change}")));
+        question
     }
 
     fn outage_question(&self) -> String {
