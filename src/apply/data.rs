@@ -21,7 +21,7 @@ use kraft_bridge_migration::parity::{DataCheck, Notice, summary};
 use kraft_bridge_migration::znode::rfc3339;
 use kraft_bridge_network::clock::wall;
 use kraft_bridge_node::task::{ListSegments, Recorded};
-use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings, PlanInputs};
+use kraft_bridge_observe::data_check::{DataChecker, Listing, Listings};
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::sequencer::Goal;
 use kraft_bridge_plan::{Method, Node, Plan};
@@ -258,7 +258,7 @@ pub(super) fn options(
     offsets: Option<PathBuf>,
     directory: &Path,
 ) -> anyhow::Result<DataCheckOptions> {
-    let mut options = without_recordings(plan);
+    let mut options = DataCheckOptions::for_plan(plan);
     options.plan.listings = read_listings(directory)?;
     options.plan.purged = files::read_json(&files::data(plan).join(PURGED))?.unwrap_or_default();
     match offsets {
@@ -270,20 +270,7 @@ pub(super) fn options(
 
 /// Returns a checker for the plan's brokers that has read no recording.
 pub(super) fn checker(plan: &Plan) -> anyhow::Result<DataChecker> {
-    without_recordings(plan).prepare()
-}
-
-fn without_recordings(plan: &Plan) -> DataCheckOptions {
-    DataCheckOptions {
-        offsets: Vec::new(),
-        bootstrap_servers: plan.manifest.bootstrap_servers(),
-        command_config: Some(plan.broker_client()),
-        plan: PlanInputs {
-            accepted: plan.manifest.accepted.clone(),
-            view: plan.view.clone(),
-            ..PlanInputs::default()
-        },
-    }
+    DataCheckOptions::for_plan(plan).prepare()
 }
 
 /// Writes the offsets files of stopped brokers to `offsets`, and adds their segments to the recording in `directory`.

@@ -60,7 +60,7 @@ impl Preflight {
             require_no_revert(&plan.manifest, &kraft_bridge_observe::journal::read(&plan)?)?;
             let accepted = [&self.accept[..], &plan.manifest.accepted].concat();
             let mut report = check_plan_with(&plan, source, &self.accept)?;
-            report.add_clients(check_clients(&plan, |_| true)?, &accepted);
+            report.add_clients(&plan, check_clients(&plan, |_| true)?, &accepted);
             out.report_unmatched(&self.accept, &report.findings);
             out.print_with(&report, &report.conclusion())?;
             return Ok(Outcome::from_success(report.is_clear()));

@@ -13,9 +13,11 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::translate::target::Target;
 use kraft_bridge_observe::cluster::describe_nodes;
 use kraft_bridge_observe::cluster::once::{QuorumState, broker_responds, has_exited};
+use kraft_bridge_observe::data_check::DataCheckOptions;
 use kraft_bridge_observe::journal;
 use kraft_bridge_observe::source::{CapturedCluster, Source, SourceLocation};
 use kraft_bridge_plan::clients::{Assessment, topic_findings};
+use kraft_bridge_plan::restart::SKIPS_MARKERS_SINCE;
 use kraft_bridge_plan::sequencer::position;
 use kraft_bridge_plan::{Method, Plan, Stage, check};
 use kraft_bridge_protocol::NodeId;
@@ -349,7 +351,8 @@ impl PlanReport {
     }
 
     /// Appends the check of the clients. [`check_plan`] omits it, because a client must never block a rollback.
-    pub(crate) fn add_clients(&mut self, clients: Assessment, accepted: &[Acceptance]) {
+    pub(crate) fn add_clients(&mut self, plan: &Plan, clients: Assessment, accepted: &[Acceptance]) {
+        self.add_transactions(plan, accepted);
         self.prepend(
             "clients",
             clients.findings,
@@ -358,6 +361,24 @@ impl PlanReport {
         );
         self.checks[0].scope = clients.uptime;
         self.checks.rotate_left(1);
+    }
+
+    /// Appends a preview of the check that `apply` runs on the brokers' hosts before its first change.
+    fn add_transactions(&mut self, plan: &Plan, accepted: &[Acceptance]) {
+        let is_connected =
+            |it: &Check| it.name == CONNECTIONS && it.not_checked.is_none() && it.blockers == 0;
+        let is_exposed =
+            plan.manifest.method == Method::Online && plan.manifest.release >= SKIPS_MARKERS_SINCE;
+        if is_exposed && self.checks.iter().any(is_connected) {
+            let found = DataCheckOptions::for_plan(plan)
+                .prepare()
+                .and_then(|it| it.find_unreplicated_transactions());
+            let skipped = found
+                .is_err()
+                .then_some("DescribeProducers failed; `apply` reads the brokers' files");
+            self.prepend("transactions", found.unwrap_or_default(), skipped, accepted);
+            self.checks.rotate_left(1);
+        }
     }
 
     /// Adds a line to a verdict that does not cover the clients.

@@ -93,7 +93,7 @@ pub(crate) fn create_plan(
     let (changes, accepted) = (changes::distinct(&generated), &plan.manifest.accepted);
     let status_pages = summary::status_pages(&generated);
     report.prepend("the brokers' files", generated.findings, None, accepted);
-    report.add_clients(Clients::load(&plan)?.assess(&plan), accepted);
+    report.add_clients(&plan, Clients::load(&plan)?.assess(&plan), accepted);
     Ok(Summary {
         is_adopted: adopted_in.is_some(),
         is_finalized: adopted_in == Some(Phase::Finalized),

@@ -12,13 +12,15 @@ use kraft_bridge_health::{PartitionHealth, TRANSACTIONS_TOPIC};
 use kraft_bridge_plan::restart::RestartPoint;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use kraft_bridge_protocol::rpc::{
-    DescribeProducersRequest, DescribeTransactionsRequest, ErrorCode, LATEST_TIMESTAMP,
+    ActiveProducer, DescribeProducersRequest, DescribeTransactionsRequest, ErrorCode, LATEST_TIMESTAMP,
     ListTransactionsRequest, TransactionTopic,
 };
 use kraft_bridge_protocol::{NodeId, Offset, ProducerId};
 
 use super::baseline::{Baseline, TopicPartition};
-use super::fetch::{Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, by_topic, checked, connect};
+use super::fetch::{
+    Fetcher, READ_COMMITTED, READ_UNCOMMITTED, Results, by_partition, by_topic, checked, connect,
+};
 use super::live::{FetchError, Fetched, get};
 
 /// A transactional id that only a principal with access to all of them can describe.
@@ -102,6 +104,21 @@ impl Fetcher<'_> {
         broker: NodeId,
         keys: &[&TopicPartition],
     ) -> Fetched<Results<TopicPartition, OpenTransactions>> {
+        self.producers(broker, keys, |producers| {
+            let starts = producers
+                .iter()
+                .map(|it| (it.producer_id, it.current_txn_start_offset));
+            starts.filter(|(_, start)| *start >= Offset(0)).collect()
+        })
+    }
+
+    /// Sends DescribeProducers, and returns a `summary` of each partition's producers.
+    pub(super) fn producers<T>(
+        &mut self,
+        broker: NodeId,
+        keys: &[&TopicPartition],
+        summary: impl Fn(&[ActiveProducer]) -> T,
+    ) -> Fetched<Results<TopicPartition, T>> {
         let topics = by_topic(keys, |key| key.1).map(|(name, partitions)| TransactionTopic {
             name,
             partitions,
@@ -111,19 +128,13 @@ impl Fetcher<'_> {
             topics: topics.collect(),
             ..Default::default()
         };
-        let mut results = Vec::new();
-        for topic in self.send(broker, &request)?.topics {
-            for partition in topic.partitions {
-                let producers = partition.active_producers.iter();
-                let starts = producers.map(|it| (it.producer_id, it.current_txn_start_offset));
-                let open = starts.filter(|(_, start)| *start >= Offset(0)).collect();
-                results.push((
-                    (topic.name.clone(), partition.partition_index),
-                    checked(partition.error_code, open),
-                ));
-            }
-        }
-        Ok(results)
+        let topics = self.send(broker, &request)?.topics.into_iter();
+        Ok(by_partition(topics.map(|it| (it.name, it.partitions)), |it| {
+            (
+                it.partition_index,
+                checked(it.error_code, summary(&it.active_producers)),
+            )
+        }))
     }
 
     fn pending(&mut self, producers: &BTreeSet<ProducerId>, has_coordinators: bool) -> Fetched<Pending> {

@@ -35,6 +35,7 @@ mod sampler;
 mod segments;
 #[cfg(test)]
 mod tests;
+mod unreplicated;
 
 use std::collections::BTreeSet;
 use std::mem;
@@ -54,6 +55,7 @@ use kraft_bridge_migration::legacy::LegacyCluster;
 use kraft_bridge_migration::parity::{CompareOptions, IgnoreList, Notice, ParityReport};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_network::clock::{Clock, pause, wall};
+use kraft_bridge_plan::Plan;
 use kraft_bridge_protocol::endpoint::Endpoint;
 use online::OnlineRecording;
 use recording::Recordings;
@@ -105,6 +107,20 @@ pub struct DataChecker {
 }
 
 impl DataCheckOptions {
+    /// Returns the options for a plan's brokers, without recordings.
+    pub fn for_plan(plan: &Plan) -> DataCheckOptions {
+        DataCheckOptions {
+            offsets: Vec::new(),
+            bootstrap_servers: plan.manifest.bootstrap_servers(),
+            command_config: Some(plan.broker_client()),
+            plan: PlanInputs {
+                accepted: plan.manifest.accepted.clone(),
+                view: plan.view.clone(),
+                ..PlanInputs::default()
+            },
+        }
+    }
+
     /// Reads the recordings and the client configuration.
     ///
     /// # Errors

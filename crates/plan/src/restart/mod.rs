@@ -24,7 +24,7 @@ use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Serialize};
 
 use self::order::{Precedence, start_order};
-pub use self::transactions::hanging_problem;
+pub use self::transactions::{ADD_REPLICA, SKIPS_MARKERS_SINCE, hanging_problem};
 use crate::Manifest;
 
 /// The point of a procedure at which the check runs.

@@ -13,7 +13,10 @@ use super::order::{Precedence, start_order};
 use super::{RestartCheck, RestartPoint};
 
 /// The first release that skips the marker of a partition without a leader.
-const SKIPS_MARKERS_SINCE: Release = Release::V4_3;
+pub const SKIPS_MARKERS_SINCE: Release = Release::V4_3;
+/// The fix for a transaction that a rolling restart exposes.
+pub const ADD_REPLICA: &str = "add a replica to these partitions with `kafka-reassign-partitions.sh`, and set \
+    replication.factor in a Kafka Streams application. Otherwise stop the producers until the migration is complete";
 
 /// A transactional id in one eligible replica of its coordinator's partition.
 struct Coordinated<'a> {
@@ -113,12 +116,14 @@ impl RestartCheck<'_> {
             } else {
                 (Code::TransactionalProducerIdle, "has run")
             };
-            (!names.is_empty()).then(|| {
-                entry.finding(
-                    code,
-                    format!("the producer {verb} transactions in {}", short_list(&names)),
-                )
-            })
+            let mut finding = entry.finding(
+                code,
+                format!("the producer {verb} transactions in {}", short_list(&names)),
+            );
+            if point == RestartPoint::Rolling {
+                finding.fix = ADD_REPLICA.into();
+            }
+            (!names.is_empty()).then_some(finding)
         };
         self.affected().filter_map(finding).collect()
     }

@@ -131,7 +131,7 @@ pub(crate) fn refresh_plan(
         if position.goal == Goal::Migrate || position.next.is_none() {
             result
                 .report
-                .add_clients(clients.assess(&plan), &changes.accepted);
+                .add_clients(&plan, clients.assess(&plan), &changes.accepted);
         }
     }
     findings.extend([new.pending(&changes.running), new.findings, seen.findings].concat());

@@ -54,6 +54,9 @@ fn exposed_transaction_blocks_both_methods() {
     for (method, topic) in [("offline", "replicated"), ("online", "ledger")] {
         migration.plan(method, "");
         let output = during_transaction(&migration, WITNESS, topic, || {
+            if method == "online" {
+                assert!(migration.run("preflight plan", 1).contains("add a replica"));
+            }
             let output = migration.run(&format!("{APPLY} --yes"), 1);
             fs::remove_file(dir.join("open")).unwrap();
             output
