@@ -201,6 +201,10 @@ impl Driver<'_> {
                 self.send(&brokers, |_| ReadProducers)?
             }
             RestartPoint::Rolled => return Ok(BTreeMap::new()),
+            // No partition loses its leader, and the read waits ten seconds for each running producer to continue.
+            RestartPoint::Rolling if topology.partitions.values().all(|it| it.replicas.len() > 1) => {
+                return Ok(BTreeMap::new());
+            }
             _ if has_transactions || accepts_missing || point == RestartPoint::UndoStart => {
                 self.send(&brokers, |_| ReadCoordinators)?
             }
