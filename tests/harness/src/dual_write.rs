@@ -319,21 +319,12 @@ impl DualWrite {
     /// Fails if a node does not stop or start.
     pub fn roll_back(mut self) -> anyhow::Result<LegacyCluster> {
         self.kraft.stop_controllers()?;
-        self.delete_controller_znodes()?;
+        let znodes = self.legacy.znodes();
+        znodes.delete("/migration")?;
+        znodes.delete("/controller")?;
         // Wait between restarts: a broker's shutdown can block until a ZooKeeper controller is elected.
         self.leave_migration(Duration::from_secs(10))?;
         Ok(self.legacy)
-    }
-
-    /// Deletes `/migration` and `/controller`, so that the brokers elect a controller.
-    ///
-    /// # Errors
-    ///
-    /// Fails if ZooKeeper rejects a deletion.
-    pub fn delete_controller_znodes(&self) -> anyhow::Result<()> {
-        let znodes = self.legacy.znodes();
-        znodes.delete("/migration")?;
-        znodes.delete("/controller")
     }
 
     /// Restarts the brokers one by one without migration settings, pausing before each.

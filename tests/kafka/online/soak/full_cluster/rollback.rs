@@ -53,7 +53,8 @@ pub(crate) fn roll_back_from_every_phase() {
 
     cluster = migrate_again(cluster, BRIDGE);
     assert_wiped_quorum_changes_nothing(&mut cluster);
-    cluster.delete_controller_znodes().unwrap();
+    // The new quorum then deletes `/controller`, as it does with any claim that has led to no copy.
+    cluster.legacy.znodes().delete("/migration").unwrap();
     assert_zookeeper_mode_works(&mut cluster, "after-the-wipe");
 
     for moved in [2, 3] {
