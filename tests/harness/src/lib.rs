@@ -1,6 +1,6 @@
 //! Test harness that installs real Kafka and ZooKeeper from published jars, starts them and populates them.
 //!
-//! No server is mocked. A missing tool fails the test with instructions for installing it.
+//! Only [`simulated`] mocks a server. A missing tool fails the test with instructions for installing it.
 //!
 //! [`LegacyCluster`] is a cluster in ZooKeeper mode, [`fill()`] populates it with every kind of metadata, and
 //! [`KraftCluster`] starts Apache Kafka in KRaft mode on the same data directories. [`DualWrite`] runs
@@ -42,6 +42,7 @@ mod quorum;
 pub mod rpc;
 pub mod secured;
 pub mod security;
+pub mod simulated;
 mod snapshot;
 pub mod stopped;
 pub mod tools;

@@ -72,6 +72,8 @@ pub enum Tool {
     Workload,
     /// Continuous records, transactions and metadata changes: `java/Traffic.java`.
     Traffic,
+    /// Many topics and groups with irregular traffic: `java/Busy.java`.
+    Busy,
     /// A ZooKeeper client: `java/Znodes.java`.
     Znodes,
     /// Kafka's authorizers: `java/Decisions.java`.
@@ -138,6 +140,7 @@ impl Tool {
             Tool::Witness => "Witness",
             Tool::Workload => "Workload",
             Tool::Traffic => "Traffic",
+            Tool::Busy => "Busy",
             Tool::Znodes => "Znodes",
             Tool::Decisions => "Decisions",
             Tool::CachedMetadata => "CachedMetadata",
@@ -336,6 +339,7 @@ fn witness_classes() -> anyhow::Result<PathBuf> {
         "Acknowledged.java",
         "AdminCalls.java",
         "Batch.java",
+        "Busy.java",
         "CachedMetadata.java",
         "Churn.java",
         "Decisions.java",

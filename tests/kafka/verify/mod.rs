@@ -8,6 +8,7 @@
 mod bad_input;
 mod by_hand;
 pub(crate) mod by_tools;
+mod simulated;
 mod soak;
 pub(crate) mod support;
 pub(crate) mod watching;

@@ -7,8 +7,10 @@
 //! plan/                   the output of `kraft-bridge plan`
 //! ```
 
+mod busy;
 mod clients;
 pub mod config;
+mod frameworks;
 mod hook;
 mod traffic;
 
@@ -16,8 +18,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+pub use busy::Busy;
 pub use clients::{Clients, has_quota_api};
 pub use config::BrokerConfig;
+pub use frameworks::Frameworks;
 pub use hook::{Hook, write_script};
 pub use traffic::Traffic;
 

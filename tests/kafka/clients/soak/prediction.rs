@@ -6,9 +6,10 @@ use std::{env, fs};
 
 use kraft_bridge_diagnostics::{Finding, Severity};
 use kraft_bridge_harness::agents::Agents;
+use kraft_bridge_harness::hooked::Busy;
 use kraft_bridge_harness::tools::WITNESS;
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{Tool, Tools, kafka_home};
+use kraft_bridge_harness::{Call, Tool, Tools, kafka_home};
 use serde::Deserialize;
 
 use super::libraries::{FAILING, Failing, WORKING, run, topics};
@@ -28,6 +29,41 @@ fn failing_clients_are_predicted_from_kafka_2_8() {
 #[ignore = "soak test"]
 fn failing_clients_are_predicted_from_kafka_3_9() {
     predict(KAFKA_3_9);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn reader_of_the_offsets_topic_is_reported_by_each_source() {
+    let agents = Agents::new().unwrap();
+    let (migration, _) = start_broker("clients-monitor", KAFKA_3_9, agents.jvm_arguments().unwrap(), &[]);
+    Busy::LIGHT.create(&migration.cluster).unwrap();
+    let jmx = format!(
+        "{} --kafka-home {}",
+        agents.jmx_url(),
+        kafka_home(KAFKA_3_9).unwrap().display()
+    );
+    let sources = [agents.exporter_url(), agents.jolokia_url(), jmx];
+    let read = format!(
+        "--bootstrap-server 127.0.0.1:{} --consumer.config {} --topic __consumer_offsets --from-beginning --max-messages 1",
+        migration.cluster.brokers[0].internal_port,
+        migration.cluster.clients.file("admin").display()
+    );
+    let broker = Broker { migration, agents };
+    let is_reported = |source: &String| {
+        broker
+            .plan(source)
+            .findings
+            .iter()
+            .any(|it| it.key() == Some("lag-monitor"))
+    };
+    assert!(!sources.iter().any(is_reported));
+
+    Tools::new(WITNESS)
+        .unwrap()
+        .run_isolated(&Call::new(Tool::ConsoleConsumer, &read))
+        .unwrap();
+
+    assert!(sources.iter().all(is_reported));
 }
 
 fn predict(version: &'static str) {

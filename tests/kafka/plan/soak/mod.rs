@@ -1,6 +1,7 @@
 //! The slow tests of whole migrations: `./test soak plan`.
 
 mod ansible;
+mod busy;
 mod changes;
 mod containers;
 mod damaged_logs;

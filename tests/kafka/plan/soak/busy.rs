@@ -1,0 +1,153 @@
+//! Migrations of clusters with an ordinary load, which need no `--accept` and no second command.
+
+use std::fs;
+use std::time::Duration;
+
+use kraft_bridge_harness::hooked::{Busy, Frameworks};
+use kraft_bridge_harness::versions::KAFKA_3_9;
+use kraft_bridge_harness::{HookedOptions, Process, Properties, Tool, Tools};
+
+use crate::plan::migration::{APPLY, Migration};
+
+const TIMEOUT: Duration = Duration::from_mins(8);
+
+fn start(name: &str, brokers: usize, load: Busy, additional: Properties) -> Migration {
+    let options = HookedOptions {
+        is_populated: false,
+        min_isr: 1,
+        additional: additional.with("log.retention.check.interval.ms", 10_000),
+        ..HookedOptions::new(KAFKA_3_9, brokers)
+    };
+    let migration = Migration::start(name, options, &[3000]);
+    load.create(&migration.cluster).unwrap();
+    migration
+}
+
+#[test]
+#[ignore = "soak test"]
+fn busy_cluster_migrates_online_in_one_run() {
+    let migration = start("plan-busy", 3, Busy::FULL, Properties::new());
+    let mut load = Busy::FULL.start(&migration.cluster).unwrap();
+    migration.plan("online", "");
+
+    let output = migration.apply();
+
+    assert!(load.is_running().unwrap());
+    assert!(migration.cluster.largest_leader_share().unwrap() <= 115);
+    for (code, count) in [
+        ("data-checked", 1),
+        ("data-not-checked", 0),
+        ("activity-checked", 1),
+        ("metrics-not-scraped", 1),
+        ("behaviour-changed", 0),
+    ] {
+        assert_eq!(output.matches(&format!("[{code}]")).count(), count, "{code}");
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn many_committed_offsets_are_verified_offline() {
+    let migration = start("plan-many-offsets", 1, Busy::FULL, Properties::new());
+    migration.plan("offline", "");
+    migration.apply();
+    let report: serde_json::Value = serde_json::from_str(&migration.run("verify plan --json", 0)).unwrap();
+    assert_eq!(report["data"]["groupOffsets"], 120_000);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn stop_of_all_producers_is_one_blocker_and_a_warning_of_the_rollback() {
+    let migration = start("plan-stopped-producers", 1, Busy::LIGHT, Properties::new());
+    let (cluster, load) = (&migration.cluster, Busy::LIGHT.start(&migration.cluster).unwrap());
+    migration.plan("online", "");
+    let command = cluster.command(&format!("{APPLY} --yes --watch 30s"));
+    let mut apply = Process::start("apply", command, &cluster.dir.join("apply.out")).unwrap();
+    apply
+        .wait_until(TIMEOUT, |_| Ok(migration.starts_of(1).len() == 3))
+        .unwrap();
+
+    load.kill().unwrap();
+
+    let (status, output) = (apply.wait_for_exit(TIMEOUT).unwrap(), apply.output().unwrap());
+    println!("{output}");
+    assert_eq!(status.code(), Some(1));
+    assert!(output.contains("--accept clients-stopped@topics") && !output.contains("partition-stopped"));
+    let output = migration.run("rollback plan --apply --accept group-stopped@typo", 0);
+    assert!(output.contains("but clients have stopped") && output.contains("franz-go"));
+    assert!(output.contains("group-stopped@typo matches no finding"));
+}
+
+#[test]
+#[ignore = "soak test"]
+fn restarted_broker_leads_again_unless_rebalancing_is_disabled() {
+    for (is_enabled, share) in [(true, 100), (false, 200)] {
+        let settings = Properties::new().with("auto.leader.rebalance.enable", is_enabled);
+        let migration = start("plan-leaders", 2, Busy::LIGHT, settings);
+        migration.plan("online", "");
+        migration.run(&format!("{APPLY} --limit 1"), 1);
+        assert_eq!(migration.cluster.largest_leader_share().unwrap(), share);
+    }
+}
+
+#[test]
+#[ignore = "soak test"]
+fn second_of_two_brokers_stops_only_after_the_interval() {
+    let migration = start("plan-two-brokers", 2, Busy::LIGHT, Properties::new());
+    migration.plan("online", "");
+    let mut command = migration.cluster.command(APPLY);
+    command.env_remove("KRAFT_BRIDGE_INTERVAL");
+    let mut apply = Process::start("apply", command, &migration.cluster.dir.join("apply.out")).unwrap();
+    apply
+        .wait_until(TIMEOUT, |output| Ok(output.contains("waiting: for five minutes")))
+        .unwrap();
+    assert_eq!(migration.cluster.hook.rounds(&[1, 2]).unwrap().len(), 1);
+}
+
+#[test]
+#[ignore = "soak test"]
+fn streams_and_connect_count_exactly_through_a_rollback_and_a_migration() {
+    let migration = Migration::start("plan-frameworks", HookedOptions::new(KAFKA_3_9, 3), &[3000]);
+    let frameworks = Frameworks::start(&migration.cluster).unwrap();
+    migration.plan("online", "");
+
+    migration.reach_confirmation("");
+    assert!(
+        migration
+            .run("rollback plan --apply", 0)
+            .contains("ok: the cluster runs in ZooKeeper mode")
+    );
+    migration.apply();
+
+    println!("{} lines were counted", frameworks.finish().unwrap());
+}
+
+#[test]
+#[ignore = "soak test"]
+fn missing_permissions_are_reported_before_the_outage_and_after_a_restart() {
+    let migration = start("plan-permissions", 2, Busy::LIGHT, Properties::new());
+    let (clients, plan) = (&migration.cluster.clients, migration.cluster.dir.join("plan"));
+    let client = clients
+        .settings("mallory")
+        .with("security.protocol", "SASL_PLAINTEXT");
+    for (method, allowed, code, restarts) in [
+        ("offline", "--cluster", "error[data-check-unavailable]", 0),
+        ("online", "--topic *", "warning[leaders-not-restored]", 1),
+    ] {
+        let acl = format!(
+            "--add --allow-principal User:mallory --operation Describe --operation DescribeConfigs {allowed}"
+        );
+        Tools::new(KAFKA_3_9)
+            .unwrap()
+            .run(&[clients.admin(Tool::Acls, &acl)])
+            .unwrap();
+        migration.plan(method, "");
+        client.write(&plan.join("broker-client.properties")).unwrap();
+        let limit = if restarts > 0 { "--limit 1" } else { "" };
+
+        assert!(migration.run(&format!("{APPLY} {limit}"), 1).contains(code));
+
+        assert_eq!(migration.cluster.hook.rounds(&[1, 2]).unwrap().len(), restarts);
+        fs::remove_dir_all(&plan).unwrap();
+    }
+}
