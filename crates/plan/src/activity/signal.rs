@@ -45,6 +45,8 @@ pub(super) struct Signal {
     /// True if it moved regularly before the restarts.
     pub(super) is_steady: bool,
     pub(super) trial: Trial,
+    /// True if its silence has become unusual, in this run or in an earlier one.
+    has_lapsed: bool,
     /// The last [`Reading::exposure`].
     exposure: usize,
     /// It is not stored, because the operator may have repaired the client between two runs.
@@ -89,13 +91,19 @@ impl Signal {
             (recent.has_moved, recent.was_interrupted) = (true, false);
         }
         if reading.has_moved || reading.is_idle {
-            recent.silence_ms = 0;
+            self.end_silence();
+        } else {
+            self.has_lapsed = !self.is_active();
         }
+    }
+
+    pub(super) fn end_silence(&mut self) {
+        (self.recent.silence_ms, self.has_lapsed) = (0, false);
     }
 
     /// Notes a sample without this subject.
     pub(super) fn miss(&mut self, is_complete: bool) {
-        self.recent.was_interrupted = true;
+        self.recent.was_interrupted |= self.is_active();
         self.recent.misses = self.recent.misses.saturating_add(is_complete.into());
     }
 
@@ -113,12 +121,12 @@ impl Signal {
 
     /// Returns true if its silence is usual, or if it may still be recovering from a restart.
     pub(super) fn is_active(&self) -> bool {
-        self.recent.silence_ms
-            < if self.recent.was_interrupted {
-                self.limit_ms()
-            } else {
-                self.usual_ms()
-            }
+        let limit_ms = if self.recent.was_interrupted {
+            self.limit_ms()
+        } else {
+            self.usual_ms()
+        };
+        !self.has_lapsed && self.recent.silence_ms < limit_ms
     }
 
     pub(super) fn is_deleted(&self) -> bool {
@@ -132,7 +140,7 @@ impl Signal {
 
     /// Returns true at the first sign of a pause.
     pub(super) fn is_late(&self) -> bool {
-        self.is_expected() && self.recent.silence_ms > 2 * self.gap_ms
+        self.is_expected() && (self.has_lapsed || self.recent.silence_ms > 2 * self.gap_ms)
     }
 
     /// Returns true if its silence is unusual.

@@ -53,6 +53,12 @@ impl Cluster {
             .expose(Stage::Final, (0..brokers).map(NodeId).collect());
     }
 
+    /// Continues in a new run.
+    fn resume(&mut self) {
+        self.tracker = serde_json::from_str(&serde_json::to_string(&self.tracker).unwrap()).unwrap();
+        self.restart(1);
+    }
+
     fn run(&mut self, seconds: i64) {
         for _ in 0..seconds {
             let request = self.tracker.request();
@@ -176,8 +182,7 @@ fn stopped_client_blocks_the_next_run_until_it_is_accepted() {
     let mut cluster = Cluster::new(steady).group(0, stopped).start();
     for _ in 0..2 {
         assert_eq!(cluster.check(Extent::Exposed).0, [Code::GroupStopped]);
-        cluster.tracker = serde_json::from_str(&serde_json::to_string(&cluster.tracker).unwrap()).unwrap();
-        cluster.restart(1);
+        cluster.resume();
     }
     cluster.accepted.push("group-stopped@billing".parse().unwrap());
     assert_eq!(cluster.check(Extent::Exposed), (vec![], 2));
@@ -285,4 +290,24 @@ fn random_arrivals_cause_no_alarm() {
         assert_eq!(cluster.check(Extent::Exposed).0, [], "seed {seed}");
         assert!(!cluster.finish().contains(&Code::PartitionStopped), "seed {seed}");
     }
+}
+
+#[test]
+fn stop_of_most_topics_blocks_each_run_whenever_it_happened() {
+    for end in [CHANGE - 30, CHANGE + 5] {
+        let add = |cluster: Cluster, _| cluster.topic(move |t| steady(t.min(end)));
+        let mut cluster = (0..5).fold(Cluster::default(), add).start();
+        cluster.run(10);
+        for _ in 0..2 {
+            assert_eq!(cluster.check(Extent::Exposed).0, [Code::ClientsStopped], "{end}");
+            cluster.resume();
+        }
+    }
+}
+
+#[test]
+fn job_that_ended_before_the_restart_is_only_a_warning() {
+    let mut cluster = Cluster::new(|t| steady(t.min(CHANGE - 20)));
+    cluster.outage = CHANGE - 4..CHANGE - 3;
+    assert_eq!(cluster.start().finish(), [Code::ClientSilent]);
 }

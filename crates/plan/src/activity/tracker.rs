@@ -72,25 +72,22 @@ impl Tracker {
             .then_some((self.recorded_ms, self.run.samples))
     }
 
-    /// Ends the recording of a migration. The clients that are active now must remain so.
+    /// Ends the recording of a migration. The clients that were steady in it must remain active.
     pub fn end_recording(&mut self) {
-        self.choose_steady(Signal::is_active);
+        self.run.is_recording = false;
+        let age_ms = ESTABLISHED_MS.min(self.recorded_ms / 2);
+        for (subject, signal) in &mut self.signals {
+            // A sticky partitioner leaves single partitions, but the first restarts can have stopped a whole topic.
+            signal.is_steady |= signal.was_regular(age_ms) && (subject.is_main() || signal.is_active());
+        }
     }
 
     /// Ends the recording of a rollback. Each client that was ever steady must work on these brokers from now on.
     pub fn end_rollback(&mut self, brokers: BTreeSet<NodeId>) {
-        self.choose_steady(|_| true);
-        self.signals.values_mut().for_each(|it| it.recent.silence_ms = 0);
+        self.end_recording();
+        self.signals.values_mut().for_each(Signal::end_silence);
         self.stage = None;
         self.expose(Stage::Rollback, brokers);
-    }
-
-    fn choose_steady(&mut self, is_eligible: fn(&Signal) -> bool) {
-        self.run.is_recording = false;
-        let age_ms = ESTABLISHED_MS.min(self.recorded_ms / 2);
-        for signal in self.signals.values_mut() {
-            signal.is_steady |= signal.was_regular(age_ms) && is_eligible(signal);
-        }
     }
 
     /// Notes the brokers that have started in `stage`. A client's success in another stage no longer counts.
