@@ -65,9 +65,11 @@ impl DataChecker {
             && (retries.next().is_some() || is_transient && clock.elapsed() < LOAD_TIMEOUT)
         {
             pause(RETRY_INTERVAL);
-            let later;
-            (later, is_transient) = self.record_once(&source()?)?;
-            recording.fill_gaps(later);
+            // After a failure, the gaps remain and are reported.
+            if let Ok((later, is_still_transient)) = source().and_then(|it| self.record_once(&it)) {
+                is_transient = is_still_transient;
+                recording.fill_gaps(later);
+            }
         }
         Ok(recording)
     }
