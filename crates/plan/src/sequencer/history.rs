@@ -42,8 +42,8 @@ pub(super) struct History {
     repairs: Vec<Step>,
     /// The nodes that run with other addresses of the controllers than the plan has, in ascending order.
     pub(super) outdated: Vec<NodeId>,
-    /// The end of the last rolling restart, if that was of half of the brokers. No batch of several is larger.
-    pub(super) half_restarted_at: Option<Timestamp>,
+    /// The end and the batch of the last restart, if that was of half of the brokers. No batch of several is larger.
+    pub(super) restarted_half: Option<(Timestamp, Vec<NodeId>)>,
     pub(super) attempt: Attempt,
     pub(super) revert: Option<Revert>,
 }
@@ -71,7 +71,7 @@ impl History {
             suspended: None,
             repairs: Vec::new(),
             outdated: Vec::new(),
-            half_restarted_at: None,
+            restarted_half: None,
             attempt: Attempt::default(),
             revert: None,
         };
@@ -232,8 +232,8 @@ impl History {
             }
             Event::Ready { nodes } => {
                 if matches!(self.step(), Some(Step::RestartBrokers(_))) {
-                    self.half_restarted_at =
-                        (2 * nodes.len() == manifest.brokers().count()).then_some(entry.time);
+                    self.restarted_half =
+                        (2 * nodes.len() == manifest.brokers().count()).then(|| (entry.time, nodes.clone()));
                 }
                 self.set(nodes, Process::Ready);
             }

@@ -104,11 +104,7 @@ impl Pacer {
     /// Returns the rest of the interval, if a restart is next.
     pub(super) fn remaining_interval(&self, situation: &Situation<'_>) -> Option<Duration> {
         let since = if self.pace.awaits_metadata {
-            // A broker that is down must return first.
-            situation
-                .history
-                .half_restarted_at
-                .filter(|_| situation.are_brokers_up())
+            situation.other_half_returned_at()
         } else {
             self.last_ready
         };
@@ -120,7 +116,7 @@ impl Pacer {
 
     /// Returns the interval that follows the last restart.
     pub(super) fn interval(&self, history: &History) -> Duration {
-        if self.pace.awaits_metadata && history.half_restarted_at.is_some() {
+        if self.pace.awaits_metadata && history.restarted_half.is_some() {
             METADATA_REFRESH
         } else {
             self.pace.interval
@@ -203,6 +199,17 @@ impl Situation<'_> {
         );
         let mut handled = self.done.stopped.union(&self.done.started);
         !is_outage && handled.any(|&node| self.history.process(node) != Process::Ready)
+    }
+
+    /// Returns the end of the restart of half of the brokers, if this step has yet to stop one of the others.
+    fn other_half_returned_at(&self) -> Option<Timestamp> {
+        let ((time, half), (_, setup)) = (
+            self.history.restarted_half.as_ref()?,
+            self.history.step()?.starts()?,
+        );
+        let mut others = self.manifest.brokers().filter(|it| !half.contains(&it.id));
+        // A broker that is down must return first.
+        (self.are_brokers_up() && others.any(|it| !self.is_restarted(it.id, setup))).then_some(*time)
     }
 
     /// Returns the number of brokers that the current step has yet to restart; `None` if it restarts none.

@@ -224,3 +224,14 @@ fn clients_get_time_to_refresh_their_metadata_if_two_batches_cover_all_brokers()
         assert_eq!(driver.intervals().into_iter().dedup().collect_vec(), [expected]);
     }
 }
+
+#[test]
+fn rollback_of_the_first_batch_does_not_wait() {
+    let mut driver = Driver::new(&Scenario::two_pairs(), 1);
+    (driver.pace.parallel, driver.pace.awaits_metadata) = ("2".parse().unwrap(), true);
+    driver.pace.limit = NonZeroUsize::new(2);
+    assert_eq!(driver.finish(Goal::Migrate), Ending::Paused);
+    driver.pace.limit = None;
+    driver.assert_reaches(Goal::RollBack);
+    assert_eq!(driver.intervals(), [0]);
+}
