@@ -184,11 +184,13 @@ fn respond<R: Request>(frame: &[u8], handle: impl Fn(R) -> R::Response) -> anyho
     );
     let client_id = u64::try_from(i16::read(reader, "client id")?)?;
     reader.take(client_id + u64::from(version >= R::FLEXIBLE_SINCE))?;
-    Ok(rpc::response_frame::<R>(
-        &handle(R::decode(version, reader)?),
-        version,
-        id,
-    )?)
+    let mut body = frame[frame.len() - reader.remaining()..].to_vec();
+    if R::KEY == rpc::ListOffsetsRequest::KEY {
+        // The decoder rejects the replica id −2, and all replicas are equal here.
+        body[..4].fill(0);
+    }
+    let request = R::decode(version, &mut Reader::for_frame(&body))?;
+    Ok(rpc::response_frame::<R>(&handle(request), version, id)?)
 }
 
 fn api_versions(_: rpc::ApiVersionsRequest) -> rpc::ApiVersionsResponse {
