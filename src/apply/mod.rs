@@ -50,7 +50,7 @@ use kraft_bridge_plan::sequencer::{
     self, Action, Check, Effect, Ending, Goal, Input, Launch, Operation, Pace, Position, Progress, Remedy,
     RevertOperation, RevertTask, Sequencer, Task,
 };
-use kraft_bridge_plan::{Node, Plan, Stage};
+use kraft_bridge_plan::{Method, Node, Plan, Stage};
 use kraft_bridge_protocol::text::short_list;
 use kraft_bridge_protocol::{NodeId, Timestamp};
 use kraft_bridge_site::containers::Deliverables;
@@ -136,7 +136,8 @@ pub(crate) fn run(plan: &Plan, goal: Goal, options: &ApplyOptions, out: &mut Out
     let (mut driver, mut sequencer) = Driver::new(plan, goal, options, out)?;
     options.executor.save(plan)?;
     if sequencer.plans(Operation::CheckActivity) {
-        driver.track(sequencer.plans(Operation::RecordActivity))?;
+        let is_rolling_back = goal == Goal::RollBack && plan.manifest.method == Method::Online;
+        driver.track(is_rolling_back || sequencer.plans(Operation::RecordActivity))?;
     }
     let (own_plan, own_options) = (plan.clone(), options.clone());
     let recorder = Recorder::begin(plan, goal);
@@ -407,6 +408,10 @@ impl<'a> Driver<'a> {
             Check::TopicConfigs { with_batches } => self.check_topic_configs(with_batches),
             Check::Transactions(point) => self.note_transactions(point).map(drop),
             Check::Activity(extent) => return self.check_activity(extent),
+            // This is no step, because a rollback can be abandoned only until its first step has finished.
+            Check::RecordReplicas(brokers) if goal == Goal::RollBack => self
+                .record_activity()
+                .and_then(|()| self.record_replicas(goal, &brokers)),
             Check::RecordReplicas(brokers) => self.record_replicas(goal, &brokers),
             Check::LogStarts(brokers) => return self.check_log_starts(&brokers),
             Check::Replicas(brokers) => return self.check_replicas(goal, &brokers),

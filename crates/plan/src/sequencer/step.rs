@@ -251,10 +251,6 @@ pub(crate) fn rollback_steps(manifest: &Manifest, changes: Changes) -> Vec<Step>
             ),
         ]),
         Method::Online => included([
-            (
-                changes.has_stopped_brokers,
-                Step::Cluster(Operation::RecordActivity),
-            ),
             (changes.has_kraft_brokers, Step::RestartBrokers(migration)),
             (changes.has_migration_brokers, Step::Cluster(Operation::Rollback)),
             (changes.has_stopped_brokers, Step::RestartBrokers(old)),
