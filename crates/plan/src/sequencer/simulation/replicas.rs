@@ -7,7 +7,7 @@ use super::Scenario;
 use super::driver::Driver;
 use super::runs::{METHODS, REVERT, migrated};
 use crate::Method;
-use crate::sequencer::{Action, Check, Effect, Goal};
+use crate::sequencer::{Action, Check, Effect, Ending, Goal};
 
 /// Returns the recordings, stops and comparisons of broker 1.
 fn events(driver: &Driver) -> String {
@@ -84,7 +84,11 @@ fn spreading_loss_stops_the_broker_in_every_goal() {
 fn spreading_loss_is_found_before_the_broker_has_caught_up() {
     let mut driver = Driver::standard(Method::Online);
     driver.damaged = Some(NodeId(2));
-    driver.fail(Goal::Migrate);
+    // The stop passes no gate, so the invariants do not apply.
+    assert!(matches!(
+        driver.run(Goal::Migrate),
+        Ok(Some(Ending::Failed { .. }))
+    ));
     let last = driver.effects.iter().rfind(|it| matches!(it, Effect::Check(_)));
     assert!(matches!(last, Some(Effect::Check(Check::LogStarts(_)))));
 }
