@@ -16,11 +16,13 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.Config;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.ScramMechanism;
+import org.apache.kafka.clients.admin.UserScramCredentialsDescription;
 import org.apache.kafka.common.acl.AclBindingFilter;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 import org.apache.kafka.common.quota.ClientQuotaEntity;
 import org.apache.kafka.common.quota.ClientQuotaFilter;
+import org.apache.kafka.common.utils.Sanitizer;
 
 /** Tracks the changes that a cluster has acknowledged, and detects lost or unrequested ones. */
 class Acknowledged {
@@ -111,7 +113,7 @@ class Acknowledged {
         var actual = new HashMap<String, String>();
         admin.listTopics().names().get().forEach(name -> actual.put("topic " + name, PRESENT));
         admin.describeAcls(AclBindingFilter.ANY).values().get().forEach(acl -> actual.put("acl " + acl, PRESENT));
-        admin.describeUserScramCredentials().all().get().forEach((user, description) -> description.credentialInfos().stream()
+        describeUsers(admin).forEach((user, description) -> description.credentialInfos().stream()
                 .filter(info -> info.mechanism() == ScramMechanism.SCRAM_SHA_256)
                 .forEach(info -> actual.put("user " + user, String.valueOf(info.iterations()))));
         admin.describeClientQuotas(ClientQuotaFilter.all()).entities().get().forEach((entity, quotas) ->
@@ -127,6 +129,19 @@ class Acknowledged {
                     .forEach(entry -> actual.put(nameOf(resource, entry.name()), entry.value()));
         }
         return actual;
+    }
+
+    /** Kafka 2.8 lists the names of the znodes. A user that is really stored under such a name is not found again. */
+    private static Map<String, UserScramCredentialsDescription> describeUsers(Admin admin) throws ExecutionException, InterruptedException {
+        var users = new HashMap<>(admin.describeUserScramCredentials().all().get());
+        for (String listed : List.copyOf(users.keySet())) {
+            if (listed.startsWith("churn%") && !users.containsKey(Sanitizer.desanitize(listed))) {
+                String name = Sanitizer.desanitize(listed);
+                users.remove(listed);
+                users.put(name, admin.describeUserScramCredentials(List.of(name)).description(name).get());
+            }
+        }
+        return users;
     }
 
     /** Returns no entries for a missing topic: a deletion without a response may have succeeded. */
