@@ -53,8 +53,15 @@ pub(crate) fn roll_back_from_every_phase() {
 
     cluster = migrate_again(cluster, BRIDGE);
     assert_wiped_quorum_changes_nothing(&mut cluster);
-    // The new quorum then deletes `/controller`, as it does with any claim that has led to no copy.
-    cluster.legacy.znodes().delete("/migration").unwrap();
+    let znodes = cluster.legacy.znodes();
+    znodes.delete("/migration").unwrap();
+    // The new quorum deletes this one too, but only if its epoch supersedes that of the claim.
+    if let Err(error) = znodes.delete("/controller") {
+        assert!(
+            format!("{error:#}").contains("NoNode for /controller"),
+            "{error:#}"
+        );
+    }
     assert_zookeeper_mode_works(&mut cluster, "after-the-wipe");
 
     for moved in [2, 3] {
