@@ -3,7 +3,7 @@
 use anyhow::{bail, ensure};
 use kraft_bridge_diagnostics::Code;
 use kraft_bridge_migration::diff::Kind;
-use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Verdict};
+use kraft_bridge_migration::parity::{KraftProgress, ParityReport, Totals, Verdict};
 use kraft_bridge_migration::translate::ids;
 use kraft_bridge_observe::source::Source;
 use kraft_bridge_plan::{Method, Plan};
@@ -59,18 +59,23 @@ pub(super) fn verify(
     }
     match report.verdict {
         Verdict::Equal => Ok(None),
-        _ if has_only_additions(plan, &report) => Ok(Some(format!(
-            "nothing is missing, but metadata was created after the brokers started; {page} lists it"
-        ))),
-        _ if follows_removal(plan, &report) => Ok(Some(format!(
-            "some partitions were not checked, because brokers were removed from the plan; {page} lists them"
-        ))),
         _ if is_outdated(plan, &report) => {
             let problem = format!("{OUTDATED}; {page} lists the differences");
             findings.add(None, [Code::StateMissing.at_file(&plan.capture(), problem)]);
             Ok(None)
         }
-        verdict => bail!("the verdict is {verdict}; the full report is {page}\n{document}"),
+        _ if !has_only_later_changes(plan, &report) => {
+            bail!(
+                "the verdict is {}; the full report is {page}\n{document}",
+                report.verdict
+            )
+        }
+        _ if report.not_compared.is_empty() => Ok(Some(format!(
+            "metadata was created, changed or deleted after the brokers started; check the list in {page}"
+        ))),
+        _ => Ok(Some(format!(
+            "some partitions were not checked, because brokers were removed from the plan; {page} lists them"
+        ))),
     }
 }
 
@@ -102,26 +107,49 @@ fn runs_without_loss(plan: &Plan, report: &ParityReport) -> bool {
         && report.data.as_ref().is_none_or(|data| data.problems.is_empty())
 }
 
-/// Returns true if running brokers explain all differences: clients reconnect at once, and may create topics.
-fn has_only_additions(plan: &Plan, report: &ParityReport) -> bool {
+/// Returns true if the running cluster explains the report. Each controller's log was compared with the capture when
+/// it was written, and clients reconnect at once. Removed brokers may have recorded no offsets.
+fn has_only_later_changes(plan: &Plan, report: &ParityReport) -> bool {
+    let has_removals = !plan.manifest.removed_brokers.is_empty();
     runs_without_loss(plan, report)
         && report
             .totals
-            .values()
-            .all(|totals| totals.unexplained() == totals.only_in_kraft)
-        && report.not_compared.is_empty()
-}
-
-/// Returns true if removed brokers explain all but additions: their replicas have moved, and they may have recorded
-/// no offsets.
-fn follows_removal(plan: &Plan, report: &ParityReport) -> bool {
-    let mut totals = report.totals.iter();
-    !plan.manifest.removed_brokers.is_empty()
-        && runs_without_loss(plan, report)
-        && totals
-            .all(|(kind, it)| it.missing_in_kraft == 0 && (it.different == 0 || *kind == Kind::Partitions))
+            .iter()
+            .all(|(&kind, totals)| can_be_from_clients(kind, totals))
         && report
             .not_compared
             .iter()
-            .all(|gap| gap.is(Code::OffsetsNotRecorded))
+            .all(|gap| has_removals && gap.is(Code::OffsetsNotRecorded))
+}
+
+/// Returns true if requests can have caused these differences. The lack of most topics indicates another log.
+fn can_be_from_clients(kind: Kind, totals: &Totals) -> bool {
+    let changed = totals.missing_in_kraft + totals.different;
+    match kind {
+        Kind::ClusterId | Kind::ProducerIds | Kind::Features | Kind::Brokers => changed == 0,
+        Kind::Topics => 2 * changed <= totals.zookeeper,
+        _ => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clients_explain_a_few_missing_topics_but_no_other_log() {
+        for (kind, missing_in_kraft, expected) in [
+            (Kind::Topics, 5, true),
+            (Kind::Topics, 6, false),
+            (Kind::Quotas, 10, true),
+            (Kind::ProducerIds, 1, false),
+        ] {
+            let totals = Totals {
+                zookeeper: 10,
+                missing_in_kraft,
+                ..Totals::default()
+            };
+            assert_eq!(can_be_from_clients(kind, &totals), expected, "{kind}");
+        }
+    }
 }

@@ -29,7 +29,7 @@ pub struct DataCheck {
     /// Time at which an online migration recorded the offsets, RFC 3339; `None` if they are from `recordings`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded_at: Option<String>,
-    /// Topics and groups that were deleted, expired or reset during an online migration.
+    /// Topics and groups that were deleted, expired or reset while the brokers ran.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub changed: u64,
     /// Replicas whose segments and transaction indexes were compared.

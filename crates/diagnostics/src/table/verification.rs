@@ -156,7 +156,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
         fix: "give the principal in broker-client.properties Describe on all topics and groups. After a timeout, \
             raise request.timeout.ms in that file";
     DataChanged = "data-changed", Warning,
-        summary: "a topic or a group was deleted, has expired or was reset during an online migration",
+        summary: "a topic or a group was deleted, has expired or was reset while the brokers ran",
         impact: "clients can cause this, so it does not count as a loss",
         fix: "confirm that it was intended. PLAN/state/data/offsets.json contains the earlier offsets";
     DataChecked = "data-checked", Info,

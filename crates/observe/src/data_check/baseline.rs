@@ -7,9 +7,10 @@ use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_log_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
 use kraft_bridge_migration::translate::ids;
+use kraft_bridge_protocol::rpc::ErrorCode;
 use kraft_bridge_protocol::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp};
 
-use super::live::LiveCluster;
+use super::live::{FetchError, LiveCluster, get};
 use super::online::OnlineRecording;
 use super::recording::Recordings;
 use super::segments::Listings;
@@ -28,6 +29,8 @@ pub struct Baseline {
     pub(super) listings: Listings,
     /// See [`super::PlanInputs::purged`].
     pub(super) purged: BTreeSet<String>,
+    /// See [`super::PlanInputs::allows_changes`].
+    pub(super) allows_changes: bool,
     /// The problems and gaps that do not affect the verdict.
     pub(super) accepted: Vec<Acceptance>,
     /// The recorded state of each partition.
@@ -144,11 +147,26 @@ impl Baseline {
         baseline
     }
 
-    /// Returns true if a topic was deleted during an online migration.
-    pub(super) fn is_deleted(&self, topic: &str, live: &LiveCluster) -> bool {
-        self.online
-            .as_ref()
-            .is_some_and(|online| online.is_deleted(topic, live))
+    /// Returns the topics that clients have deleted since the recording. Online, that includes recreated ones.
+    pub(super) fn deleted_topics(&self, live: &LiveCluster) -> BTreeSet<&str> {
+        let topics = self
+            .partitions
+            .keys()
+            .filter(|key| key.1 == PartitionId(0) && key.0 != OFFSETS_TOPIC);
+        let is_deleted = |key: &&TopicPartition| {
+            get(&live.partitions, key).err() == Some(FetchError::Code(ErrorCode::UnknownTopicOrPartition))
+                || self
+                    .online
+                    .as_ref()
+                    .is_some_and(|it| it.is_recreated(&key.0, live))
+        };
+        let deleted = BTreeSet::from_iter(topics.clone().filter(is_deleted).map(|key| key.0.as_str()));
+        // After an outage, brokers that lack most topics have the wrong metadata, or none yet.
+        if self.online.is_some() || self.allows_changes && 2 * deleted.len() <= topics.count() {
+            deleted
+        } else {
+            BTreeSet::new()
+        }
     }
 
     /// Adds the groups that a replica of `__consumer_offsets` coordinates.

@@ -205,8 +205,9 @@ pub(super) fn compare(
             all.entry(key).or_default().push(name.to_owned());
         }
     };
+    let deleted = baseline.deleted_topics(live);
     for (key, expected) in &baseline.partitions {
-        if !baseline.is_deleted(&key.0, live) {
+        if !deleted.contains(key.0.as_str()) {
             let name = name(key);
             let partition = PartitionCheck {
                 key,
@@ -231,7 +232,11 @@ pub(super) fn compare(
             );
         }
     }
-    for ((topic, partition), hanging) in &live.hanging {
+    for ((topic, partition), hanging) in live
+        .hanging
+        .iter()
+        .filter(|(key, _)| !deleted.contains(key.0.as_str()))
+    {
         add(
             IgnoreSubject::Messages,
             PARTITIONS,
@@ -245,7 +250,7 @@ pub(super) fn compare(
         let (name, found) = (format!("{topic}-{partition}"), Rule::NotMigrated.with(problem));
         add(IgnoreSubject::Messages, PARTITIONS, &name, vec![found]);
     }
-    for (name, found) in groups::check_all(baseline, live, now, &mut check) {
+    for (name, found) in groups::check_all(baseline, live, &deleted, now, &mut check) {
         add(IgnoreSubject::Groups, ("group", "groups"), name, found);
     }
     if let Some(online) = &baseline.online {

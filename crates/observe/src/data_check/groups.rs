@@ -1,6 +1,6 @@
 //! Compares the committed offsets of consumer groups with the recorded ones.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_migration::parity::DataCheck;
@@ -16,11 +16,12 @@ const EXPIRY_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// Returns the differences of each group, and counts the groups in `check`.
 ///
-/// During an online migration, groups expire, and clients delete or reset them. A difference then counts as a loss
+/// While the brokers run, groups expire, and clients delete or reset them. A difference then counts as a loss
 /// only if the coordinator has written nothing since the recording, or if most groups differ within a day.
 pub(super) fn check_all<'a>(
     baseline: &'a Baseline,
     live: &LiveCluster,
+    deleted_topics: &BTreeSet<&str>,
     now: Timestamp,
     check: &mut DataCheck,
 ) -> BTreeMap<&'a String, Vec<Observation>> {
@@ -38,7 +39,7 @@ pub(super) fn check_all<'a>(
             )),
             Ok(offsets) => {
                 let mut expected = group.offsets.clone();
-                expected.retain(|topic, _| !baseline.is_deleted(topic, live));
+                expected.retain(|topic, _| !deleted_topics.contains(topic.as_str()));
                 check.groups += 1;
                 check.group_offsets += expected.values().map(|it| it.len() as u64).sum::<u64>();
                 different.insert(name, compare(&expected, offsets));
@@ -47,9 +48,8 @@ pub(super) fn check_all<'a>(
     }
     different.retain(|_, found| !found.is_empty());
     let is_majority = different.len() > (baseline.groups.len() / 2).max(1);
-    if let Some(online) = &baseline.online
-        && (!is_majority || now.0.saturating_sub(online.time.0) > EXPIRY_MS)
-    {
+    let age_ms = baseline.online.as_ref().map(|it| now.0.saturating_sub(it.time.0));
+    if baseline.allows_changes && (!is_majority || age_ms > Some(EXPIRY_MS)) {
         for (name, found) in &mut different {
             let key = &baseline.groups[*name].coordinator;
             if !get(&live.high_watermarks, key)

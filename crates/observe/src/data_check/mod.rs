@@ -92,6 +92,8 @@ pub struct PlanInputs {
     pub listings: Listings,
     /// The topics whose oldest records were already being deleted in ZooKeeper mode.
     pub purged: BTreeSet<String>,
+    /// True if the metadata was verified before the brokers started, so that clients can explain a deletion.
+    pub allows_changes: bool,
     /// The blockers that count as warnings.
     pub accepted: Vec<Acceptance>,
     /// The brokers' files and network.
@@ -114,6 +116,7 @@ impl DataCheckOptions {
             bootstrap_servers: plan.manifest.bootstrap_servers(),
             command_config: Some(plan.broker_client()),
             plan: PlanInputs {
+                allows_changes: true,
                 accepted: plan.manifest.accepted.clone(),
                 view: plan.view.clone(),
                 ..PlanInputs::default()
@@ -209,6 +212,7 @@ impl DataChecker {
     ) -> anyhow::Result<Comparison> {
         (baseline.listings, baseline.accepted) = (self.plan.listings, self.plan.accepted);
         baseline.purged = self.plan.purged;
+        baseline.allows_changes |= self.plan.allows_changes;
         let (started, mut is_first) = (Clock::start(), true);
         loop {
             let waited = started.elapsed();
@@ -216,7 +220,7 @@ impl DataChecker {
             let mut result = compare::compare(baseline, &live, ignore, wall());
             // A client may have deleted a topic or a group between two requests.
             let is_unconfirmed =
-                mem::take(&mut is_first) && baseline.online.is_some() && !result.check.problems.is_empty();
+                mem::take(&mut is_first) && baseline.allows_changes && !result.check.problems.is_empty();
             let is_loading = result.awaits_remote && waited < LOAD_TIMEOUT;
             if is_unconfirmed || is_loading || (result.may_improve && waited < settle(&result)) {
                 pause(RETRY_INTERVAL);

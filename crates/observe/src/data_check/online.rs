@@ -221,13 +221,10 @@ impl OnlineRecording {
         self.groups_gap.is_none() && self.offsets().all(Option::is_some)
     }
 
-    /// Returns true if a topic was deleted since the recording, whether or not it was created again.
-    pub(super) fn is_deleted(&self, topic: &str, live: &LiveCluster) -> bool {
-        if let (Some(recorded), Some(id)) = (self.topic_ids.get(topic), live.topic_ids.get(topic)) {
-            return topic != OFFSETS_TOPIC && *recorded != id.to_string();
-        }
-        let error = get(&live.partitions, &(topic.to_owned(), PartitionId(0))).err();
-        topic != OFFSETS_TOPIC && error == Some(FetchError::Code(ErrorCode::UnknownTopicOrPartition))
+    /// Returns true if a topic has another id than in the recording.
+    pub(super) fn is_recreated(&self, topic: &str, live: &LiveCluster) -> bool {
+        let ids = self.topic_ids.get(topic).zip(live.topic_ids.get(topic));
+        ids.is_some_and(|(recorded, id)| *recorded != id.to_string())
     }
 
     /// Returns the baseline. It has no replicas and no ISRs, because those of a running cluster change.
@@ -269,6 +266,7 @@ impl OnlineRecording {
         }
         Baseline {
             online: Some(self),
+            allows_changes: true,
             ..baseline
         }
     }

@@ -23,6 +23,16 @@ fn start(name: &str, brokers: usize, load: Busy, additional: Properties) -> Migr
     migration
 }
 
+fn admin(migration: &Migration, calls: &[(Tool, &str)]) {
+    let calls = calls
+        .iter()
+        .map(|&(tool, it)| migration.cluster.clients.admin(tool, it));
+    Tools::new(KAFKA_3_9)
+        .unwrap()
+        .run(&Vec::from_iter(calls))
+        .unwrap();
+}
+
 #[test]
 #[ignore = "soak test"]
 fn busy_cluster_migrates_online_in_one_run() {
@@ -49,10 +59,31 @@ fn busy_cluster_migrates_online_in_one_run() {
 #[ignore = "soak test"]
 fn many_committed_offsets_are_verified_offline() {
     let migration = start("plan-many-offsets", 1, Busy::FULL, Properties::new());
+    admin(&migration, &[(Tool::Topics, "--create --topic unused")]);
+    let _load = Busy::FULL.start(&migration.cluster).unwrap();
     migration.plan("offline", "");
-    migration.apply();
-    let report: serde_json::Value = serde_json::from_str(&migration.run("verify plan --json", 0)).unwrap();
-    assert_eq!(report["data"]["groupOffsets"], 120_000);
+    migration.run(&format!("{APPLY} --yes --until messages"), 1);
+    let changes = [
+        (Tool::Topics, "--delete --topic unused"),
+        (
+            Tool::Configs,
+            "--alter --topic busy-2 --add-config segment.ms=40000",
+        ),
+        (Tool::Groups, "--delete --group dormant-0"),
+    ];
+    admin(&migration, &changes);
+
+    let output = migration.apply();
+
+    for part in [
+        "topic unused: deleted",
+        "group dormant-0: 600",
+        "metadata was created, changed",
+    ] {
+        assert!(output.contains(part), "{part}");
+    }
+    let report: serde_json::Value = serde_json::from_str(&migration.run("verify plan --json", 1)).unwrap();
+    assert!(report["data"]["groupOffsets"].as_u64() > Some(120_000));
 }
 
 #[test]
@@ -137,10 +168,7 @@ fn missing_permissions_are_reported_before_the_outage_and_after_a_restart() {
         let acl = format!(
             "--add --allow-principal User:mallory --operation Describe --operation DescribeConfigs {allowed}"
         );
-        Tools::new(KAFKA_3_9)
-            .unwrap()
-            .run(&[clients.admin(Tool::Acls, &acl)])
-            .unwrap();
+        admin(&migration, &[(Tool::Acls, &acl)]);
         migration.plan(method, "");
         client.write(&plan.join("broker-client.properties")).unwrap();
         let limit = if restarts > 0 { "--limit 1" } else { "" };

@@ -84,6 +84,24 @@ fn missing_group_is_a_loss_unless_it_can_have_expired() {
 }
 
 #[test]
+fn clients_can_delete_some_topics_after_an_outage_but_not_most() {
+    let mut fixture = Fixture::new();
+    let mut baseline = Baseline {
+        online: None,
+        ..online(&[])
+    };
+    let unknown = Err(FetchError::Code(ErrorCode::UnknownTopicOrPartition));
+    for (topic, expected) in [
+        ("a", "data-changed"),
+        ("b", "partition-missing,partition-missing"),
+    ] {
+        baseline.partitions.entry(key(topic)).or_default();
+        fixture.live.partitions.insert(key(topic), unknown.clone());
+        assert_eq!(codes(&baseline, &fixture), expected);
+    }
+}
+
+#[test]
 fn lost_segment_of_a_follower_blocks_until_accepted_or_reassigned() {
     let (mut baseline, mut fixture) = (online(&[]), Fixture::new());
     baseline.listings = Listings {
