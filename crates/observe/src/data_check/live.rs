@@ -94,6 +94,11 @@ impl LiveCluster {
             .chain(errors(&self.groups))
     }
 
+    /// Returns true if a coordinator has not finished loading its groups.
+    pub(super) fn is_loading_groups(&self) -> bool {
+        errors(&self.groups).any(|it| *it == FetchError::Code(ErrorCode::CoordinatorLoadInProgress))
+    }
+
     /// Returns true if a topic is known to use tiered storage.
     pub(super) fn is_tiered(&self, topic: &str) -> bool {
         matches!(self.retention.get(topic), Some(Ok(retention)) if retention.is_tiered)

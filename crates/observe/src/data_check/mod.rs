@@ -67,7 +67,9 @@ pub use segments::{Listing, Listings};
 
 /// Interval between attempts while brokers elect leaders and catch up.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
-/// Time for a restarted broker to load its groups and the metadata of tiered storage.
+/// Time for a coordinator that reports that it is loading. Its partitions can have gigabytes.
+const COORDINATOR_TIMEOUT: Duration = Duration::from_mins(5);
+/// Time for a restarted broker to lead its partitions, and to load the metadata of tiered storage.
 const LOAD_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Inputs of the check of messages and consumer group offsets after a migration or a revert.
@@ -221,7 +223,8 @@ impl DataChecker {
             // A client may have deleted a topic or a group between two requests.
             let is_unconfirmed =
                 mem::take(&mut is_first) && baseline.allows_changes && !result.check.problems.is_empty();
-            let is_loading = result.awaits_remote && waited < LOAD_TIMEOUT;
+            let is_loading = result.awaits_remote && waited < LOAD_TIMEOUT
+                || live.is_loading_groups() && waited < COORDINATOR_TIMEOUT;
             if is_unconfirmed || is_loading || (result.may_improve && waited < settle(&result)) {
                 pause(RETRY_INTERVAL);
                 continue;
