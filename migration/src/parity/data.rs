@@ -18,7 +18,7 @@ pub struct DataCheck {
     pub partitions: u64,
     /// Committed offsets in those partitions at shutdown: an upper bound of the number of records.
     pub offsets: u64,
-    /// Partitions whose log start offset has advanced, as their retention settings allow.
+    /// Partitions whose log start offset has advanced, as their retention settings or earlier purges explain.
     pub partitions_trimmed: u64,
     /// Partitions whose ISR is not full.
     pub partitions_under_replicated: u64,

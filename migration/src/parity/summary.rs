@@ -16,7 +16,7 @@ pub fn conclusion(data: Option<&DataCheck>) -> String {
     }
     if data.partitions_trimmed > 0 {
         let partitions = counted(data.partitions_trimmed, "partition", "partitions");
-        text += &format!(", except old records in {partitions} that retention may delete");
+        text += &format!(", except old records in {partitions} that expire or are purged");
     }
     if data.changed > 0 {
         let changed = counted(data.changed, "topic or group", "topics or groups");

@@ -11,7 +11,7 @@ use super::replicas::name;
 use super::{DataChecker, Listing};
 
 impl DataChecker {
-    /// Returns the topics that have been purged since the recording.
+    /// Returns the topics that have been purged.
     ///
     /// # Errors
     ///
@@ -30,14 +30,19 @@ impl DataChecker {
     }
 }
 
-/// Returns the topics with a higher log start offset. One at the start of a `recorded` segment can be a lost file.
+/// Returns the topics whose log start offset has risen, or lies within a `recorded` segment, which only DeleteRecords
+/// causes. One at the start of a segment can be a lost file.
 pub(super) fn purged(baseline: &Baseline, recorded: &Listing, live: &LiveCluster) -> BTreeSet<String> {
     let is_purged = |key: &TopicPartition| {
         let before = baseline.partitions.get(key).filter(|it| it.gap.is_none())?;
         let start = *get(&live.log_start_offsets, key).ok()?;
         let brokers = get(&live.partitions, key).ok()?.replicas.iter();
-        let mut replicas = brokers.filter_map(|&broker| recorded.get(broker, &name(key)));
-        Some(start > before.highest_start && !replicas.any(|it| it.has_segment_at(start)))
+        let mut replicas = brokers.map(|&broker| recorded.get(broker, &name(key)));
+        let is_within = replicas
+            .clone()
+            .all(|it| it.is_some_and(|it| it.starts_before(start)));
+        let is_boundary = replicas.any(|it| it.is_some_and(|it| it.has_segment_at(start)));
+        Some((start > before.highest_start || is_within) && !is_boundary)
     };
     let partitions = live.partitions.keys().filter(|key| is_purged(key) == Some(true));
     partitions.map(|(topic, _)| topic.clone()).collect()

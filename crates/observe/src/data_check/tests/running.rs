@@ -181,6 +181,19 @@ fn deletion_is_a_problem_unless_the_topic_was_already_purged() {
 }
 
 #[test]
+fn purge_before_the_recording_shows_in_the_segments_of_all_replicas() {
+    for (bases, expected) in [([0, 50], 1), ([0, 10], 0), ([20, 50], 0)] {
+        let mut all = listing(&bases);
+        all.brokers.insert(BROKERS[0], all.brokers[&BROKERS[1]].clone());
+        assert_eq!(
+            purged(&online(&[]), &all, &Fixture::new().live).len(),
+            expected,
+            "{bases:?}"
+        );
+    }
+}
+
+#[test]
 fn topics_of_a_foreign_key_join_are_repartition_topics() {
     for (topic, expected) in [
         (
