@@ -58,20 +58,10 @@ impl Client<'_> {
     /// Returns the signals whose silence would be evidence against the restarted brokers.
     fn suspects(&self) -> impl Iterator<Item = &(&Subject, &Signal)> {
         // A sticky partitioner moves on to a partition that had no steady traffic (KIP-794).
-        let others = self
-            .0
-            .iter()
-            .filter(|(_, it)| self.is_topic() && !it.is_steady && it.recent.is_read);
-        let shifted_ms = others
-            .map(|(_, it)| it.recent.silence_ms)
-            .min()
-            .unwrap_or(i64::MAX);
+        let is_replaced = |signal| self.is_topic() && self.0.iter().any(|it| it.1.has_replaced(signal));
         let is_proven = self.is_proven();
         self.0.iter().filter(move |(_, it)| {
-            !is_proven
-                && matches!(it.trial, Trial::Suspect(_))
-                && it.is_expected()
-                && it.recent.silence_ms <= shifted_ms
+            !is_proven && matches!(it.trial, Trial::Suspect(_)) && it.is_expected() && !is_replaced(it)
         })
     }
 
@@ -119,7 +109,7 @@ impl Client<'_> {
             Subject::Fetch(..) => format!("{name} made no progress in partitions of {parts} for {silence}"),
         };
         Some(self.finding(format!(
-            "{symptom}, since a restarted broker took over; the longest earlier gap was {gap}"
+            "{symptom}; a restarted broker serves it, and the longest earlier gap was {gap}"
         )))
     }
 

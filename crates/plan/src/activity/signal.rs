@@ -59,7 +59,9 @@ pub(super) struct Signal {
 pub(super) struct Recent {
     /// The time since the last move in which it could have moved.
     pub(super) silence_ms: i64,
-    /// True if it was unreadable in that time, so that the silence may be due to a restart.
+    /// The last two gaps that have ended.
+    gaps_ms: [Option<i64>; 2],
+    /// True if it has been unreadable since the last move, so that the silence may be due to a restart.
     was_interrupted: bool,
     /// True if it has moved since the current check began.
     pub(super) has_moved: bool,
@@ -87,6 +89,7 @@ impl Signal {
         if reading.has_moved {
             let is_restart = recent.was_interrupted && recent.silence_ms < RECOVERY_MS;
             self.gap_ms = self.gap_ms.max(if is_restart { 0 } else { recent.silence_ms });
+            recent.gaps_ms = [recent.gaps_ms[1], (self.moves > 0).then_some(recent.silence_ms)];
             self.moves += 1;
             (recent.has_moved, recent.was_interrupted) = (true, false);
         }
@@ -127,6 +130,19 @@ impl Signal {
             self.usual_ms()
         };
         !self.has_lapsed && self.recent.silence_ms < limit_ms
+    }
+
+    /// Returns true if it had no steady traffic, and has moved after `other` at a similar rate.
+    pub(super) fn has_replaced(&self, other: &Signal) -> bool {
+        !self.is_steady
+            && self.recent.is_read
+            && self.recent.silence_ms < other.recent.silence_ms
+            && self
+                .recent
+                .gaps_ms
+                .iter()
+                .flatten()
+                .any(|&gap| gap <= other.usual_ms())
     }
 
     pub(super) fn is_deleted(&self) -> bool {

@@ -159,6 +159,7 @@ fn rejected_client_is_found_at_the_first_broker() {
     for (cluster, code) in [
         (Cluster::new(stopped).group(0, stopped), Code::PartitionStopped),
         (Cluster::new(rejected_by_broker_0), Code::PartitionStopped),
+        (Cluster::new(|t| [stopped(t)[0], t / 40]), Code::PartitionStopped),
         (Cluster::new(steady).group(0, stopped), Code::GroupStopped),
         (
             Cluster::new(steady).group(1, rejected_by_broker_0),
