@@ -92,13 +92,13 @@ fn start(binary: &Path, method: &str, load: Busy) -> anyhow::Result<HookedCluste
     };
     let cluster = HookedCluster::start(&dir, binary, options)?;
     write_script(&dir.join("timing-hook"), TIMING_HOOK)?;
-    load.create(&cluster)?;
+    load.create(&cluster.clients)?;
     run(&cluster, &cluster.plan_arguments(method, &[3000])?)?;
     Ok(cluster)
 }
 
 fn online(cluster: &HookedCluster) -> anyhow::Result<()> {
-    let mut load = Busy::FULL.start(cluster)?;
+    let mut load = Busy::FULL.start(&cluster.clients)?;
     let (result, plain) = timed(|| rolling_restart(cluster).and_then(|()| rolling_restart(cluster)));
     result?;
     let balance = cluster.clients.admin(
@@ -108,7 +108,7 @@ fn online(cluster: &HookedCluster) -> anyhow::Result<()> {
     Tools::new(KAFKA_NEWEST)?.run(&[balance])?;
     let (result, apply) = timed(|| run(cluster, APPLY));
     result?;
-    ensure!(load.is_running()?, "a send has failed");
+    load.ensure_running()?;
     let (ratio, share) = (apply.div_duration_f64(plain), cluster.largest_leader_share()?);
     println!(
         "apply: {apply:.0?}; plain restarts: {plain:.0?}; ratio {ratio:.2}; largest share of leaders: {share}%"
@@ -131,7 +131,7 @@ fn rolling_restart(cluster: &HookedCluster) -> anyhow::Result<()> {
 }
 
 fn stopped(cluster: &HookedCluster) -> anyhow::Result<()> {
-    let (load, mut apply) = (Busy::FULL.start(cluster)?, spawn(cluster, APPLY)?);
+    let (load, mut apply) = (Busy::FULL.start(&cluster.clients)?, spawn(cluster, APPLY)?);
     apply.wait_until(TIMEOUT, |output| {
         Ok(output.matches("restarting broker").count() == 6)
     })?;

@@ -107,7 +107,7 @@ fn measure_baseline(cluster: &HookedCluster, controllers: &[i32]) -> anyhow::Res
 /// Returns the longest gap in acknowledgements, from before `outage` until all replicas are in sync again.
 fn measure(cluster: &HookedCluster, outage: impl FnOnce() -> anyhow::Result<()>) -> anyhow::Result<Duration> {
     cluster.clients.wait_until_in_sync()?;
-    let mut load = cluster.clients.start_load()?;
+    let mut load = cluster.clients.start_plain_load()?;
     outage()?;
     load.wait_for_acknowledgement()?;
     cluster.clients.wait_until_in_sync()?;

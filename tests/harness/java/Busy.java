@@ -21,10 +21,10 @@ import org.apache.kafka.common.serialization.StringSerializer;
  * The load of an ordinary cluster: {@code Busy CLIENT_PROPERTIES TOPICS COMMAND …}. Each topic has six partitions.
  *
  * <ul>
- *   <li>{@code create} creates the topics.
+ *   <li>{@code create REPLICAS} creates the topics that are missing.
  *   <li>{@code commit GROUPS ROUNDS} commits an offset in every partition for each group, in each round.
- *   <li>{@code run} sends records with random arrivals until it is killed. Every second topic has a group, which commits
- *       the acknowledged offsets. Further topics and groups come and go.
+ *   <li>{@code run CHURN} sends records with random arrivals until it is killed. Every second topic has a group, which commits
+ *       the acknowledged offsets. If CHURN is true, further topics and groups come and go.
  * </ul>
  *
  * The last digit of a topic's number selects its kind.
@@ -52,28 +52,26 @@ public class Busy {
         var busy = new Busy(arguments);
         try (busy.admin) {
             switch (arguments[2]) {
-                case "create" -> busy.create();
+                case "create" -> busy.create(Short.parseShort(arguments[3]));
                 case "commit" -> busy.commit(Integer.parseInt(arguments[3]), Integer.parseInt(arguments[4]));
-                case "run" -> busy.run();
+                case "run" -> busy.run(Boolean.parseBoolean(arguments[3]));
                 default -> throw new IllegalArgumentException(arguments[2]);
             }
         }
     }
 
-    private void create() throws Exception {
+    private void create(short replicas) throws Exception {
         var all = new ArrayList<NewTopic>();
         for (int topic = 0; topic < topics; topic++) {
-            all.add(newTopic("busy-" + topic).configs(switch (topic % 10) {
+            all.add(new NewTopic("busy-" + topic, PARTITIONS, replicas).configs(switch (topic % 10) {
                 case EXPIRES -> Map.of("retention.ms", "60000", "segment.ms", "30000");
                 case COMPACTED -> Map.of("cleanup.policy", "compact", "segment.ms", "30000");
                 default -> Map.of();
             }));
         }
+        var existing = admin.listTopics().names().get();
+        all.removeIf(topic -> existing.contains(topic.name()));
         admin.createTopics(all).all().get();
-    }
-
-    private static NewTopic newTopic(String name) {
-        return new NewTopic(name, Optional.of(PARTITIONS), Optional.empty());
     }
 
     private void commit(int groups, int rounds) throws Exception {
@@ -95,33 +93,57 @@ public class Busy {
         return result;
     }
 
-    private void run() throws Exception {
+    private void run(boolean hasChurn) throws Exception {
         ProcessHandle.current().parent().ifPresent(test -> test.onExit().thenRun(() -> Runtime.getRuntime().halt(1)));
+        // The outage of an offline migration lasts as long as the test needs it.
+        properties.put("delivery.timeout.ms", "3600000");
+        properties.put("max.block.ms", "3600000");
         var producer = new KafkaProducer<>(properties, new StringSerializer(), new StringSerializer());
+        sendHistory(producer);
         for (int second = 0; ; second++) {
             for (int tick = 0; tick < TICKS_PER_SECOND; tick++) {
                 for (int topic = 0; topic < topics; topic++) {
                     if (random.nextDouble() * TICKS_PER_SECOND < rate(topic, second)) {
-                        send(producer, topic);
+                        send(producer, topic, null, 0);
                     }
                 }
                 Thread.sleep(1000 / TICKS_PER_SECOND);
             }
             administer(second);
+            if (hasChurn) {
+                churn(second);
+            }
             System.out.println("second " + second);
         }
+    }
+
+    /** Gives each partition a record, and the topics with bursts the timestamps of earlier ones. */
+    private void sendHistory(KafkaProducer<String, String> producer) {
+        for (int topic = 0; topic < topics; topic++) {
+            for (int age = topic % 10 == BURSTS ? 400 : 0; age > 0; age--) {
+                if (rate(topic, -age) > 0) {
+                    send(producer, topic, null, age);
+                }
+            }
+            for (int partition = 0; partition < PARTITIONS; partition++) {
+                send(producer, topic, partition, 0);
+            }
+        }
+        producer.flush();
     }
 
     /** Returns the records per second. A pause between two bursts is longer than a restart can explain. */
     private static double rate(int topic, int second) {
         if (topic % 10 == BURSTS) {
-            return (second + topic) % 110 < 40 ? 4 : 0;
+            return Math.floorMod(second + topic, 110) < 40 ? 4 : 0;
         }
         return 0.2 + 0.3 * (topic % 7);
     }
 
-    private void send(KafkaProducer<String, String> producer, int topic) {
-        producer.send(new ProducerRecord<>("busy-" + topic, "key-" + random.nextInt(60), "value"), (sent, error) -> {
+    private void send(KafkaProducer<String, String> producer, int topic, Integer partition, int ageSeconds) {
+        long time = System.currentTimeMillis() - 1000L * ageSeconds;
+        var record = new ProducerRecord<>("busy-" + topic, partition, time, "key-" + random.nextInt(60), "value");
+        producer.send(record, (sent, error) -> {
             if (error != null) {
                 error.printStackTrace();
                 Runtime.getRuntime().halt(1);
@@ -140,12 +162,15 @@ public class Busy {
                 admin.deleteRecords(endsOf(topic, RecordsToDelete::beforeOffset));
             }
         }
+    }
+
+    private void churn(int second) {
         String current = "brief-" + second / 15, previous = "brief-" + (second / 15 - 1);
         admin.alterConsumerGroupOffsets(current, endsOf(topics - 1, OffsetAndMetadata::new));
         if (second % 15 == 5) {
-            admin.createTopics(List.of(newTopic(current)));
-            admin.deleteTopics(List.of(previous));
             admin.deleteConsumerGroups(List.of(previous));
+            admin.createTopics(List.of(new NewTopic(current, Optional.of(PARTITIONS), Optional.empty())));
+            admin.deleteTopics(List.of(previous));
         }
     }
 }

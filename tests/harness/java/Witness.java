@@ -67,7 +67,7 @@ public class Witness {
             case "remaining" -> remaining(arguments.get(0), arguments.get(1));
             // resume GROUP TOPIC: reads the records after the committed offsets as a group member
             case "resume" -> resume(arguments.get(0), arguments.get(1));
-            // contents: every record of every topic
+            // contents [REGEX …]: every record of every other topic
             case "contents" -> contents(arguments);
             // partitions: id of each topic, leader epoch and end offset of each partition
             case "partitions" -> partitions();
@@ -236,7 +236,7 @@ public class Witness {
     private void contents(List<String> except) throws Exception {
         try (var consumer = consumer(null)) {
             var topics = consumer.listTopics().keySet().stream()
-                    .filter(topic -> !topic.startsWith("__") && !except.contains(topic)).toList();
+                    .filter(topic -> !topic.startsWith("__") && except.stream().noneMatch(topic::matches)).toList();
             consumer.assign(partitionsOf(consumer, topics));
             consumer.seekToBeginning(consumer.assignment());
             print(readToEnd(consumer));

@@ -22,6 +22,8 @@ const ACKNOWLEDGED: &str = "producer_send_success";
 pub struct Load {
     producer: Process,
     consumer: Process,
+    /// Further clients, which must run as long as these.
+    background: Option<Process>,
     tools: Tools,
     /// Broker addresses.
     bootstrap_servers: String,
@@ -97,11 +99,17 @@ impl Load {
         Ok(Load {
             consumer: start("consumer", Tool::ConsoleConsumer, consume)?,
             producer: start("producer", Tool::VerifiableProducer, produce)?,
+            background: None,
             tools,
             bootstrap_servers: bootstrap_servers.to_owned(),
             client: client.to_owned(),
             topic: topic.to_owned(),
         })
+    }
+
+    pub(crate) fn with_background(mut self, process: Process) -> Load {
+        self.background = Some(process);
+        self
     }
 
     /// Waits until one more record is acknowledged.
@@ -136,6 +144,9 @@ impl Load {
     pub fn finish(mut self) -> anyhow::Result<LoadResult> {
         let longest_pause = self.longest_pause()?;
         let printed = self.producer.output()?;
+        if let Some(mut background) = self.background.take() {
+            background.ensure_running()?;
+        }
         self.producer.stop()?;
         let acknowledged: BTreeSet<u64> = acknowledgements(&printed).into_values().flatten().collect();
         let mut missed = acknowledged.clone();

@@ -171,6 +171,21 @@ impl Process {
         Ok(self.child.try_wait()?.is_none())
     }
 
+    /// Checks that the process is still running.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the end of its output if it has exited.
+    pub fn ensure_running(&mut self) -> anyhow::Result<()> {
+        anyhow::ensure!(
+            self.is_running()?,
+            "{} has exited:\n{}",
+            self.name,
+            tail(&self.output()?)
+        );
+        Ok(())
+    }
+
     /// Sends SIGTERM and waits for the process to exit.
     ///
     /// # Errors

@@ -22,7 +22,7 @@ fn main() -> anyhow::Result<()> {
     let options = HookedOptions::new(KAFKA_3_9, 3);
     let cluster = HookedCluster::start(Path::new(dir), &std::path::absolute(program)?, options)?;
     println!("Starting a producer with acks=all, and a consumer");
-    let mut load = cluster.clients.start_load()?;
+    let mut load = cluster.clients.start_plain_load()?;
 
     let address = format!("127.0.0.1:{}", free_port()?);
     let plan = cluster.plan_arguments("online", &[CONTROLLER])?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::Context;
 
-use super::HookedCluster;
+use super::{Clients, HookedCluster};
 use crate::process::Process;
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
@@ -17,6 +17,8 @@ pub struct Busy {
     pub dormant_groups: usize,
     /// The number of times that those offsets are committed.
     pub rounds: usize,
+    /// True if further topics and groups come and go.
+    pub has_churn: bool,
 }
 
 impl Busy {
@@ -24,12 +26,14 @@ impl Busy {
     pub const FULL: Busy = Busy {
         topics: 100,
         dormant_groups: 200,
+        has_churn: true,
         rounds: 1,
     };
-    /// One topic of each kind, and a few plain ones.
+    /// One topic of each kind, and a few plain ones. It changes no metadata, so `verify` passes after a migration.
     pub const LIGHT: Busy = Busy {
         topics: 10,
         dormant_groups: 2,
+        has_churn: false,
         rounds: 1,
     };
 
@@ -38,14 +42,15 @@ impl Busy {
     /// # Errors
     ///
     /// Fails if a request fails.
-    pub fn create(self, cluster: &HookedCluster) -> anyhow::Result<()> {
+    pub fn create(self, clients: &Clients) -> anyhow::Result<()> {
         let commit = self.call(
-            cluster,
+            clients,
             &format!("commit {} {}", self.dormant_groups, self.rounds),
         );
-        let in_sync = || cluster.clients.await_isr();
+        let create = self.call(clients, &format!("create {}", clients.brokers[0].replicas));
+        let in_sync = || clients.await_isr();
         Tools::new(WITNESS)?
-            .run(&[in_sync(), self.call(cluster, "create"), in_sync(), commit])
+            .run(&[in_sync(), create, in_sync(), commit])
             .map(drop)
     }
 
@@ -54,21 +59,23 @@ impl Busy {
     /// # Errors
     ///
     /// Fails if it does not run for five seconds.
-    pub fn start(self, cluster: &HookedCluster) -> anyhow::Result<Process> {
-        let command = Tools::new(WITNESS)?.command(&self.call(cluster, "run"));
-        let mut process = Process::start("busy", command, &cluster.dir.join("busy.out"))?;
+    pub fn start(self, clients: &Clients) -> anyhow::Result<Process> {
+        let command = Tools::new(WITNESS)?.command(&self.call(clients, &format!("run {}", self.has_churn)));
+        let mut process = Process::start("busy", command, &clients.dir.join("busy.out"))?;
         process.wait_until_logged("second 5")?;
         Ok(process)
     }
 
-    fn call(self, cluster: &HookedCluster, command: &str) -> Call {
+    /// Creates and starts [`Busy::LIGHT`].
+    pub(super) fn start_light(clients: &Clients) -> anyhow::Result<Process> {
+        Busy::LIGHT.create(clients)?;
+        Busy::LIGHT.start(clients)
+    }
+
+    fn call(self, clients: &Clients, command: &str) -> Call {
         Call::new(
             Tool::Busy,
-            &format!(
-                "{} {} {command}",
-                cluster.clients.file("admin").display(),
-                self.topics
-            ),
+            &format!("{} {} {command}", clients.file("admin").display(), self.topics),
         )
     }
 }

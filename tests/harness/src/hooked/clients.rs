@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
+use super::Busy;
 use super::config::{BrokerConfig, DEFAULT_PARTITIONS, STORE_PASSWORD};
 use crate::brokers::scram_jaas_entry;
 use crate::load::Load;
@@ -12,7 +13,7 @@ use crate::tools::{Call, Tool, Tools, WITNESS};
 use crate::versions::{KAFKA_NEWEST, NEWEST_RELEASE};
 
 /// Reads the topic `orders` and the part of it that the group `billing` has not consumed.
-const READ_DATA: [&str; 2] = ["contents audit events", "remaining billing orders"];
+const READ_DATA: [&str; 2] = ["contents audit events busy-.*", "remaining billing orders"];
 
 /// A user, a topic, and whether the ACLs allow the user to write to it.
 const DECISIONS: [(&str, &str, &str); 3] = [
@@ -28,8 +29,8 @@ const DECISIONS: [(&str, &str, &str); 3] = [
 /// TLS listener.
 #[derive(Clone, Debug)]
 pub struct Clients {
-    dir: PathBuf,
-    brokers: Vec<BrokerConfig>,
+    pub(super) dir: PathBuf,
+    pub(super) brokers: Vec<BrokerConfig>,
     /// The output of [`READ_DATA`] on the old cluster.
     data: Vec<String>,
 }
@@ -104,12 +105,22 @@ impl Clients {
         Tools::new(WITNESS)?.run(&[self.await_isr()]).map(drop)
     }
 
+    /// Starts [`Busy::LIGHT`], and the clients of [`Clients::start_plain_load`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if one of them cannot be started.
+    pub fn start_load(&self) -> anyhow::Result<Load> {
+        let background = Busy::start_light(self)?;
+        Ok(self.start_plain_load()?.with_background(background))
+    }
+
     /// Starts a producer and a consumer of the topic `events`, as `alice`, and waits for an acknowledgement.
     ///
     /// # Errors
     ///
     /// See [`Load::start`] and [`Load::wait_for_acknowledgement`].
-    pub fn start_load(&self) -> anyhow::Result<Load> {
+    pub fn start_plain_load(&self) -> anyhow::Result<Load> {
         let servers = self.bootstrap_servers("alice");
         let mut load = Load::start(&servers, &self.file("alice"), "events", &self.dir)?;
         load.wait_for_acknowledgement()?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::HookedCluster;
+use super::{Busy, HookedCluster};
 use crate::process::{Process, tail};
 use crate::tools::{Call, Tool, Tools, WITNESS};
 
@@ -20,6 +20,8 @@ const TIMEOUT: Duration = Duration::from_mins(5);
 #[derive(Debug)]
 pub struct Traffic {
     process: Process,
+    /// [`Busy::LIGHT`].
+    background: Process,
     stop_file: PathBuf,
 }
 
@@ -31,12 +33,17 @@ impl Traffic {
     ///
     /// Fails if the JVM cannot be started, or as [`Traffic::wait_for_progress`] does.
     pub fn start(cluster: &HookedCluster, name: &str) -> anyhow::Result<Traffic> {
+        let background = Busy::start_light(&cluster.clients)?;
         let stop_file = cluster.dir.join(format!("{name}.stop"));
         let client = cluster.clients.file("broker");
         let arguments = format!("{} events {name} {}", client.display(), stop_file.display());
         let command = Tools::new(WITNESS)?.command(&Call::new(Tool::Traffic, &arguments));
         let process = Process::start(name, command, &stop_file.with_extension("out"))?;
-        let mut traffic = Traffic { process, stop_file };
+        let mut traffic = Traffic {
+            process,
+            background,
+            stop_file,
+        };
         traffic.wait_for_progress()?;
         Ok(traffic)
     }
@@ -64,6 +71,7 @@ impl Traffic {
     /// or visible after an abort.
     pub fn finish(mut self) -> anyhow::Result<String> {
         self.wait_for_progress()?;
+        self.background.ensure_running()?;
         fs::write(&self.stop_file, "")?;
         let status = self.process.wait_for_exit(TIMEOUT)?;
         let output = self.process.output()?;

@@ -36,7 +36,7 @@ fn failing_clients_are_predicted_from_kafka_3_9() {
 fn reader_of_the_offsets_topic_is_reported_by_each_source() {
     let agents = Agents::new().unwrap();
     let (migration, _) = start_broker("clients-monitor", KAFKA_3_9, agents.jvm_arguments().unwrap(), &[]);
-    Busy::LIGHT.create(&migration.cluster).unwrap();
+    Busy::LIGHT.create(&migration.cluster.clients).unwrap();
     let jmx = format!(
         "{} --kafka-home {}",
         agents.jmx_url(),

@@ -19,7 +19,7 @@ fn start(name: &str, brokers: usize, load: Busy, additional: Properties) -> Migr
         ..HookedOptions::new(KAFKA_3_9, brokers)
     };
     let migration = Migration::start(name, options, &[3000]);
-    load.create(&migration.cluster).unwrap();
+    load.create(&migration.cluster.clients).unwrap();
     migration
 }
 
@@ -37,12 +37,12 @@ fn admin(migration: &Migration, calls: &[(Tool, &str)]) {
 #[ignore = "soak test"]
 fn busy_cluster_migrates_online_in_one_run() {
     let migration = start("plan-busy", 3, Busy::FULL, Properties::new());
-    let mut load = Busy::FULL.start(&migration.cluster).unwrap();
+    let mut load = Busy::FULL.start(&migration.cluster.clients).unwrap();
     migration.plan("online", "");
 
     let output = migration.apply();
 
-    assert!(load.is_running().unwrap());
+    load.ensure_running().unwrap();
     assert!(migration.cluster.largest_leader_share().unwrap() <= 115);
     for (code, count) in [
         ("data-checked", 1),
@@ -60,7 +60,7 @@ fn busy_cluster_migrates_online_in_one_run() {
 fn many_committed_offsets_are_verified_offline() {
     let migration = start("plan-many-offsets", 1, Busy::FULL, Properties::new());
     admin(&migration, &[(Tool::Topics, "--create --topic unused")]);
-    let _load = Busy::FULL.start(&migration.cluster).unwrap();
+    let _load = Busy::FULL.start(&migration.cluster.clients).unwrap();
     migration.plan("offline", "");
     migration.run(&format!("{APPLY} --yes --until messages"), 1);
     let changes = [
@@ -90,7 +90,10 @@ fn many_committed_offsets_are_verified_offline() {
 #[ignore = "soak test"]
 fn stop_of_all_producers_is_one_blocker_and_a_warning_of_the_rollback() {
     let migration = start("plan-stopped-producers", 1, Busy::LIGHT, Properties::new());
-    let (cluster, load) = (&migration.cluster, Busy::LIGHT.start(&migration.cluster).unwrap());
+    let (cluster, load) = (
+        &migration.cluster,
+        Busy::LIGHT.start(&migration.cluster.clients).unwrap(),
+    );
     migration.plan("online", "");
     let command = cluster.command(&format!("{APPLY} --yes --watch 30s"));
     let mut apply = Process::start("apply", command, &cluster.dir.join("apply.out")).unwrap();
