@@ -5,7 +5,7 @@
 
 mod applications;
 mod bridge;
-mod monitoring;
+pub(crate) mod monitoring;
 mod soak;
 mod status;
 

@@ -142,7 +142,11 @@ fn logged(config: &Path) -> Vec<Value> {
 fn get(config: &Path, path: &str) -> String {
     let mut lines = logged(config).into_iter();
     let listening = lines.find(|line| line["message"] == "Serving metrics").unwrap();
-    let address = listening["address"].as_str().unwrap();
+    http_get(listening["address"].as_str().unwrap(), path)
+}
+
+/// Returns the body of the response.
+pub(crate) fn http_get(address: &str, path: &str) -> String {
     let mut stream = TcpStream::connect(address).unwrap();
     let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).unwrap();

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use kraft_bridge_harness::hooked::{Busy, Frameworks};
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Process, Properties, Tool, Tools};
+use kraft_bridge_harness::{HookedOptions, Process, Properties, Tool, Tools, free_port, wait_for};
 
+use crate::online::monitoring::http_get;
 use crate::plan::migration::{APPLY, Migration};
 
 const TIMEOUT: Duration = Duration::from_mins(8);
@@ -126,16 +127,60 @@ fn restarted_broker_leads_again_unless_rebalancing_is_disabled() {
 
 #[test]
 #[ignore = "soak test"]
-fn second_of_two_brokers_stops_only_after_the_interval() {
-    let migration = start("plan-two-brokers", 2, Busy::LIGHT, Properties::new());
+fn producer_continues_while_the_second_of_two_brokers_is_down() {
+    let options = HookedOptions {
+        min_isr: 1,
+        ..HookedOptions::new(KAFKA_3_9, 2)
+    };
+    let migration = Migration::start("plan-two-brokers", options, &[3000]);
+    let (cluster, mut load) = (
+        &migration.cluster,
+        migration.cluster.clients.start_plain_load().unwrap(),
+    );
     migration.plan("online", "");
-    let mut command = migration.cluster.command(APPLY);
+    let mut command = cluster.command(APPLY);
     command.env_remove("KRAFT_BRIDGE_INTERVAL");
-    let mut apply = Process::start("apply", command, &migration.cluster.dir.join("apply.out")).unwrap();
-    apply
-        .wait_until(TIMEOUT, |output| Ok(output.contains("waiting: for five minutes")))
+    let mut apply = Process::start("apply", command, &cluster.dir.join("apply.out")).unwrap();
+    apply.wait_until_logged("waiting: for five minutes").unwrap();
+    let second = [1, 2]
+        .into_iter()
+        .find(|&id| migration.starts_of(id).len() == 1)
         .unwrap();
-    assert_eq!(migration.cluster.hook.rounds(&[1, 2]).unwrap().len(), 1);
+    cluster.hook.set_failing(second, &["start"]).unwrap();
+
+    apply.wait_for_exit(TIMEOUT).unwrap();
+
+    migration.assert_running(&[second], None);
+    load.wait_for_acknowledgement().unwrap();
+}
+
+#[test]
+#[ignore = "soak test"]
+fn unclean_election_in_dual_write_is_counted() {
+    let migration = start("plan-unclean-count", 2, Busy::LIGHT, Properties::new());
+    let (cluster, address) = (&migration.cluster, format!("127.0.0.1:{}", free_port().unwrap()));
+    let create =
+        "--create --topic lossy --replica-assignment 1:2 --config unclean.leader.election.enable=true";
+    admin(&migration, &[(Tool::Topics, create)]);
+    let plan = cluster.plan_arguments("online", &[3000]).unwrap();
+    migration.run(&format!("{plan} --metrics {address}"), 0);
+    migration.run(&format!("{APPLY} --until Record"), 1);
+    let has_count = |count: u32| {
+        let (metrics, line) = (
+            http_get(&address, "/metrics"),
+            format!("uncleanleaderelections_total {count}\n"),
+        );
+        metrics.contains(&line).then_some(()).ok_or(metrics)
+    };
+    for id in [2, 1] {
+        cluster.hook.stop(&[id]).unwrap();
+    }
+    has_count(0).unwrap();
+
+    let config = cluster.dir.join("plan/nodes/2/migration.properties");
+    cluster.hook.start(2, "kafka-old", &config).unwrap();
+
+    wait_for(Duration::from_mins(2), || has_count(1)).unwrap();
 }
 
 #[test]
