@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use kraft_bridge_diagnostics::Acceptance;
+use kraft_bridge_health::TRANSACTIONS_TOPIC;
 use kraft_bridge_log_dir::{BrokerOffsets, GroupOffsets, OFFSETS_TOPIC, ReplicaOffsets};
 use kraft_bridge_migration::legacy::{LegacyCluster, Partition};
 use kraft_bridge_migration::translate::ids;
@@ -152,7 +153,7 @@ impl Baseline {
         let topics = self
             .partitions
             .keys()
-            .filter(|key| key.1 == PartitionId(0) && key.0 != OFFSETS_TOPIC);
+            .filter(|key| key.1 == PartitionId(0) && key.0 != OFFSETS_TOPIC && key.0 != TRANSACTIONS_TOPIC);
         let is_deleted = |key: &&TopicPartition| {
             get(&live.partitions, key).err() == Some(FetchError::Code(ErrorCode::UnknownTopicOrPartition))
                 || self

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use kraft_bridge_log_dir::GroupOffsets;
 use kraft_bridge_migration::parity::DataCheck;
 use kraft_bridge_protocol::text::counted;
@@ -15,9 +16,6 @@ use super::live::{LiveCluster, get};
 const EXPIRY_MS: i64 = 24 * 60 * 60 * 1000;
 
 /// Returns the differences of each group, and counts the groups in `check`.
-///
-/// While the brokers run, groups expire, and clients delete or reset them. A difference then counts as a loss
-/// only if the coordinator has written nothing since the recording, or if most groups differ within a day.
 pub(super) fn check_all<'a>(
     baseline: &'a Baseline,
     live: &LiveCluster,
@@ -47,23 +45,55 @@ pub(super) fn check_all<'a>(
         }
     }
     different.retain(|_, found| !found.is_empty());
-    let is_majority = different.len() > (baseline.groups.len() / 2).max(1);
-    let age_ms = baseline.online.as_ref().map(|it| now.0.saturating_sub(it.time.0));
-    if baseline.allows_changes && (!is_majority || age_ms > Some(EXPIRY_MS)) {
-        for (name, found) in &mut different {
-            let key = &baseline.groups[*name].coordinator;
-            if !get(&live.high_watermarks, key)
-                .is_ok_and(|end| *end <= baseline.partitions[key].committed_end_offset)
-            {
-                check.changed += 1;
-                for observation in found {
-                    observation.rule = Rule::Changed;
-                }
-            }
+    for name in changed_by_clients(baseline, live, &different.keys().copied().collect(), now) {
+        check.changed += 1;
+        for observation in different.entry(name).or_default() {
+            observation.rule = Rule::Changed;
         }
     }
     different.extend(unreadable);
     different
+}
+
+/// Returns the `different` groups that can have expired, or that clients can have deleted or reset. That requires
+/// a write by their coordinator, and does not explain a difference in most groups.
+fn changed_by_clients<'a>(
+    baseline: &Baseline,
+    live: &LiveCluster,
+    different: &BTreeSet<&'a String>,
+    now: Timestamp,
+) -> Vec<&'a String> {
+    let is_minority = different.len() <= (baseline.groups.len() / 2).max(1);
+    let coordinator = |name: &String| &baseline.groups[name].coordinator;
+    let recorded = baseline.groups.keys().counts_by(coordinator);
+    let affected = different.iter().copied().counts_by(coordinator);
+    let is_explained = |name: &&String| {
+        let key = coordinator(name);
+        let has_written =
+            get(&live.high_watermarks, key).map(|end| *end > baseline.partitions[key].committed_end_offset);
+        match &baseline.online {
+            Some(online) => {
+                has_written != Ok(false) && (is_minority || now.0.saturating_sub(online.time.0) > EXPIRY_MS)
+            }
+            // An older coordinator that fails to load serves no offsets, and accepts new commits.
+            None if baseline.is_revert || !baseline.allows_changes => false,
+            None => {
+                let is_whole_coordinator = affected[key] == recorded[key].max(2);
+                has_written == Ok(true)
+                    && is_minority
+                    && !is_whole_coordinator
+                    && get(&live.groups, name).is_ok_and(is_empty)
+            }
+        }
+    };
+    different.iter().copied().filter(is_explained).collect()
+}
+
+fn is_empty(offsets: &GroupOffsets) -> bool {
+    offsets
+        .values()
+        .flat_map(BTreeMap::values)
+        .all(|it| *it < Offset(0))
 }
 
 /// Reports the group's missing and lower offsets. A higher offset means that the group has made progress.

@@ -214,15 +214,16 @@ impl DataChecker {
     ) -> anyhow::Result<Comparison> {
         (baseline.listings, baseline.accepted) = (self.plan.listings, self.plan.accepted);
         baseline.purged = self.plan.purged;
-        baseline.allows_changes |= self.plan.allows_changes;
+        baseline.allows_changes = self.plan.allows_changes;
         let (started, mut is_first) = (Clock::start(), true);
         loop {
             let waited = started.elapsed();
             let live = fetch::fetch(&mut self.client, &self.bootstrap, baseline)?;
             let mut result = compare::compare(baseline, &live, ignore, wall());
-            // A client may have deleted a topic or a group between two requests.
-            let is_unconfirmed =
-                mem::take(&mut is_first) && baseline.allows_changes && !result.check.problems.is_empty();
+            // A client may have deleted a topic or a group between two requests, or a broker may lack metadata.
+            let is_unconfirmed = mem::take(&mut is_first)
+                && baseline.allows_changes
+                && (result.check.changed > 0 || !result.check.problems.is_empty());
             let is_loading = result.awaits_remote && waited < LOAD_TIMEOUT
                 || live.is_loading_groups() && waited < COORDINATOR_TIMEOUT;
             if is_unconfirmed || is_loading || (result.may_improve && waited < settle(&result)) {

@@ -266,7 +266,6 @@ impl OnlineRecording {
         }
         Baseline {
             online: Some(self),
-            allows_changes: true,
             ..baseline
         }
     }

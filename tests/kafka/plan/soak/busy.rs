@@ -77,7 +77,7 @@ fn many_committed_offsets_are_verified_offline() {
     let output = migration.apply();
 
     for part in [
-        "topic unused: deleted",
+        "deleted since the recording",
         "group dormant-0: 600",
         "metadata was created, changed",
     ] {

@@ -27,6 +27,15 @@ fn online(groups: &[&str]) -> Baseline {
         .into_baseline()
 }
 
+/// Like [`online`], for an offline migration with a plan.
+fn offline(groups: &[&str]) -> Baseline {
+    Baseline {
+        online: None,
+        allows_changes: true,
+        ..online(groups)
+    }
+}
+
 fn codes(baseline: &Baseline, fixture: &Fixture) -> String {
     let findings = compare(baseline, &fixture.live, &IgnoreList::default(), NOW).findings;
     Vec::from_iter(findings.iter().map(|it| it.code.name())).join(",")
@@ -86,10 +95,7 @@ fn missing_group_is_a_loss_unless_it_can_have_expired() {
 #[test]
 fn clients_can_delete_some_topics_after_an_outage_but_not_most() {
     let mut fixture = Fixture::new();
-    let mut baseline = Baseline {
-        online: None,
-        ..online(&[])
-    };
+    let mut baseline = offline(&[]);
     let unknown = Err(FetchError::Code(ErrorCode::UnknownTopicOrPartition));
     for (topic, expected) in [
         ("a", "data-changed"),
@@ -98,6 +104,32 @@ fn clients_can_delete_some_topics_after_an_outage_but_not_most() {
         baseline.partitions.entry(key(topic)).or_default();
         fixture.live.partitions.insert(key(topic), unknown.clone());
         assert_eq!(codes(&baseline, &fixture), expected);
+    }
+}
+
+#[test]
+fn only_a_deleted_group_is_no_loss_offline_and_none_in_a_revert() {
+    let mut fixture = Fixture::new();
+    fixture
+        .live
+        .high_watermarks
+        .insert(key(OFFSETS_TOPIC), Ok(Offset(101)));
+    for (offset, is_revert, expected) in [
+        (-1, false, "data-changed"),
+        (7, false, "group-offsets-lower"),
+        (-1, true, "group-offsets-missing"),
+    ] {
+        fixture.live.groups.insert("g".to_owned(), Ok(group_at(offset)));
+        assert_eq!(
+            codes(
+                &Baseline {
+                    is_revert,
+                    ..offline(&["g"])
+                },
+                &fixture
+            ),
+            expected
+        );
     }
 }
 
