@@ -88,7 +88,7 @@ impl Driver<'_> {
         Ok(())
     }
 
-    /// Stores the topics that are being purged.
+    /// Stores the topics that have been purged since the recording.
     ///
     /// # Errors
     ///

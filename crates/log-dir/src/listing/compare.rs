@@ -100,11 +100,6 @@ impl ReplicaListing {
         self.segments.first().map(|first| first.base)
     }
 
-    /// Returns true if the first segment has a lower base offset.
-    pub fn starts_before(&self, offset: Offset) -> bool {
-        self.segments.first().is_some_and(|it| it.base < offset)
-    }
-
     /// Returns true if a segment has this base offset.
     pub fn has_segment_at(&self, base: Offset) -> bool {
         self.at(base).is_some()

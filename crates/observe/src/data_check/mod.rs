@@ -219,6 +219,8 @@ impl DataChecker {
         loop {
             let waited = started.elapsed();
             let live = fetch::fetch(&mut self.client, &self.bootstrap, baseline)?;
+            let purged = purged::purged_before(baseline, &live);
+            baseline.purged.extend(purged);
             let mut result = compare::compare(baseline, &live, ignore, wall());
             // A client may have deleted a topic or a group between two requests, or a broker may lack metadata.
             let is_unconfirmed = mem::take(&mut is_first)

@@ -198,7 +198,7 @@ impl PartitionCheck<'_> {
             found.push(Rule::RecordingOutdated.with(problem));
         }
         if start < live_start.min(committed) {
-            found.push(self.trimmed(live_start.min(committed))?);
+            found.push(self.trimmed(live_start)?);
         }
         if live_start < start && self.replicas_share_start() {
             let problem = format!("the log starts at offset {live_start}, but started at offset {start}");
@@ -258,9 +258,10 @@ impl PartitionCheck<'_> {
     fn trimmed(&self, end: Offset) -> Fetched<Observation> {
         Ok(if is_repartition_topic(&self.key.0) {
             Rule::Trimmed.with("the oldest records were deleted, as Kafka Streams does in repartition topics")
-        } else if self.baseline.purged.contains(&self.key.0) {
-            Rule::Trimmed
-                .with("the oldest records were deleted, as they were before the first start in KRaft mode")
+        } else if self.baseline.purged.contains(&self.key.0)
+            && !self.baseline.is_segment_start(self.key, end, self.live)
+        {
+            Rule::Trimmed.with("the oldest records were deleted, as they were in earlier purges")
         } else if self.may_expire(get(&self.live.retention, &self.key.0)?) {
             Rule::Trimmed.with("the oldest records were deleted; the topic's retention settings allow that")
         } else {
@@ -268,7 +269,7 @@ impl PartitionCheck<'_> {
                 "committed records at offsets {} to {} were deleted, which the topic's retention settings \
              do not explain",
                 self.expected.log_start_offset,
-                end.0 - 1
+                end.min(self.expected.committed_end_offset).0 - 1
             ))
         })
     }

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use kraft_bridge_log_dir::listing::ReplicaListing;
+use kraft_bridge_protocol::Offset;
 use kraft_bridge_protocol::rpc::EARLIEST_TIMESTAMP;
 
+use super::DataChecker;
 use super::baseline::{Baseline, TopicPartition};
 use super::fetch::{READ_UNCOMMITTED, locate};
 use super::live::{LiveCluster, get};
 use super::replicas::name;
-use super::{DataChecker, Listing};
 
 impl DataChecker {
-    /// Returns the topics that have been purged.
+    /// Returns the topics that have been purged since the recording.
     ///
     /// # Errors
     ///
@@ -22,28 +24,53 @@ impl DataChecker {
         };
         let (mut fetcher, mut live) = locate(&mut self.client, &self.bootstrap)?;
         live.log_start_offsets = fetcher.list_offsets(live.leaders(), EARLIEST_TIMESTAMP, READ_UNCOMMITTED);
-        Ok(purged(
-            &recording.into_baseline(),
-            &self.plan.listings.running,
-            &live,
-        ))
+        let baseline = Baseline {
+            listings: self.plan.listings,
+            ..recording.into_baseline()
+        };
+        Ok(purged_since(&baseline, &live))
     }
 }
 
-/// Returns the topics whose log start offset has risen, or lies within a `recorded` segment, which only DeleteRecords
-/// causes. One at the start of a segment can be a lost file.
-pub(super) fn purged(baseline: &Baseline, recorded: &Listing, live: &LiveCluster) -> BTreeSet<String> {
-    let is_purged = |key: &TopicPartition| {
-        let before = baseline.partitions.get(key).filter(|it| it.gap.is_none())?;
-        let start = *get(&live.log_start_offsets, key).ok()?;
-        let brokers = get(&live.partitions, key).ok()?.replicas.iter();
-        let mut replicas = brokers.map(|&broker| recorded.get(broker, &name(key)));
-        let is_within = replicas
-            .clone()
-            .all(|it| it.is_some_and(|it| it.starts_before(start)));
-        let is_boundary = replicas.any(|it| it.is_some_and(|it| it.has_segment_at(start)));
-        Some((start > before.highest_start || is_within) && !is_boundary)
-    };
-    let partitions = live.partitions.keys().filter(|key| is_purged(key) == Some(true));
-    partitions.map(|(topic, _)| topic.clone()).collect()
+/// Returns the topics with a higher log start offset, unless that can be due to lost files.
+pub(super) fn purged_since(baseline: &Baseline, live: &LiveCluster) -> BTreeSet<String> {
+    topics(baseline, |key, before| {
+        get(&live.log_start_offsets, key)
+            .is_ok_and(|&start| start > before && !baseline.is_segment_start(key, start, live))
+    })
+}
+
+/// Returns the topics whose recorded log start offset lies within a segment of each replica. Retention deletes whole ones.
+pub(super) fn purged_before(baseline: &Baseline, live: &LiveCluster) -> BTreeSet<String> {
+    topics(baseline, |key, start| {
+        let first_offsets = baseline
+            .recorded_replicas(key, live)
+            .map(ReplicaListing::first_offset);
+        first_offsets.max().flatten().is_some_and(|first| first < start)
+            && !baseline.is_segment_start(key, start, live)
+    })
+}
+
+/// Returns the topics in which `predicate` holds for a partition and its recorded log start offset.
+fn topics(baseline: &Baseline, predicate: impl Fn(&TopicPartition, Offset) -> bool) -> BTreeSet<String> {
+    let partitions = baseline.partitions.iter();
+    let selected = partitions.filter(|(key, it)| it.gap.is_none() && predicate(key, it.highest_start));
+    selected.map(|(key, _)| key.0.clone()).collect()
+}
+
+impl Baseline {
+    /// Returns true if a recorded segment starts at `offset`, as the log does after the loss of the earlier ones.
+    pub(super) fn is_segment_start(&self, key: &TopicPartition, offset: Offset, live: &LiveCluster) -> bool {
+        self.recorded_replicas(key, live)
+            .any(|it| it.has_segment_at(offset))
+    }
+
+    fn recorded_replicas(
+        &self,
+        key: &TopicPartition,
+        live: &LiveCluster,
+    ) -> impl Iterator<Item = &ReplicaListing> {
+        let brokers = get(&live.partitions, key).into_iter().flat_map(|it| &it.replicas);
+        brokers.filter_map(|&broker| self.listings.recorded(broker, &name(key)))
+    }
 }

@@ -36,6 +36,11 @@ impl Listing {
 }
 
 impl Listings {
+    /// Returns the last recording of a replica.
+    pub(super) fn recorded(&self, broker: NodeId, name: &str) -> Option<&ReplicaListing> {
+        self.stopped.get(broker, name).or(self.running.get(broker, name))
+    }
+
     /// Returns the damage of brokers that have not run since [`Listings::stopped`].
     pub fn check_stopped(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
@@ -62,11 +67,7 @@ impl Listings {
         changes: Changes,
         found: &mut Vec<Observation>,
     ) -> bool {
-        let is_recorded = self
-            .stopped
-            .get(broker, name)
-            .or(self.running.get(broker, name))
-            .is_some();
+        let is_recorded = self.recorded(broker, name).is_some();
         let is_listed = self.latest.get(broker, name).is_some();
         if is_recorded && !is_listed && !self.latest.brokers.is_empty() {
             found.push(Rule::NotChecked.with(format!("the segments on broker {broker} could not be listed")));

@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::*;
 use crate::data_check::online::OnlineRecording;
-use crate::data_check::purged::purged;
+use crate::data_check::purged::{purged_before, purged_since};
 use crate::data_check::replicas::is_repartition_topic;
 use crate::data_check::{Listing, Listings};
 
@@ -201,24 +201,26 @@ fn deletion_is_a_problem_unless_the_topic_was_already_purged() {
         .live
         .retention
         .insert("orders".to_owned(), Ok(Retention::default()));
-    for (start, expected) in [
-        (10, "records-deleted"),
-        (30, "log-start-advanced"),
-        (50, "records-deleted"),
+    for (start, base, expected) in [
+        (10, 50, "records-deleted"),
+        (30, 50, "log-start-advanced"),
+        (50, 50, "records-deleted"),
+        (30, 70, "records-deleted"),
     ] {
         let (mut baseline, before) = (online(&[]), Fixture::new().with_log(start, 100, 100));
-        baseline.purged = purged(&baseline, &listing(&[0, 50]), &before.live);
-        assert_eq!(codes(&baseline, &after), expected, "{start}");
+        baseline.listings.running = listing(&[10, base]);
+        baseline.purged = purged_since(&baseline, &before.live);
+        assert_eq!(codes(&baseline, &after), expected, "{start} {base}");
     }
 }
 
 #[test]
-fn purge_before_the_recording_shows_in_the_segments_of_all_replicas() {
+fn purge_before_the_recording_shows_in_the_segments() {
     for (bases, expected) in [([0, 50], 1), ([0, 10], 0), ([20, 50], 0)] {
-        let mut all = listing(&bases);
-        all.brokers.insert(BROKERS[0], all.brokers[&BROKERS[1]].clone());
+        let mut baseline = online(&[]);
+        baseline.listings.stopped = listing(&bases);
         assert_eq!(
-            purged(&online(&[]), &all, &Fixture::new().live).len(),
+            purged_before(&baseline, &Fixture::new().live).len(),
             expected,
             "{bases:?}"
         );
