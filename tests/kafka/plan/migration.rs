@@ -4,7 +4,8 @@ use std::path::Path;
 use std::process::Stdio;
 
 use kraft_bridge_harness::hooked::config::{KEY_PASSWORD, STORE_PASSWORD};
-use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, free_port, hooked, timed};
+use kraft_bridge_harness::versions::KAFKA_NEWEST;
+use kraft_bridge_harness::{HookedCluster, HookedOptions, Load, Tool, Tools, free_port, hooked, timed};
 
 use crate::{PROGRAM, fresh_dir};
 
@@ -47,6 +48,12 @@ impl Migration {
             assert!(!text.contains(secret), "the output contains {secret}");
         }
         (output.status.code(), text)
+    }
+
+    /// Runs a tool of the newest release as a super user, and returns its output.
+    pub(crate) fn admin(&self, tool: Tool, arguments: &str) -> String {
+        let call = self.cluster.clients.admin(tool, arguments);
+        Tools::new(KAFKA_NEWEST).unwrap().run(&[call]).unwrap().concat()
     }
 
     /// Writes an executable file to the cluster's directory.

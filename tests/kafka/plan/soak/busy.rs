@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kraft_bridge_harness::hooked::{Busy, Frameworks};
 use kraft_bridge_harness::versions::KAFKA_3_9;
-use kraft_bridge_harness::{HookedOptions, Process, Properties, Tool, Tools, free_port, wait_for};
+use kraft_bridge_harness::{HookedOptions, Process, Properties, Tool, free_port, wait_for};
 
 use crate::online::monitoring::http_get;
 use crate::plan::migration::{APPLY, Migration};
@@ -22,16 +22,6 @@ fn start(name: &str, brokers: usize, load: Busy, additional: Properties) -> Migr
     let migration = Migration::start(name, options, &[3000]);
     load.create(&migration.cluster.clients).unwrap();
     migration
-}
-
-fn admin(migration: &Migration, calls: &[(Tool, &str)]) {
-    let calls = calls
-        .iter()
-        .map(|&(tool, it)| migration.cluster.clients.admin(tool, it));
-    Tools::new(KAFKA_3_9)
-        .unwrap()
-        .run(&Vec::from_iter(calls))
-        .unwrap();
 }
 
 #[test]
@@ -60,19 +50,16 @@ fn busy_cluster_migrates_online_in_one_run() {
 #[ignore = "soak test"]
 fn many_committed_offsets_are_verified_offline() {
     let migration = start("plan-many-offsets", 1, Busy::FULL, Properties::new());
-    admin(&migration, &[(Tool::Topics, "--create --topic unused")]);
+    migration.admin(Tool::Topics, "--create --topic unused");
     let _load = Busy::FULL.start(&migration.cluster.clients).unwrap();
     migration.plan("offline", "");
     migration.run(&format!("{APPLY} --yes --until messages"), 1);
-    let changes = [
-        (Tool::Topics, "--delete --topic unused"),
-        (
-            Tool::Configs,
-            "--alter --topic busy-2 --add-config segment.ms=40000",
-        ),
-        (Tool::Groups, "--delete --group dormant-0"),
-    ];
-    admin(&migration, &changes);
+    migration.admin(Tool::Topics, "--delete --topic unused");
+    migration.admin(
+        Tool::Configs,
+        "--alter --topic busy-2 --add-config segment.ms=40000",
+    );
+    migration.admin(Tool::Groups, "--delete --group dormant-0");
 
     let output = migration.apply();
 
@@ -161,7 +148,7 @@ fn unclean_election_in_dual_write_is_counted() {
     let (cluster, address) = (&migration.cluster, format!("127.0.0.1:{}", free_port().unwrap()));
     let create =
         "--create --topic lossy --replica-assignment 1:2 --config unclean.leader.election.enable=true";
-    admin(&migration, &[(Tool::Topics, create)]);
+    migration.admin(Tool::Topics, create);
     let plan = cluster.plan_arguments("online", &[3000]).unwrap();
     migration.run(&format!("{plan} --metrics {address}"), 0);
     migration.run(&format!("{APPLY} --until Record"), 1);
@@ -216,7 +203,7 @@ fn missing_permissions_are_reported_before_the_outage_and_after_a_restart() {
         let acl = format!(
             "--add --allow-principal User:mallory --operation Describe --operation DescribeConfigs {allowed}"
         );
-        admin(&migration, &[(Tool::Acls, &acl)]);
+        migration.admin(Tool::Acls, &acl);
         migration.plan(method, "");
         client.write(&plan.join("broker-client.properties")).unwrap();
         let limit = if restarts > 0 { "--limit 1" } else { "" };

@@ -4,7 +4,7 @@ use std::fs;
 use std::net::TcpListener;
 use std::path::Path;
 
-use kraft_bridge_harness::versions::{KAFKA_3_9, KAFKA_NEWEST};
+use kraft_bridge_harness::versions::KAFKA_3_9;
 use kraft_bridge_harness::{HookedOptions, Properties, Tool, Tools, free_port};
 
 use crate::PROGRAM;
@@ -23,11 +23,6 @@ fn start(name: &str, additional: Properties) -> Migration {
 fn assert_prints(migration: &Migration, arguments: &str, status: i32, expected: &[&str]) {
     let output = migration.run(arguments, status);
     assert!(expected.iter().all(|text| output.contains(text)), "{expected:?}");
-}
-
-fn admin(migration: &Migration, tool: Tool, arguments: &str) -> String {
-    let call = migration.cluster.clients.admin(tool, arguments);
-    Tools::new(KAFKA_NEWEST).unwrap().run(&[call]).unwrap().concat()
 }
 
 fn replace(file: &Path, from: &str, to: &str) {
@@ -105,7 +100,7 @@ fn unusable_controller_address_blocks_before_any_stop() {
 fn lost_partition_is_repaired_by_the_printed_commands() {
     let migration = start("plan-lost-partition", Properties::new());
     let (cluster, before) = (&migration.cluster, migration.history());
-    admin(&migration, Tool::Topics, "--create --topic lost --partitions 1");
+    migration.admin(Tool::Topics, "--create --topic lost --partitions 1");
     cluster.hook.stop(&[1]).unwrap();
     let topic = "/kafka/brokers/topics/lost";
     cluster.znodes.replace(topic, "[1]", "[3]").unwrap();
@@ -126,9 +121,8 @@ fn lost_partition_is_repaired_by_the_printed_commands() {
         "--additional --execute --reassignment-json-file {}",
         file.display()
     );
-    admin(&migration, Tool::Reassign, &reassign);
-    admin(
-        &migration,
+    migration.admin(Tool::Reassign, &reassign);
+    migration.admin(
         Tool::LeaderElection,
         "--election-type unclean --topic lost --partition 0",
     );
@@ -137,7 +131,7 @@ fn lost_partition_is_repaired_by_the_printed_commands() {
     assert_prints(&migration, "apply plan --hook ./hook --timeout 3s", 1, &expected);
 
     assert_eq!(migration.history().len(), before.len() + 2);
-    admin(&migration, Tool::Reassign, &reassign);
+    migration.admin(Tool::Reassign, &reassign);
     migration.run("status plan --wait in-sync --timeout 1m", 0);
 }
 
@@ -184,7 +178,7 @@ fn migration_by_apache_kafka_is_repeated_after_its_rollback() {
     }
     cluster.znodes.delete("/kafka/controller").unwrap();
     cluster.start_brokers().unwrap();
-    admin(&migration, Tool::Topics, "--create --topic later");
+    migration.admin(Tool::Topics, "--create --topic later");
     assert_prints(&migration, &adopt, 2, &["never start"]);
     assert_prints(
         &migration,
@@ -197,5 +191,5 @@ fn migration_by_apache_kafka_is_repeated_after_its_rollback() {
     cluster.znodes.delete("/kafka/migration").unwrap();
     migration.plan("online", "");
     migration.apply();
-    assert!(admin(&migration, Tool::Topics, "--list").contains("later"));
+    assert!(migration.admin(Tool::Topics, "--list").contains("later"));
 }
