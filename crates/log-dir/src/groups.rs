@@ -18,9 +18,12 @@ const COMMIT: i16 = 1;
 
 /// Group, topic and partition.
 type Key = (String, String, PartitionId);
+/// Commits by group, topic and partition.
+type Commits = BTreeMap<String, BTreeMap<String, BTreeMap<PartitionId, Commit>>>;
 
 /// A committed offset.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(into = "CommitFields", from = "CommitFields")]
 pub(super) struct Commit {
     offset: Offset,
     /// Position in `__consumer_offsets`. The later commit wins, whichever transaction ends first.
@@ -32,36 +35,38 @@ pub(super) struct Commit {
     pub(super) version: i16,
 }
 
+/// The stored form of a [`Commit`]. Millions can be read during an outage.
+type CommitFields = (Offset, Offset, Option<Timestamp>, Timestamp, i16);
+
+impl From<Commit> for CommitFields {
+    fn from(it: Commit) -> CommitFields {
+        (
+            it.offset,
+            it.written_at,
+            it.expires_at,
+            it.committed_at,
+            it.version,
+        )
+    }
+}
+
+impl From<CommitFields> for Commit {
+    fn from((offset, written_at, expires_at, committed_at, version): CommitFields) -> Commit {
+        Commit {
+            offset,
+            written_at,
+            expires_at,
+            committed_at,
+            version,
+        }
+    }
+}
+
 /// State of the replay of one partition.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(into = "Entries", from = "Entries")]
 pub(super) struct GroupReplay {
-    committed: BTreeMap<Key, Commit>,
-    open_transactions: BTreeMap<ProducerId, BTreeMap<Key, Commit>>,
-}
-
-/// The commits with the producers of their open transactions. JSON has no map with compound keys.
-type Entries = Vec<(Option<ProducerId>, Vec<(Key, Commit)>)>;
-
-impl From<GroupReplay> for Entries {
-    fn from(replay: GroupReplay) -> Entries {
-        let open = replay
-            .open_transactions
-            .into_iter()
-            .map(|(id, commits)| (Some(id), commits));
-        let all = open.chain([(None, replay.committed)]);
-        all.map(|(id, commits)| (id, Vec::from_iter(commits))).collect()
-    }
-}
-
-impl From<Entries> for GroupReplay {
-    fn from(entries: Entries) -> GroupReplay {
-        let mut replay = GroupReplay::default();
-        for (transaction, commits) in entries {
-            *replay.commits_in(transaction) = BTreeMap::from_iter(commits);
-        }
-        replay
-    }
+    committed: Commits,
+    open_transactions: BTreeMap<ProducerId, Commits>,
 }
 
 impl GroupReplay {
@@ -86,9 +91,9 @@ impl GroupReplay {
         Ok(())
     }
 
-    fn apply_commit(&mut self, key: Key, record: Record<'_>) -> Result<(), WireError> {
+    fn apply_commit(&mut self, (group, topic, partition): Key, record: Record<'_>) -> Result<(), WireError> {
         let Some(value) = record.value else {
-            self.committed.remove(&key);
+            self.remove(&group, &topic, partition);
             return Ok(());
         };
         let (version, value) = decode::<OffsetCommitValue>(value)?;
@@ -99,11 +104,27 @@ impl GroupReplay {
             committed_at: value.commit_timestamp,
             version,
         };
-        self.commits_in(record.transaction).insert(key, commit);
+        let topics = self.commits_in(record.transaction).entry(group).or_default();
+        topics.entry(topic).or_default().insert(partition, commit);
         Ok(())
     }
 
-    fn commits_in(&mut self, transaction: Option<ProducerId>) -> &mut BTreeMap<Key, Commit> {
+    fn remove(&mut self, group: &str, topic: &str, partition: PartitionId) {
+        let Some(topics) = self.committed.get_mut(group) else {
+            return;
+        };
+        if let Some(partitions) = topics.get_mut(topic)
+            && partitions.remove(&partition).is_some()
+            && partitions.is_empty()
+        {
+            topics.remove(topic);
+        }
+        if topics.is_empty() {
+            self.committed.remove(group);
+        }
+    }
+
+    fn commits_in(&mut self, transaction: Option<ProducerId>) -> &mut Commits {
         match transaction {
             Some(producer) => self.open_transactions.entry(producer).or_default(),
             None => &mut self.committed,
@@ -112,8 +133,13 @@ impl GroupReplay {
 
     fn end_transaction(&mut self, producer: ProducerId, is_committed: bool) {
         let pending = self.open_transactions.remove(&producer);
-        for (key, commit) in pending.filter(|_| is_committed).unwrap_or_default() {
-            let current = self.committed.entry(key).or_insert(commit);
+        for (group, topic, partition, &commit) in pending.iter().filter(|_| is_committed).flat_map(flatten) {
+            let topics = self.committed.entry(group.clone()).or_default();
+            let current = topics
+                .entry(topic.clone())
+                .or_default()
+                .entry(partition)
+                .or_insert(commit);
             if current.written_at < commit.written_at {
                 *current = commit;
             }
@@ -122,17 +148,14 @@ impl GroupReplay {
 
     /// Returns each committed offset with its group, ordered by group.
     pub(super) fn commits(&self) -> impl Iterator<Item = (&str, &Commit)> {
-        let commits = self
-            .committed
-            .iter()
-            .filter(|(_, commit)| commit.offset >= Offset(0));
-        commits.map(|((group, ..), commit)| (group.as_str(), commit))
+        let commits = flatten(&self.committed).map(|(group, .., commit)| (group.as_str(), commit));
+        commits.filter(|(_, commit)| commit.offset >= Offset(0))
     }
 
     /// Returns the earliest fixed expiry time of each group that has one.
     pub(super) fn expiring_groups(&self) -> BTreeMap<String, Timestamp> {
         let mut groups = BTreeMap::new();
-        for ((group, ..), commit) in &self.committed {
+        for (group, .., commit) in flatten(&self.committed) {
             if let Some(time) = commit.expires_at {
                 let earliest = groups.entry(group.clone()).or_insert(time);
                 *earliest = time.min(*earliest);
@@ -145,14 +168,25 @@ impl GroupReplay {
     /// omitted.
     pub(super) fn finish(self) -> BTreeMap<String, GroupOffsets> {
         let mut groups: BTreeMap<String, GroupOffsets> = BTreeMap::new();
-        for ((group, topic, partition), commit) in self.committed {
-            if commit.offset >= Offset(0) {
-                let topics = groups.entry(group).or_default();
-                topics.entry(topic).or_default().insert(partition, commit.offset);
+        for (group, topics) in self.committed {
+            for (topic, commits) in topics {
+                let offsets = commits.into_iter().map(|(partition, it)| (partition, it.offset));
+                let offsets = BTreeMap::from_iter(offsets.filter(|(_, offset)| *offset >= Offset(0)));
+                if !offsets.is_empty() {
+                    groups.entry(group.clone()).or_default().insert(topic, offsets);
+                }
             }
         }
         groups
     }
+}
+
+/// Returns each commit with its group, topic and partition.
+fn flatten(commits: &Commits) -> impl Iterator<Item = (&String, &String, PartitionId, &Commit)> {
+    let topics = commits
+        .iter()
+        .flat_map(|(group, topics)| topics.iter().map(move |it| (group, it)));
+    topics.flat_map(|(group, (topic, all))| all.iter().map(move |(&id, commit)| (group, topic, id, commit)))
 }
 
 #[cfg(test)]
