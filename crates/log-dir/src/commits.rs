@@ -10,11 +10,13 @@ use kraft_bridge_files::atomic_file::FileError;
 use kraft_bridge_protocol::Timestamp;
 
 use super::groups::GroupReplay;
-use super::records;
+use super::records::{self, Record};
 use super::segments::{SegmentFile, open};
 
 /// Bytes read per partition, divided among its segments.
 const PARTITION_BYTES_MAX: u64 = 16 * 1024 * 1024;
+/// The only version of OffsetCommitValue with an expiry time.
+const EXPIRING_VERSION: i16 = 1;
 
 /// Returns the earliest expiry time of each group whose latest sampled commit for some partition has one.
 ///
@@ -22,22 +24,33 @@ const PARTITION_BYTES_MAX: u64 = 16 * 1024 * 1024;
 ///
 /// [`FileError`] if a segment exists and cannot be read.
 pub(super) fn expiring_groups(files: &[SegmentFile]) -> Result<BTreeMap<String, Timestamp>, FileError> {
-    let mut replay = GroupReplay::default();
+    let mut replay = None;
     for file in files {
         sample(file, PARTITION_BYTES_MAX / files.len() as u64, &mut replay)
             .map_err(FileError::at(&file.path, "read"))?;
     }
-    Ok(replay.expiring_groups())
+    Ok(replay.unwrap_or_default().expiring_groups())
 }
 
-/// Replays the complete batches in the first `limit` bytes of a segment.
-fn sample(segment: &SegmentFile, limit: u64, replay: &mut GroupReplay) -> io::Result<()> {
+/// Replays the complete batches in the first `limit` bytes of a segment. The replay begins at the first commit that
+/// can expire, which most clusters do not have.
+fn sample(segment: &SegmentFile, limit: u64, replay: &mut Option<GroupReplay>) -> io::Result<()> {
     let Some(file) = open(&segment.path)? else {
         return Ok(());
     };
     let (mut file, mut batch) = (BufReader::new(file.take(limit)), Vec::new());
+    let mut apply = |record: Record<'_>| {
+        if replay.is_none()
+            && !record
+                .value
+                .is_some_and(|it| it.starts_with(&EXPIRING_VERSION.to_be_bytes()))
+        {
+            return Ok(());
+        }
+        replay.get_or_insert_default().apply(record)
+    };
     while records::read_batch(&mut file, &mut batch)? {
-        if let Err(error) = records::for_each(&batch, &mut |record| replay.apply(record)) {
+        if let Err(error) = records::for_each(&batch, &mut apply) {
             let segment = segment.path.display();
             tracing::warn!(%segment, %error, "Skipped the rest of a segment in the check for expiring offsets");
             break;
