@@ -10,8 +10,8 @@ use super::signal::{Signal, Trial};
 use super::{History, Sample, SampleRequest, Subject};
 use crate::Stage;
 
-/// Most groups never commit, so after this many samples, only one in as many reads all of them.
-const DISCOVERY_SAMPLES: u64 = 7;
+/// Most groups never commit, so the distance between two samples of all groups doubles up to this number.
+const DISCOVERY_SAMPLES: u64 = 32;
 /// The age at which a client is not a short job, however long the recording is.
 const ESTABLISHED_MS: i64 = 600_000;
 
@@ -116,7 +116,7 @@ impl Tracker {
             ..
         } = self.run;
         let reads_all =
-            is_recording && (samples < DISCOVERY_SAMPLES || samples.is_multiple_of(DISCOVERY_SAMPLES));
+            is_recording && (samples.is_power_of_two() || samples.is_multiple_of(DISCOVERY_SAMPLES));
         let groups = self.signals.keys().filter(|it| matches!(it, Subject::Commit(..)));
         SampleRequest {
             stage: self.stage,
