@@ -47,8 +47,7 @@ pub(super) fn verify(
     write_page(&page, &document)?;
     record::save_parity(plan, &report)?;
     let page = page.display();
-    // The error below shows the problems.
-    if let Some(check) = report.data.as_ref().filter(|check| check.problems.is_empty()) {
+    if let Some(check) = &report.data {
         // An outdated comparison passes despite its gaps.
         let gaps: &[_] = if is_outdated(plan, &report) {
             &report.not_compared
@@ -64,11 +63,11 @@ pub(super) fn verify(
             findings.add(None, [Code::StateMissing.at_file(&plan.capture(), problem)]);
             Ok(None)
         }
-        _ if !has_only_later_changes(plan, &report) => {
-            bail!(
-                "the verdict is {}; the full report is {page}\n{document}",
-                report.verdict
-            )
+        _ if has_only_later_changes(plan, &report) && has_loss(&report) => {
+            bail!("the data check found the problems above; the full report is {page}")
+        }
+        verdict if !has_only_later_changes(plan, &report) || has_gaps(plan, &report) => {
+            bail!("the verdict is {verdict}; the full report is {page}\n{document}")
         }
         _ if report.not_compared.is_empty() => Ok(Some(format!(
             "metadata was created, changed or deleted after the brokers started; check the list in {page}"
@@ -97,29 +96,32 @@ pub(crate) fn has_lost_capture(plan: &Plan) -> bool {
 
 /// Returns true if the report's differences may be changes from an unknown time in KRaft mode.
 pub(crate) fn is_outdated(plan: &Plan, report: &ParityReport) -> bool {
-    report.verdict != Verdict::Equal && has_lost_capture(plan) && runs_without_loss(plan, report)
+    report.verdict != Verdict::Equal
+        && has_lost_capture(plan)
+        && has_outage_ended(plan, report)
+        && !has_loss(report)
 }
 
-/// Returns true if the brokers of an offline migration have started, and no data check has found a problem.
-fn runs_without_loss(plan: &Plan, report: &ParityReport) -> bool {
-    plan.manifest.method == Method::Offline
-        && report.kraft.progress == KraftProgress::BrokersStarted
-        && report.data.as_ref().is_none_or(|data| data.problems.is_empty())
+/// Returns true if the brokers of an offline migration have started.
+fn has_outage_ended(plan: &Plan, report: &ParityReport) -> bool {
+    plan.manifest.method == Method::Offline && report.kraft.progress == KraftProgress::BrokersStarted
 }
 
-/// Returns true if the running cluster explains the report. Each controller's log was compared with the capture when
-/// it was written, and clients reconnect at once. Removed brokers may have recorded no offsets.
+fn has_loss(report: &ParityReport) -> bool {
+    report.data.as_ref().is_some_and(|data| !data.problems.is_empty())
+}
+
+/// Returns true if anything was not compared, apart from the offsets that removed brokers have not recorded.
+fn has_gaps(plan: &Plan, report: &ParityReport) -> bool {
+    let mut gaps = report.not_compared.iter();
+    gaps.any(|gap| plan.manifest.removed_brokers.is_empty() || !gap.is(Code::OffsetsNotRecorded))
+}
+
+/// Returns true if the running cluster explains the differences in the metadata. Each controller's log was compared
+/// with the capture when it was written, and clients reconnect at once.
 fn has_only_later_changes(plan: &Plan, report: &ParityReport) -> bool {
-    let has_removals = !plan.manifest.removed_brokers.is_empty();
-    runs_without_loss(plan, report)
-        && report
-            .totals
-            .iter()
-            .all(|(&kind, totals)| can_be_from_clients(kind, totals))
-        && report
-            .not_compared
-            .iter()
-            .all(|gap| has_removals && gap.is(Code::OffsetsNotRecorded))
+    let mut totals = report.totals.iter();
+    has_outage_ended(plan, report) && totals.all(|(&kind, totals)| can_be_from_clients(kind, totals))
 }
 
 /// Returns true if requests can have caused these differences. The lack of most topics indicates another log.

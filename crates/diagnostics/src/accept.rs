@@ -111,6 +111,7 @@ impl Acceptance {
                 Some(&*finding.path),
                 finding.key(),
                 finding.path.strip_prefix("partition "),
+                finding.path.strip_prefix("group "),
             ];
             // A pattern could skip partition states, and `*` is the name of a znode with ACLs.
             let pattern = matches!(policy(self.code), Some(Accept::ByCode)).then(|| WildMatch::new(path));

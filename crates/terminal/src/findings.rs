@@ -166,8 +166,14 @@ fn accept_option(finding: &Finding) -> Option<String> {
     }
     let (code, path) = (finding.code.name(), &finding.path);
     let is_valid = |argument: &String| argument.parse::<Acceptance>().is_ok();
-    // Accepting one key or partition leaves the check in force for the others.
-    let is_loss = [Code::RecordsLost, Code::RecordsDeleted].contains(&finding.code);
+    // Accepting one key, partition or group leaves the check in force for the others.
+    let is_loss = [
+        Code::RecordsLost,
+        Code::RecordsDeleted,
+        Code::GroupOffsetsMissing,
+        Code::GroupOffsetsLower,
+    ]
+    .contains(&finding.code);
     let for_key = finding
         .key()
         .or(is_loss.then_some(path))

@@ -60,8 +60,14 @@ fn many_committed_offsets_are_verified_offline() {
         "--alter --topic busy-2 --add-config segment.ms=40000",
     );
     migration.admin(Tool::Groups, "--delete --group dormant-0");
+    migration.admin(Tool::Groups, "--delete-offsets --group dormant-1 --topic busy-0");
+    let output = migration.run(APPLY, 1);
+    assert!(
+        output.contains("--accept 'group-offsets-missing@group dormant-1'")
+            && !output.contains("error: Topic")
+    );
 
-    let output = migration.apply();
+    let output = migration.run(&format!("{APPLY} --accept group-offsets-missing@dormant-1"), 0);
 
     for part in [
         "deleted since the recording",
