@@ -142,7 +142,7 @@ impl Driver<'_> {
     fn await_clients(&mut self, tracker: &SharedTracker, extent: Extent) -> bool {
         let (accepted, mut reported) = (&self.plan.manifest.accepted, Clock::start());
         let pending = || tracker.lock().pending(extent, accepted);
-        tracker.lock().begin_check();
+        tracker.lock().begin_check(accepted);
         while let Some(reason) = pending() {
             if interrupt::is_requested() {
                 return false;

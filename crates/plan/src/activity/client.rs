@@ -33,11 +33,7 @@ impl Client<'_> {
     }
 
     pub(super) fn name(&self) -> String {
-        format!("{} {}", self.noun(), self.0[0].0.name())
-    }
-
-    fn noun(&self) -> &'static str {
-        if self.is_topic() { "topic" } else { "group" }
+        format!("{} {}", self.0[0].0.noun(), self.0[0].0.name())
     }
 
     /// Returns true if `predicate` holds for the whole topic, or for the group's commits in any topic.
@@ -52,7 +48,7 @@ impl Client<'_> {
     }
 
     pub(super) fn is_accepted(&self, accepted: &[Acceptance]) -> bool {
-        accepted.iter().any(|it| it.covers(&self.finding(String::new())))
+        self.0[0].0.is_accepted(accepted)
     }
 
     /// Returns the signals whose silence would be evidence against the restarted brokers.
@@ -108,17 +104,30 @@ impl Client<'_> {
             }
             Subject::Fetch(..) => format!("{name} made no progress in partitions of {parts} for {silence}"),
         };
-        Some(self.finding(format!(
+        Some(first.finding(format!(
             "{symptom}; a restarted broker serves it, and the longest earlier gap was {gap}"
         )))
     }
+}
+
+impl Subject {
+    pub(super) fn is_accepted(&self, accepted: &[Acceptance]) -> bool {
+        accepted.iter().any(|it| it.covers(&self.finding(String::new())))
+    }
+
+    fn noun(&self) -> &'static str {
+        if matches!(self, Subject::Produce(..)) {
+            "topic"
+        } else {
+            "group"
+        }
+    }
 
     fn finding(&self, problem: String) -> Finding {
-        let code = if self.is_topic() {
-            Code::PartitionStopped
-        } else {
-            Code::GroupStopped
+        let code = match self {
+            Subject::Produce(..) => Code::PartitionStopped,
+            Subject::Commit(..) | Subject::Fetch(..) => Code::GroupStopped,
         };
-        code.at_key(self.noun(), self.0[0].0.name(), problem)
+        code.at_key(self.noun(), self.name(), problem)
     }
 }

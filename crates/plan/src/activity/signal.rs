@@ -45,8 +45,8 @@ pub(super) struct Signal {
     /// True if it moved regularly before the restarts.
     pub(super) is_steady: bool,
     pub(super) trial: Trial,
-    /// True if its silence has become unusual, in this run or in an earlier one.
-    has_lapsed: bool,
+    /// The length of its silence if that has become unusual, in this run or in an earlier one.
+    lapse_ms: Option<i64>,
     /// The last [`Reading::exposure`].
     exposure: usize,
     /// It is not stored, because the operator may have repaired the client between two runs.
@@ -95,13 +95,18 @@ impl Signal {
         }
         if reading.has_moved || reading.is_idle {
             self.end_silence();
-        } else {
-            self.has_lapsed = !self.is_active();
+        } else if !self.is_active() {
+            self.lapse_ms = self.lapse_ms.max(Some(self.recent.silence_ms));
         }
     }
 
     pub(super) fn end_silence(&mut self) {
-        (self.recent.silence_ms, self.has_lapsed) = (0, false);
+        (self.recent.silence_ms, self.lapse_ms) = (0, None);
+    }
+
+    /// Counts the silence from an earlier run.
+    pub(super) fn resume_silence(&mut self) {
+        self.recent.silence_ms = self.lapse_ms.unwrap_or(self.recent.silence_ms);
     }
 
     /// Notes a sample without this subject.
@@ -129,7 +134,7 @@ impl Signal {
         } else {
             self.usual_ms()
         };
-        !self.has_lapsed && self.recent.silence_ms < limit_ms
+        self.lapse_ms.is_none() && self.recent.silence_ms < limit_ms
     }
 
     /// Returns true if it had no steady traffic, and has moved after `other` at a similar rate.
@@ -156,7 +161,7 @@ impl Signal {
 
     /// Returns true at the first sign of a pause.
     pub(super) fn is_late(&self) -> bool {
-        self.is_expected() && (self.has_lapsed || self.recent.silence_ms > 2 * self.gap_ms)
+        self.is_expected() && (self.lapse_ms.is_some() || self.recent.silence_ms > 2 * self.gap_ms)
     }
 
     /// Returns true if its silence is unusual.

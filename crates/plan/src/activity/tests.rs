@@ -111,7 +111,7 @@ impl Cluster {
     /// Returns the codes of the stopped clients, and the seconds that the check has taken.
     fn check(&mut self, extent: Extent) -> (Vec<Code>, i64) {
         let began = self.now;
-        self.tracker.begin_check();
+        self.tracker.begin_check(&self.accepted);
         while self.tracker.pending(extent, &self.accepted).is_some() {
             self.run(1);
         }
@@ -186,7 +186,7 @@ fn stopped_client_blocks_the_next_run_until_it_is_accepted() {
         cluster.resume();
     }
     cluster.accepted.push("group-stopped@billing".parse().unwrap());
-    assert_eq!(cluster.check(Extent::Exposed), (vec![], 2));
+    assert_eq!(cluster.check(Extent::Exposed), (vec![Code::GroupStopped], 2));
     assert_eq!(cluster.finish(), [Code::GroupStopped, Code::ActivityChecked]);
     assert_eq!(
         cluster.tracker.stops(&cluster.accepted)[0].severity,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -100,12 +101,15 @@ impl Tracker {
         }
     }
 
-    /// Begins a check, which needs samples from after this call.
-    pub fn begin_check(&mut self) {
+    /// Begins a check, which needs samples from after this call. It gives an `accepted` client no new time to recover.
+    pub fn begin_check(&mut self, accepted: &[Acceptance]) {
         (self.run.check_samples, self.run.check_ms) = (0, 0);
-        self.signals
-            .values_mut()
-            .for_each(|it| it.recent.has_moved = false);
+        for (subject, signal) in &mut self.signals {
+            signal.recent.has_moved = false;
+            if subject.is_accepted(accepted) {
+                signal.resume_silence();
+            }
+        }
     }
 
     /// Returns the inputs of the next sample.
