@@ -76,6 +76,10 @@ impl Sampler {
             };
             let own = leaders_of(&live, topic).filter(|(_, key)| only.is_none_or(|id| id == key.1));
             let own = own.filter_map(|(leader, key)| Some((leader?, key))).collect_vec();
+            // Without a leader, the empty history would show no pause.
+            if own.is_empty() {
+                continue;
+            }
             leaders.extend(own.iter().copied());
             searches.push((subject, own, History::default()));
             if leaders.len() >= SEARCHED_MAX {
@@ -92,8 +96,11 @@ impl Sampler {
                     history.add(time, first);
                 }
                 // Old message formats cannot be searched, so their logs show no pause.
-                !results
-                    .any(|it| it.is_err_and(|it| it.is_transient() || matches!(it, FetchError::Request(_))))
+                !results.any(|it| {
+                    it.is_err_and(|it| {
+                        it.is_transient() || matches!(it, FetchError::Request(_) | FetchError::Missing)
+                    })
+                })
             });
         }
         searches

@@ -62,7 +62,7 @@ impl Client<'_> {
     }
 
     /// Returns true if a check that has lasted for `check_ms` needs more samples. It waits for no signal whose limit
-    /// exceeds `limit_ms`.
+    /// exceeds `limit_ms`, unless only the search of its log remains.
     pub(super) fn is_pending(&self, extent: Extent, check_ms: i64, limit_ms: i64) -> bool {
         if self.stop().is_some() {
             return false;
@@ -70,7 +70,7 @@ impl Client<'_> {
         let mut suspects = self
             .suspects()
             .map(|it| it.1)
-            .filter(|it| it.limit_ms() <= limit_ms);
+            .filter(|it| it.limit_ms() <= limit_ms || it.has_stopped());
         let is_loading =
             check_ms < RECOVERY_MS && !self.is_proven() && self.is(|it| it.is_steady && !it.recent.is_read);
         let is_due = |it: &Signal| {
@@ -87,7 +87,8 @@ impl Client<'_> {
 
     /// Returns the blocker if the client has stopped where a restarted broker took over.
     pub(super) fn stop(&self) -> Option<Finding> {
-        let stopped = self.suspects().filter(|(_, it)| it.has_stopped()).collect_vec();
+        let has_stopped = |it: &Signal| it.has_stopped() && !(self.is_topic() && it.awaits_search());
+        let stopped = self.suspects().filter(|it| has_stopped(it.1)).collect_vec();
         let (first, signal) = stopped.first()?;
         let parts = short_list(stopped.iter().map(|(subject, _)| match subject {
             Subject::Produce(topic, Some(id)) => format!("{topic}-{id}"),

@@ -19,6 +19,8 @@ const GAP_DIVISOR: i64 = 3;
 const LATE_MOVES: u8 = 2;
 /// The shortest silence that is unusual.
 const SILENCE_MS_MIN: i64 = 10_000;
+/// The time for which a blocker waits for the search of a log: three samples of a large cluster.
+const SEARCH_TIMEOUT_MS: i64 = 30_000;
 /// The number of complete samples without a subject, from which it is deleted. One can miss a group that moves.
 const MISSES_MIN: u8 = 3;
 
@@ -172,6 +174,12 @@ impl Signal {
     /// Returns true if no restart explains its silence either.
     pub(super) fn has_stopped(&self) -> bool {
         self.is_expected() && self.recent.silence_ms >= self.limit_ms()
+    }
+
+    /// Returns true if its log may still explain the silence. A search can fail after a leader change, and one sample
+    /// can both make a partition a suspect and take it past its limit.
+    pub(super) fn awaits_search(&self) -> bool {
+        self.pause_ms.is_none() && self.recent.silence_ms - SEARCH_TIMEOUT_MS < self.limit_ms()
     }
 
     /// Returns true if its log shows longer pauses than its samples.

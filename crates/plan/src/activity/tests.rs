@@ -15,6 +15,8 @@ struct Cluster {
     /// The coordinator of the group `billing`, and its offsets in the first topic.
     group: Option<(i32, Offsets)>,
     outage: std::ops::Range<i64>,
+    /// The second from which the searches of the logs succeed.
+    searchable_from: i64,
     accepted: Vec<Acceptance>,
     tracker: Tracker,
     now: i64,
@@ -66,6 +68,7 @@ impl Cluster {
             let histories = self
                 .tracker
                 .unexplained()
+                .filter(|_| self.now >= self.searchable_from)
                 .map(|it| (it.clone(), self.history(it)));
             self.tracker.explain(histories.collect());
             self.now += 1;
@@ -142,6 +145,11 @@ fn stopped(t: i64) -> [i64; 2] {
     steady(t.min(CHANGE))
 }
 
+/// A pause of 130 seconds begins at [`CHANGE`].
+fn bursts(t: i64) -> [i64; 2] {
+    steady((t + 70) / 200 * 70 + ((t + 70) % 200).min(70))
+}
+
 fn rejected_by_broker_0(t: i64) -> [i64; 2] {
     [stopped(t)[0], steady(t)[1]]
 }
@@ -215,7 +223,6 @@ fn later_silence_is_a_warning_in_a_few_topics_and_one_blocker_in_most() {
 
 #[test]
 fn harmless_silence_causes_no_alarm_and_no_wait() {
-    let bursts = |t: i64| steady((t + 70) / 200 * 70 + ((t + 70) % 200).min(70));
     for cluster in [
         Cluster::new(|_| [7; 2]),
         Cluster::new(|t| steady(t.min(CHANGE) / 50)),
@@ -230,6 +237,42 @@ fn harmless_silence_causes_no_alarm_and_no_wait() {
         let (codes, seconds) = cluster.start().check(Extent::Exposed);
         assert!(codes.is_empty() && seconds <= 4, "{codes:?} after {seconds} s");
     }
+}
+
+#[test]
+fn pause_is_not_judged_before_the_log_is_searched() {
+    let mut cluster = Cluster::new(bursts).start();
+    cluster.searchable_from = CHANGE + 65;
+    assert_eq!(cluster.check(Extent::Exposed), (vec![], 66));
+}
+
+#[test]
+fn failing_searches_hide_no_stop() {
+    let mut cluster = Cluster::new(stopped).start();
+    cluster.searchable_from = i64::MAX;
+    assert_eq!(cluster.check(Extent::Exposed), (vec![Code::PartitionStopped], 91));
+}
+
+#[test]
+fn slow_topic_past_its_limit_is_awaited_between_restarts() {
+    let mut cluster = Cluster::new(|t| steady(t.min(CHANGE - 1) / 10)).start();
+    cluster.searchable_from = i64::MAX;
+    assert_eq!(cluster.check(Extent::Exposed), (vec![], 2));
+    cluster.run(150);
+    let (codes, seconds) = cluster.check(Extent::Overdue);
+    assert!(
+        codes == [Code::PartitionStopped] && seconds > 0,
+        "{codes:?} after {seconds} s"
+    );
+}
+
+#[test]
+fn logs_that_decide_a_check_are_searched_first() {
+    let mut cluster = Cluster::new(|t| stopped(t - 30)).topic(stopped).start();
+    cluster.searchable_from = i64::MAX;
+    cluster.run(61);
+    let topics = Vec::from_iter(cluster.tracker.unexplained().map(Subject::name));
+    assert_eq!(topics, ["1", "1", "0"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use itertools::Itertools;
 use kraft_bridge_diagnostics::Acceptance;
 use kraft_bridge_protocol::NodeId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -158,7 +159,8 @@ impl Tracker {
         unread.for_each(|it| it.miss(run.problem.is_none()));
     }
 
-    /// Returns the topics and partitions whose logs can explain a silence. The recording may have seen only one burst.
+    /// Returns the topics and partitions whose logs can explain a silence, beginning with those that are past their
+    /// limit. The recording may have seen only one burst.
     pub fn unexplained(&self) -> impl Iterator<Item = &Subject> {
         let is_due = |(subject, signal): &(&Subject, &Signal)| {
             let matters = subject.is_main() || matches!(signal.trial, Trial::Suspect(_));
@@ -167,7 +169,9 @@ impl Tracker {
                 && signal.pause_ms.is_none()
                 && signal.is_late()
         };
-        self.signals.iter().filter(is_due).map(|(subject, _)| subject)
+        let due = self.signals.iter().filter(is_due);
+        due.sorted_by_key(|(_, it)| !it.has_stopped())
+            .map(|(subject, _)| subject)
     }
 
     /// Adds the searches of those logs.
