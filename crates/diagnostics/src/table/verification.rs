@@ -158,7 +158,7 @@ macro_rules! verification { ($($earlier:tt)*) => { codes! { $($earlier)*
     DataChanged = "data-changed", Warning,
         summary: "a topic or a group was deleted, has expired or was reset while the brokers ran",
         impact: "clients can cause this, so it does not count as a loss",
-        fix: "confirm that it was intended. PLAN/state/data/offsets.json contains the earlier offsets";
+        fix: "confirm that it was intended. The `*offsets.json` files below PLAN/state contain the earlier offsets";
     DataChecked = "data-checked", Info,
         summary: "the data check found no unexplained loss",
         impact: "the check does not detect changed bytes in a segment";
